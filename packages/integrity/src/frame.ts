@@ -22,15 +22,8 @@
  * record). Later versions of the format will keep this 16-byte header.
  */
 
-import { type Bytes, type ByteWriter, InvalidArgumentError } from '@synod/core';
-import {
-  describeValue,
-  isBytes,
-  parseBytes,
-  parseInteger,
-  parseKnown,
-  parseObject,
-} from '@synod/core/internal';
+import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
+import { describeValue, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
 import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */
@@ -118,28 +111,15 @@ export interface FrameExpectation {
  * ```
  */
 export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0): Bytes {
-  const parts = isBytes(payload)
-    ? [payload]
-    : Array.isArray(payload)
-      ? payload
-      : [parseBytes(payload, 'payload')];
+  const parts: readonly Uint8Array[] = Array.isArray(payload) ? payload : [payload];
   let payloadBytes = 0;
   for (const part of parts) payloadBytes += parseBytes(part, 'payload').length;
   checkPayloadLength(payloadBytes);
-  parseInteger(salt, 'salt', 0, wordMax);
-  const end = frameOverheadBytes + payloadBytes;
-  const frame = new Uint8Array(end);
-  let position = frameOverheadBytes;
-  for (const part of parts) {
-    frame.set(part, position);
-    position += part.length;
-  }
-  frame[0] = magic;
-  frame[1] = version;
-  setWord(frame, lengthOffset, payloadBytes);
-  setWord(frame, headerCheckOffset, headerCheck(frame, 0, salt));
-  setWord(frame, frameCheckOffset, frameCheck(frame, 0, end));
-  return frame;
+  const writer = new ByteWriter(frameOverheadBytes + payloadBytes);
+  beginFrame(writer);
+  for (const part of parts) writer.raw(part);
+  endFrame(writer, 0, salt);
+  return writer.take();
 }
 
 /**
@@ -318,11 +298,4 @@ function checkPayloadLength(payloadBytes: number): void {
 function wordAt(bytes: Uint8Array, position: number): number {
   const low = (bytes[position] ?? 0) | ((bytes[position + 1] ?? 0) << 8);
   return (low | ((bytes[position + 2] ?? 0) << 16) | ((bytes[position + 3] ?? 0) << 24)) >>> 0;
-}
-
-function setWord(bytes: Uint8Array, position: number, value: number): void {
-  bytes[position] = value;
-  bytes[position + 1] = value >>> 8;
-  bytes[position + 2] = value >>> 16;
-  bytes[position + 3] = value >>> 24;
 }

@@ -20,6 +20,7 @@ export type {
   DeliveryLimits,
   ReceiverCheckpoint,
   ReceiverOptions,
+  RetryBudgetOptions,
   SenderCheckpoint,
   SenderOptions,
 } from './ack-retry/options.js';
@@ -30,7 +31,6 @@ export type {
   ReceiverStatus,
 } from './ack-retry/receiver.js';
 export { DeliveryReceiver } from './ack-retry/receiver.js';
-export type { RetryBudgetOptions } from './ack-retry/retransmission.js';
 export { encodeSegment, segmentBytes } from './ack-retry/segment-codec.js';
 export type {
   AcceptSegment,

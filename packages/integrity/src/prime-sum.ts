@@ -4,7 +4,7 @@
  * Synod's write-ahead log and network protocol therefore use CRC-32C instead.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseBytes } from '@synod/core/internal';
+import { parseBytes, parseInteger } from '@synod/core/internal';
 
 const primeMax = 4_294_967_291; // the greatest prime below 2^32
 
@@ -39,11 +39,7 @@ let checkedPrime = 2;
 export function checksum(data: Uint8Array, p: number, previous = 0): number {
   if (!(data instanceof Uint8Array)) parseBytes(data, 'data');
   checkModulus(p);
-  if (!Number.isSafeInteger(previous) || previous < 0 || previous >= p) {
-    throw new InvalidArgumentError(
-      `previous is ${previous}: it must be an integer from 0 to ${p - 1}, a sum modulo ${p}`,
-    );
-  }
+  parseInteger(previous, 'previous', 0, p - 1);
   // The modulo operation is needed only at the end: even the longest possible array has a sum below 2^53.
   let sum = previous;
   for (let start = 0; start < data.length; start += blockBytes) {

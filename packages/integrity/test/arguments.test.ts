@@ -86,6 +86,14 @@ describe('a frame', () => {
 });
 
 describe('a delivery', () => {
+  it('rejects an input of an unknown type, and an incomplete checkpoint', () => {
+    const options = { epoch: 1, restored: { epoch: 1, ranges: [] } as never };
+    expect(() => new DeliverySender({ ...options, seed: 1 })).toThrow('restored.receiverEpoch is undefined');
+    expect(() => new DeliveryReceiver(options)).toThrow('restored.senderEpoch is undefined');
+    for (const end of [new DeliverySender({ epoch: 1, seed: 1 }), new DeliveryReceiver({ epoch: 1 })])
+      expect(() => end.step({ type: 'recieve', nowMs: 0 } as never)).toThrow(InvalidArgumentError);
+  });
+
   it('rejects blocks that are not byte arrays, and accepts no block of the offer', () => {
     const sender = new DeliverySender({ epoch: 1, seed: 'sender' });
     const receiver = new DeliveryReceiver({ epoch: 1 });

@@ -1,8 +1,14 @@
 /** Options of senders and receivers, with their ranges and validation. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
-import type { RetryBudgetOptions, TimeoutBounds } from './retransmission.js';
-import type { SegmentLimits } from './segment-codec.js';
+import {
+  parseArray,
+  parseBytes,
+  parseChoice,
+  parseInteger,
+  parseKnown,
+  parseNumber,
+  parseObject,
+} from '@synod/core/internal';
 
 /**
  * State that a sender needs to continue its session after a restart. Plain data: store it together with your blocks.
@@ -48,6 +54,19 @@ export interface DeliveryLimits {
   readonly windowBytes?: number;
   /** Maximum number of ranges in a selective acknowledgement, 1 to 4096. Default 256. */
   readonly rangesMax?: number;
+}
+
+/** Limits on retransmissions. */
+export interface RetryBudgetOptions {
+  /**
+   * Retransmissions for each block that is sent, on average: 0 to 100. Default 1, which is enough when half of all
+   * transmissions are lost.
+   */
+  readonly perBlock?: number;
+  /** Retransmissions per second that are always allowed: more than 0, up to 10^6. Default 10. */
+  readonly perSecond?: number;
+  /** Capacity of the token bucket, which limits a burst of retransmissions. At least 1. Default `windowBlocks`. */
+  readonly burst?: number;
 }
 
 /** Options of a {@link DeliverySender}. */
@@ -130,25 +149,12 @@ export interface ReceiverOptions extends DeliveryLimits {
 }
 
 /** Options of a sender with all defaults filled in. */
-export interface SenderSettings extends Required<DeliveryLimits>, TimeoutBounds {
-  readonly epoch: number;
-  readonly firstSequence: number;
-  readonly inFlightBlocks: number;
-  readonly reorderBlocks: number;
-  readonly reorderBlocksMax: number;
-  readonly jitter: number;
-  readonly deadAfterMs: number;
+export type SenderSettings = Required<Omit<SenderOptions, 'seed' | 'restored'>> & {
   readonly retryBudget: Required<RetryBudgetOptions>;
-}
+};
 
 /** Options of a receiver with all defaults filled in. */
-export interface ReceiverSettings extends Required<DeliveryLimits>, SegmentLimits {
-  readonly epoch: number;
-  readonly acknowledgeEvery: number;
-  readonly acknowledgeDelayMs: number;
-  readonly ordered: boolean;
-  readonly selective: boolean;
-}
+export type ReceiverSettings = Required<Omit<ReceiverOptions, 'restored'>>;
 
 const sharedNames = ['epoch', 'restored', 'blockBytesMax', 'windowBlocks', 'windowBytes', 'rangesMax'];
 const senderNames = [
@@ -164,7 +170,7 @@ const windowBlocksMax = 2 ** 20;
 export function parseSenderOptions(options: SenderOptions): SenderSettings {
   parseKnown(options, 'options', [...sharedNames, ...senderNames]);
   const limits = parseLimits(options);
-  const epoch = parseEpoch(options.epoch, options.restored?.epoch);
+  const epoch = parseEpoch(options, ['receiverEpoch', 'acknowledged', 'connection']);
   const { windowBlocks } = limits;
   const reorderBlocks = parseInteger(options.reorderBlocks ?? 3, 'reorderBlocks', 1, windowBlocksMax);
   const timeoutMinMs = parseInteger(options.timeoutMinMs ?? 1000, 'timeoutMinMs', 1);
@@ -205,9 +211,12 @@ export function parseSenderOptions(options: SenderOptions): SenderSettings {
 /** Checks the options of a receiver and fills in the defaults. */
 export function parseReceiverOptions(options: ReceiverOptions): ReceiverSettings {
   parseKnown(options, 'options', [...sharedNames, ...receiverNames]);
+  if (options.restored !== undefined)
+    for (const length of parseArray(options.restored?.ranges, 'restored.ranges'))
+      parseInteger(length, 'a length in restored.ranges', 1, windowBlocksMax);
   return {
     ...parseLimits(options),
-    epoch: parseEpoch(options.epoch, options.restored?.epoch),
+    epoch: parseEpoch(options, ['senderEpoch', 'connection', 'next']),
     acknowledgeEvery: parseInteger(options.acknowledgeEvery ?? 8, 'acknowledgeEvery', 1, windowBlocksMax),
     acknowledgeDelayMs: parseInteger(options.acknowledgeDelayMs ?? 25, 'acknowledgeDelayMs', 0, 10_000),
     ordered: parseChoice(options.ordered ?? true, 'ordered', [true, false]),
@@ -215,12 +224,14 @@ export function parseReceiverOptions(options: ReceiverOptions): ReceiverSettings
   };
 }
 
-/** Checks a time that a caller passed. */
-export function checkTime(nowMs: number): void {
-  if (!Number.isFinite(nowMs) || nowMs < 0)
-    throw new InvalidArgumentError(
-      `nowMs is ${describeValue(nowMs)}: it must be the time of a monotonic clock in ms, 0 or greater`,
-    );
+/** Checks the type, the time and the received bytes of an input. */
+export function checkInput(
+  input: { readonly type: string; readonly nowMs: number; readonly bytes?: Uint8Array },
+  types: readonly string[],
+): void {
+  parseChoice(parseObject(input, 'input').type, 'the type of the input', types);
+  parseNumber(input.nowMs, 'nowMs', 0);
+  if (input.type === 'receive') parseBytes(input.bytes, 'bytes');
 }
 
 function parseLimits(options: DeliveryLimits): Required<DeliveryLimits> {
@@ -234,11 +245,18 @@ function parseLimits(options: DeliveryLimits): Required<DeliveryLimits> {
   };
 }
 
-function parseEpoch(given: number, restored: number | undefined): number {
-  const epoch = parseInteger(given, 'epoch', 1);
-  if (restored !== undefined && restored !== epoch) {
+/** Checks the epoch, and the checkpoint that must match it and have the given numbers. */
+function parseEpoch(
+  { epoch, restored }: SenderOptions | ReceiverOptions,
+  numbers: readonly string[],
+): number {
+  parseInteger(epoch, 'epoch', 1);
+  if (restored === undefined) return epoch;
+  for (const name of numbers)
+    parseInteger(Reflect.get(parseObject(restored, 'restored'), name), `restored.${name}`, 0);
+  if (restored.epoch !== epoch) {
     throw new InvalidArgumentError(
-      `epoch is ${epoch} but restored.epoch is ${restored}: a restored session keeps its epoch; to start a new session, ` +
+      `epoch is ${epoch} but restored.epoch is ${restored.epoch}: a restored session keeps its epoch; to start a new session, ` +
         'omit restored and use a greater epoch',
     );
   }

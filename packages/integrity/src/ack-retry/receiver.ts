@@ -1,9 +1,8 @@
 /** The receiving end: delivers each block once and acknowledges what it has received. */
 
 import type { Bytes } from '@synod/core';
-import { parseBytes, parseObject } from '@synod/core/internal';
 import {
-  checkTime,
+  checkInput,
   parseReceiverOptions,
   type ReceiverCheckpoint,
   type ReceiverOptions,
@@ -14,6 +13,7 @@ import {
   type DataSegment,
   fromSerial,
   type OpenSegment,
+  type ReceiverAnswer,
   type ResetReason,
   type Segment,
   type SegmentToReceiver,
@@ -99,6 +99,7 @@ const acknowledgeEveryInGap = 2;
  */
 const eventsMax = 64;
 
+const inputTypes: readonly ReceiverInput['type'][] = ['receive', 'tick'];
 const noBlock = new Uint8Array(0);
 const nothing: readonly never[] = Object.freeze([]);
 
@@ -123,13 +124,13 @@ export class DeliveryReceiver {
   readonly #sink: SegmentSink<SegmentToReceiver> = {
     onSegment: (segment) => (segment.type === 'data' ? this.#onData(segment) : this.#onOpen(segment)),
     onDamaged: () => {
-      this.#corrupt++;
+      this.#counts.corrupt++;
     },
     onInvalid: (reason) => this.#refuseSegment(reason),
   };
   #nowMs = 0;
   #senderEpoch = 0;
-  #arrivals = new Arrivals(0);
+  #arrivals = new Arrivals(0, 1);
   /** Number of the latest connection. */
   #connection = 0;
   /**
@@ -149,14 +150,16 @@ export class DeliveryReceiver {
   #answer: Segment | undefined;
   #deliver: Bytes[] | undefined;
   #events: ReceiverEvent[] | undefined;
-  #delivered = 0;
-  #duplicates = 0;
-  #outOfOrder = 0;
-  #unheld = 0;
-  #acknowledgements = 0;
-  #corrupt = 0;
-  #refused = 0;
-  #stale = 0;
+  readonly #counts = {
+    delivered: 0,
+    duplicates: 0,
+    outOfOrder: 0,
+    unheld: 0,
+    acknowledgements: 0,
+    corrupt: 0,
+    refused: 0,
+    stale: 0,
+  };
 
   /**
    * @param options - Epoch and limits.
@@ -181,8 +184,7 @@ export class DeliveryReceiver {
    *   that case the state is unchanged.
    */
   step(input: ReceiverInput): void {
-    checkTime(parseObject(input, 'input').nowMs);
-    if (input.type === 'receive') parseBytes(input.bytes, 'bytes');
+    checkInput(input, inputTypes);
     this.#nowMs = Math.max(this.#nowMs, input.nowMs);
     if (input.type === 'receive') readForReceiver(input.bytes, this.#settings, this.#sink);
     if (this.#acknowledgeAtMs !== undefined && this.#nowMs >= this.#acknowledgeAtMs)
@@ -191,21 +193,13 @@ export class DeliveryReceiver {
 
   /** Returns the effects since the last call; `undefined` when there are none. */
   takeEffects(): ReceiverEffects | undefined {
-    const [answer, deliver, events] = [this.#answer, this.#deliver, this.#events];
-    const acknowledgement = this.#mustAcknowledge ? this.#acknowledge() : undefined;
-    if (
-      answer === undefined &&
-      acknowledgement === undefined &&
-      deliver === undefined &&
-      events === undefined
-    )
-      return undefined;
+    const [deliver, events] = [this.#deliver, this.#events];
+    if (!this.#mustAcknowledge && (this.#answer ?? deliver ?? events) === undefined) return undefined;
+    const send = this.#answer === undefined ? [] : [this.#answer];
+    if (this.#mustAcknowledge) send.push(this.#acknowledge());
     this.#answer = undefined;
     this.#deliver = undefined;
     this.#events = undefined;
-    const send: Segment[] = [];
-    if (answer !== undefined) send.push(answer);
-    if (acknowledgement !== undefined) send.push(acknowledgement);
     return { deliver: deliver ?? nothing, send, events: events ?? nothing };
   }
 
@@ -230,21 +224,16 @@ export class DeliveryReceiver {
       next: this.#arrivals.next,
       heldBlocks: this.#arrivals.held,
       heldBytes: this.#arrivals.bytes,
-      delivered: this.#delivered,
-      duplicates: this.#duplicates,
-      outOfOrder: this.#outOfOrder,
-      unheld: this.#unheld,
-      acknowledgements: this.#acknowledgements,
-      corrupt: this.#corrupt,
-      refused: this.#refused,
-      stale: this.#stale,
+      ...this.#counts,
     };
   }
 
   #restore({ senderEpoch, connection, next, ranges }: ReceiverCheckpoint): void {
     this.#senderEpoch = senderEpoch;
     this.#connection = connection;
-    this.#arrivals = new Arrivals(next);
+    // The window may have been larger before the restart.
+    const span = ranges.reduce((sum, length) => sum + length, 0);
+    this.#arrivals = new Arrivals(next, Math.max(span, this.#settings.windowBlocks));
     let sequence = next;
     for (let pair = 0; pair < ranges.length; pair += 2) {
       sequence += ranges[pair] ?? 0;
@@ -288,7 +277,7 @@ export class DeliveryReceiver {
       lost: highest - next - held,
     });
     this.#senderEpoch = epoch;
-    this.#arrivals = new Arrivals(first);
+    this.#arrivals = new Arrivals(first, this.#settings.windowBlocks);
     this.#end = undefined;
   }
 
@@ -317,7 +306,7 @@ export class DeliveryReceiver {
   }
 
   #reset({ epoch, connection }: SegmentToReceiver, reason: ResetReason): void {
-    this.#stale++;
+    this.#counts.stale++;
     const [receiverEpoch, known] = [this.#settings.epoch, this.#connection];
     this.#answer = { type: 'reset', epoch, receiverEpoch, connection, reason, known };
   }
@@ -328,7 +317,7 @@ export class DeliveryReceiver {
       return;
     }
     if (segment.connection < this.#connection) {
-      this.#stale++;
+      this.#counts.stale++;
       return;
     }
     if (segment.connection > this.#connection || !this.#isOpen) {
@@ -341,7 +330,7 @@ export class DeliveryReceiver {
     // detection.
     this.#transmission = Math.max(this.#transmission, fromSerial(segment.transmission, this.#transmission));
     if (sequence < arrivals.next || arrivals.has(sequence)) {
-      this.#duplicates++;
+      this.#counts.duplicates++;
       this.#mustAcknowledge = true;
       return;
     }
@@ -356,9 +345,8 @@ export class DeliveryReceiver {
     // The block fills a gap, at least in part. Acknowledge immediately, because the sender is waiting for this
     // acknowledgement.
     if (arrivals.held > 0) this.#mustAcknowledge = true;
-    arrivals.advance();
     this.#deliverBlock(block);
-    for (let held = arrivals.takeNext(); held !== undefined; held = arrivals.takeNext()) {
+    for (let held = arrivals.advance(); held !== undefined; held = arrivals.advance()) {
       if (this.#settings.ordered) this.#deliverBlock(held);
     }
     this.#count(arrivals.held > 0);
@@ -367,10 +355,10 @@ export class DeliveryReceiver {
   #acceptOutOfOrder(sequence: number, block: Bytes): void {
     const arrivals = this.#arrivals;
     const { selective, ordered, windowBlocks, windowBytes } = this.#settings;
-    this.#outOfOrder++;
+    this.#counts.outOfOrder++;
     const hasRoom = sequence - arrivals.next < windowBlocks && arrivals.bytes + block.length <= windowBytes;
     if (!selective || !hasRoom) {
-      this.#unheld++;
+      this.#counts.unheld++;
       this.#count(true);
       return;
     }
@@ -382,7 +370,7 @@ export class DeliveryReceiver {
   }
 
   #deliverBlock(block: Bytes): void {
-    this.#delivered++;
+    this.#counts.delivered++;
     if (this.#deliver === undefined) this.#deliver = [block];
     else this.#deliver.push(block);
   }
@@ -403,7 +391,7 @@ export class DeliveryReceiver {
   }
 
   #acknowledge(): Segment {
-    this.#acknowledgements++;
+    this.#counts.acknowledgements++;
     this.#clearAcknowledgement();
     return {
       type: 'acknowledgement',
@@ -423,7 +411,7 @@ export class DeliveryReceiver {
   }
 
   #refuseSegment(reason: string): void {
-    this.#refused++;
+    this.#counts.refused++;
     this.#report({ type: 'segmentRefused', reason });
   }
 
@@ -433,116 +421,64 @@ export class DeliveryReceiver {
   }
 }
 
-/** The blocks received beyond `next`, as ranges for a selective acknowledgement. */
-interface ReceivedRanges {
-  readonly ranges: readonly number[];
-  readonly hasMore: boolean;
-}
-
-/**
- * Tracks which blocks a receiver has received out of order and, in an ordered channel, holds the blocks themselves.
- * Stored in a ring buffer that never grows beyond the window.
- */
+/** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
 class Arrivals {
-  #next: number;
-  /** One more than the highest received sequence number. */
-  #highest: number;
-  #blocks: Bytes[] = new Array<Bytes>(16).fill(noBlock);
-  #isReceived = new Uint8Array(16);
-  #held = 0;
-  #bytes = 0;
-
-  constructor(next: number) {
-    this.#next = next;
-    this.#highest = next;
-  }
-
   /** Sequence number of the next block in order. */
-  get next(): number {
-    return this.#next;
-  }
-
+  next: number;
   /** One more than the highest received sequence number. */
-  get highest(): number {
-    return this.#highest;
-  }
-
+  highest: number;
   /** Number of blocks received out of order. */
-  get held(): number {
-    return this.#held;
+  held = 0;
+  /** Total size of these blocks, in bytes. */
+  bytes = 0;
+  /** A ring buffer of `#size` places. */
+  readonly #blocks: (Bytes | undefined)[] = [];
+  readonly #size: number;
+
+  /** @param size - Every held block must be less than this far ahead of `next`. */
+  constructor(next: number, size: number) {
+    this.next = next;
+    this.highest = next;
+    this.#size = size;
   }
 
-  /** Total size of the blocks that are held, in bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** Whether the block with this sequence number was received. The number must be greater than `next`. */
+  /** Whether the block with this sequence number was received. The number must be at least `next`. */
   has(sequence: number): boolean {
-    return sequence < this.#highest && this.#isReceived[sequence % this.#isReceived.length] === 1;
+    return sequence < this.highest && this.#blocks[sequence % this.#size] !== undefined;
   }
 
   /** Stores a block that was received out of order and is not stored yet. */
   hold(sequence: number, block: Bytes): void {
-    while (sequence - this.#next >= this.#isReceived.length) this.#grow();
-    const place = sequence % this.#isReceived.length;
-    this.#isReceived[place] = 1;
-    this.#blocks[place] = block;
-    this.#held++;
-    this.#bytes += block.length;
-    this.#highest = Math.max(this.#highest, sequence + 1);
+    this.#blocks[sequence % this.#size] = block;
+    this.held++;
+    this.bytes += block.length;
+    this.highest = Math.max(this.highest, sequence + 1);
   }
 
-  /** Advances past the next block, which was received in order. */
-  advance(): void {
-    this.#next++;
-    this.#highest = Math.max(this.#highest, this.#next);
-  }
-
-  /**
-   * If the next block in order has already arrived, removes it from the buffer, advances `next` and returns the block.
-   */
-  takeNext(): Bytes | undefined {
-    if (this.#held === 0) return undefined;
-    const place = this.#next % this.#isReceived.length;
-    if (this.#isReceived[place] === 0) return undefined;
-    const block = this.#blocks[place] ?? noBlock;
-    this.#isReceived[place] = 0;
-    this.#blocks[place] = noBlock;
-    this.#held--;
-    this.#bytes -= block.length;
-    this.#next++;
+  /** Advances past the next block. If the block after it has already arrived, removes and returns that one. */
+  advance(): Bytes | undefined {
+    this.highest = Math.max(this.highest, ++this.next);
+    const block = this.held === 0 ? undefined : this.#blocks[this.next % this.#size];
+    if (block === undefined) return undefined;
+    this.#blocks[this.next % this.#size] = undefined;
+    this.held--;
+    this.bytes -= block.length;
     return block;
   }
 
-  /**
-   * Returns the ranges received beyond the next block, in ascending order, as pairs: number of missing blocks, then
-   * number of received blocks.
-   */
-  ranges(most: number): ReceivedRanges {
-    if (this.#held === 0) return { ranges: nothing, hasMore: false };
+  /** Returns up to `most` ranges of the held blocks, for a selective acknowledgement. */
+  ranges(most: number): Pick<ReceiverAnswer, 'ranges' | 'hasMore'> {
+    if (this.held === 0) return { ranges: nothing, hasMore: false };
     const ranges: number[] = [];
-    const room = this.#isReceived.length;
-    let sequence = this.#next;
-    while (sequence < this.#highest) {
+    let sequence = this.next;
+    while (sequence < this.highest) {
       if (ranges.length === 2 * most) return { ranges, hasMore: true };
       const missingFrom = sequence;
-      while (this.#isReceived[sequence % room] === 0) sequence++;
+      while (!this.has(sequence)) sequence++;
       const receivedFrom = sequence;
-      while (sequence < this.#highest && this.#isReceived[sequence % room] === 1) sequence++;
+      while (this.has(sequence)) sequence++;
       ranges.push(receivedFrom - missingFrom, sequence - receivedFrom);
     }
     return { ranges, hasMore: false };
-  }
-
-  #grow(): void {
-    const [blocks, isReceived] = [this.#blocks, this.#isReceived];
-    this.#blocks = new Array<Bytes>(isReceived.length * 2).fill(noBlock);
-    this.#isReceived = new Uint8Array(isReceived.length * 2);
-    for (let sequence = this.#next; sequence < this.#highest; sequence++) {
-      const [old, place] = [sequence % isReceived.length, sequence % this.#isReceived.length];
-      this.#blocks[place] = blocks[old] ?? noBlock;
-      this.#isReceived[place] = isReceived[old] ?? 0;
-    }
   }
 }

@@ -7,7 +7,7 @@ const setting = { nowMs: 0, timeoutMs: 1000, timeoutMaxMs: 60_000, peerDelayMs: 
 function timeouts(timer: RetransmissionTimer, count: number): readonly number[] {
   return Array.from({ length: count }, () => {
     timer.set(setting);
-    timer.expire();
+    timer.expiries++;
     return timer.atMs ?? Number.NaN;
   });
 }

@@ -157,10 +157,10 @@ export function readForReceiver(
 }
 
 /**
- * Decodes the body of a segment of a given type. Returns `undefined` for types that are unknown or meant for the other
+ * Decodes a segment. Returns `undefined` for types that are unknown or meant for the other
  * end.
  */
-type Decode<Accepted> = (type: number, reader: ByteReader, limits: SegmentLimits) => Accepted | undefined;
+type Decode<Accepted> = (reader: ByteReader, limits: SegmentLimits) => Accepted | undefined;
 
 /**
  * Reads all segments in a buffer. Segments whose type is addressed to the other end are skipped without verifying their
@@ -180,39 +180,21 @@ function readSegments<Accepted>(
     const type = bytes[start + frameOverheadBytes] ?? 0;
     const isForThisEnd =
       (decode === decodeForReceiver) === (type === typeNumbers.open || type === typeNumbers.data);
-    if (isForThisEnd) {
-      if (!frameCheckHolds(bytes, start, end)) return sink.onDamaged();
-      readOne(type, payloadOf(bytes, start), limits, sink, decode);
+    if (isForThisEnd && !frameCheckHolds(bytes, start, end)) return sink.onDamaged();
+    let segment: Accepted | undefined;
+    try {
+      if (isForThisEnd) segment = decode(new ByteReader(payloadOf(bytes, start)), limits);
+    } catch (thrown) {
+      if (!isSynodError(thrown)) throw thrown;
+      sink.onInvalid(thrown.message);
     }
+    if (segment !== undefined) sink.onSegment(segment);
     start = end;
   }
 }
 
-function readOne<Accepted>(
-  type: number,
-  payload: Uint8Array,
-  limits: SegmentLimits,
-  sink: SegmentSink<Accepted>,
-  decode: Decode<Accepted>,
-): void {
-  let segment: Accepted | undefined;
-  try {
-    const reader = new ByteReader(payload);
-    reader.u8();
-    segment = decode(type, reader, limits);
-  } catch (thrown) {
-    if (!isSynodError(thrown)) throw thrown;
-    sink.onInvalid(thrown.message);
-    return;
-  }
-  if (segment !== undefined) sink.onSegment(segment);
-}
-
-function decodeForReceiver(
-  type: number,
-  reader: ByteReader,
-  limits: SegmentLimits,
-): SegmentToReceiver | undefined {
+function decodeForReceiver(reader: ByteReader, limits: SegmentLimits): SegmentToReceiver | undefined {
+  const type = reader.u8();
   if (type === typeNumbers.data) return decodeData(reader, limits);
   if (type !== typeNumbers.open) return undefined;
   const open = {
@@ -240,11 +222,8 @@ function decodeData(reader: ByteReader, { blockBytesMax }: SegmentLimits): Segme
   return { type: 'data', epoch, connection, sequence, transmission, isLast, block: reader.raw(length) };
 }
 
-function decodeForSender(
-  type: number,
-  reader: ByteReader,
-  limits: SegmentLimits,
-): SegmentToSender | undefined {
+function decodeForSender(reader: ByteReader, limits: SegmentLimits): SegmentToSender | undefined {
+  const type = reader.u8();
   const isKnown =
     type === typeNumbers.accept || type === typeNumbers.acknowledgement || type === typeNumbers.reset;
   if (!isKnown) return undefined;

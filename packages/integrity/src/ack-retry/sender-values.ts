@@ -166,20 +166,18 @@ export class SenderOutbox {
 
   /** Returns the collected effects and starts with an empty set. */
   take(): SenderEffects | undefined {
-    const [send, acknowledged, refused, events] = [
-      this.#send,
-      this.#acknowledged,
-      this.#refused,
-      this.#events,
-    ];
-    const isEmpty =
-      send === undefined && acknowledged === undefined && refused === undefined && events === undefined;
-    if (isEmpty) return undefined;
+    if ((this.#send ?? this.#acknowledged ?? this.#refused ?? this.#events) === undefined) return undefined;
+    const effects = {
+      send: this.#send ?? nothing,
+      acknowledged: this.#acknowledged,
+      refused: this.#refused ?? nothing,
+      events: this.#events ?? nothing,
+    };
     this.#send = undefined;
     this.#acknowledged = undefined;
     this.#refused = undefined;
     this.#events = undefined;
-    return { send: send ?? nothing, acknowledged, refused: refused ?? nothing, events: events ?? nothing };
+    return effects;
   }
 }
 

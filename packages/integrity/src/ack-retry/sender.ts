@@ -1,8 +1,8 @@
 /** The sending end: holds each block until the receiver has acknowledged it, and retransmits it when necessary. */
 import { Random } from '@synod/core';
-import { parseArray, parseBytes, parseObject } from '@synod/core/internal';
+import { parseArray, parseBytes } from '@synod/core/internal';
 import {
-  checkTime,
+  checkInput,
   parseSenderOptions,
   type SenderCheckpoint,
   type SenderOptions,
@@ -41,6 +41,15 @@ const randomConnections = 0x10000;
  */
 const deathTimeouts = 3;
 
+const inputTypes: readonly SenderInput['type'][] = [
+  'offer',
+  'receive',
+  'tick',
+  'connect',
+  'disconnect',
+  'finish',
+];
+
 /**
  * Delivers blocks exactly once and in order over a link that loses, duplicates, reorders and corrupts data, as long as
  * both ends keep their state.
@@ -70,7 +79,7 @@ export class DeliverySender {
   readonly #sink: SegmentSink<SegmentToSender> = {
     onSegment: (segment) => this.#onSegment(segment),
     onDamaged: () => {
-      this.#corrupt++;
+      this.#counts.corrupt++;
     },
     onInvalid: (reason) => this.#refuseSegment(reason),
   };
@@ -84,11 +93,7 @@ export class DeliverySender {
   #isFinished = false;
   #isFinishReported = false;
   #isOfferPending = false;
-  #timeouts = 0;
-  #acknowledgements = 0;
-  #corrupt = 0;
-  #refused = 0;
-  #stale = 0;
+  readonly #counts = { timeouts: 0, acknowledgements: 0, corrupt: 0, refused: 0, stale: 0 };
 
   /**
    * @param options - Epoch and limits.
@@ -142,8 +147,7 @@ export class DeliverySender {
    *   In that case the state is unchanged.
    */
   step(input: SenderInput): void {
-    checkTime(parseObject(input, 'input').nowMs);
-    if (input.type === 'receive') parseBytes(input.bytes, 'bytes');
+    checkInput(input, inputTypes);
     if (input.type === 'offer')
       for (const block of parseArray(input.blocks, 'blocks')) parseBytes(block, 'a block');
     this.#nowMs = Math.max(this.#nowMs, input.nowMs);
@@ -162,7 +166,7 @@ export class DeliverySender {
         break;
       case 'disconnect':
         if (this.#state !== 'lost') this.#state = 'disconnected';
-        this.#timer.stop();
+        this.#timer.atMs = undefined;
         break;
       case 'finish':
         this.#isFinished = true;
@@ -189,7 +193,7 @@ export class DeliverySender {
 
   /** Returns the status. */
   status(): SenderStatus {
-    const { base, end, bytes, inFlight, sent, retransmitted, needless, reorderBlocks } = this.#sending;
+    const { base, end, bytes, inFlight, reorderBlocks } = this.#sending;
     return {
       state: this.#state,
       epoch: this.#settings.epoch,
@@ -199,19 +203,13 @@ export class DeliverySender {
       heldBlocks: end - base,
       heldBytes: bytes,
       inFlight,
-      sent,
-      retransmitted,
-      needless,
-      timeouts: this.#timeouts,
-      acknowledgements: this.#acknowledgements,
-      corrupt: this.#corrupt,
-      refused: this.#refused,
-      stale: this.#stale,
+      ...this.#sending.counts,
+      ...this.#counts,
       smoothedRoundTripMs: this.#roundTrip.smoothedMs,
       roundTripVariationMs: this.#roundTrip.variationMs,
       timeoutMs: this.#roundTrip.timeoutMs,
       reorderBlocks,
-      retryTokens: Math.floor(this.#sending.retryTokens),
+      retryTokens: Math.floor(this.#sending.budget.tokens),
     };
   }
 
@@ -222,11 +220,11 @@ export class DeliverySender {
       return;
     }
     this.#isOfferPending ||= refusal.code === 'WINDOW_FULL';
-    this.#outbox.refuse(refusal);
+    this.#outbox.refuse({ ...refusal, blocks });
   }
 
   /** Returns why blocks are refused, or `undefined` when they are accepted. An offer is refused as a whole. */
-  #refusalOf(blocks: readonly Uint8Array[]): OfferRefusal | undefined {
+  #refusalOf(blocks: readonly Uint8Array[]): Omit<OfferRefusal, 'blocks'> | undefined {
     const { blockBytesMax, windowBlocks, windowBytes } = this.#settings;
     const { freeBlocks, freeBytes } = this;
     let bytes = 0;
@@ -236,29 +234,24 @@ export class DeliverySender {
       largest = Math.max(largest, block.length);
     }
     if (this.#state === 'lost')
-      return {
-        code: 'SESSION_LOST',
-        message: 'the session is lost: create a sender with a greater epoch',
-        blocks,
-      };
+      return { code: 'SESSION_LOST', message: 'the session is lost: create a sender with a greater epoch' };
     if (this.#isFinished)
       return {
         code: 'FINISHED',
         message: 'the sender is finished: offer all blocks before the "finish" input',
-        blocks,
       };
     if (largest > blockBytesMax) {
       const message = `a block has ${largest} bytes: at most ${blockBytesMax} (blockBytesMax) are allowed`;
-      return { code: 'TOO_LARGE', message, blocks };
+      return { code: 'TOO_LARGE', message };
     }
     const offered = `${blocks.length} blocks of ${bytes} bytes are offered`;
     if (blocks.length > windowBlocks || bytes > windowBytes) {
       const message = `${offered} at once: the window has room for ${windowBlocks} blocks and ${windowBytes} bytes`;
-      return { code: 'TOO_LARGE', message, blocks };
+      return { code: 'TOO_LARGE', message };
     }
     if (blocks.length <= freeBlocks && bytes <= freeBytes) return undefined;
     const message = `${offered}: there is room for ${freeBlocks} blocks and ${freeBytes} bytes; wait for the "writable" event`;
-    return { code: 'WINDOW_FULL', message, blocks };
+    return { code: 'WINDOW_FULL', message };
   }
 
   #connect(): void {
@@ -267,7 +260,7 @@ export class DeliverySender {
     const count = Math.floor(this.#connection / randomConnections) + 1;
     this.#connection = count * randomConnections + this.#random.integer(0, randomConnections);
     this.#silentSinceMs = this.#nowMs;
-    this.#timer.resetBackoff();
+    this.#timer.expiries = 0;
     this.#sendOpen();
   }
 
@@ -288,27 +281,17 @@ export class DeliverySender {
   #onSegment(segment: SegmentToSender): void {
     const isOfOtherSession =
       segment.epoch !== this.#settings.epoch || this.#state === 'lost' || this.#state === 'disconnected';
-    if (isOfOtherSession) {
-      this.#stale++;
-      return;
-    }
-    switch (segment.type) {
-      case 'accept':
-        this.#onAccept(segment);
-        return;
-      case 'acknowledgement':
-        this.#onAcknowledgement(segment);
-        return;
-      case 'reset':
-        this.#onReset(segment);
-    }
+    if (isOfOtherSession) this.#counts.stale++;
+    else if (segment.type === 'accept') this.#onAccept(segment);
+    else if (segment.type === 'acknowledgement') this.#onAcknowledgement(segment);
+    else this.#onReset(segment);
   }
 
   #onAccept(segment: AcceptSegment): void {
     const { receiverEpoch, ranges } = segment;
     const isOld = segment.connection !== this.#connection || receiverEpoch < this.#receiverEpoch;
     if (this.#state !== 'opening' || isOld) {
-      this.#stale++;
+      this.#counts.stale++;
       return;
     }
     const { base } = this.#sending;
@@ -330,8 +313,8 @@ export class DeliverySender {
     this.#receiverEpoch = receiverEpoch;
     this.#peerDelayMs = Math.min(segment.acknowledgeDelayMs, this.#settings.timeoutMaxMs);
     this.#state = 'open';
-    this.#timer.resetBackoff();
-    this.#timer.stop();
+    this.#timer.expiries = 0;
+    this.#timer.atMs = undefined;
     this.#sending.restart({ next, ranges }, segment);
     this.#outbox.report({ type: 'opened', receiverEpoch, next, resumed });
     this.#reportProgress();
@@ -339,7 +322,7 @@ export class DeliverySender {
 
   #onReset({ connection, receiverEpoch, reason, known }: ResetSegment): void {
     if (connection !== this.#connection) {
-      this.#stale++;
+      this.#counts.stale++;
     } else if (reason === 'reopen') {
       this.#connection = Math.max(connection, known);
       this.#connect();
@@ -354,14 +337,14 @@ export class DeliverySender {
     const { base, transmission } = this.#sending;
     const next = fromSerial(segment.next, base);
     if (segment.receiverEpoch !== this.#receiverEpoch || next < base || this.#state === 'opening') {
-      this.#stale++;
+      this.#counts.stale++;
       return;
     }
     if (!this.#isPlausible(next, segment.ranges)) return;
     if (segment.connection !== this.#connection || this.#state !== 'open') {
       // This acknowledgement is from an earlier connection. Its ranges may be outdated, because the receiver may have
       // lost out-of-order blocks in a restart. The cumulative acknowledgement stays valid.
-      this.#stale++;
+      this.#counts.stale++;
       this.#sending.advanceTo(next);
       this.#reportProgress();
       return;
@@ -371,14 +354,14 @@ export class DeliverySender {
       this.#refuseSegment(`transmission ${arrived} is acknowledged, but only ${transmission} were sent`);
       return;
     }
-    this.#acknowledgements++;
+    this.#counts.acknowledgements++;
     this.#silentSinceMs = this.#nowMs;
     const { ranges, hasMore } = segment;
     const overdueMs = this.#nowMs - this.#roundTrip.longestMs - this.#peerDelayMs;
-    const { isNew, sentAtMs } = this.#sending.acknowledge({ next, ranges, hasMore, arrived, overdueMs });
-    if (sentAtMs !== undefined) {
-      this.#roundTrip.sample(this.#nowMs - sentAtMs);
-      this.#timer.resetBackoff();
+    const { isNew, sample } = this.#sending.acknowledge({ next, ranges, hasMore, arrived, overdueMs });
+    if (sample !== undefined) {
+      this.#roundTrip.sample(this.#nowMs - sample.sentAtMs);
+      this.#timer.expiries = 0;
     }
     if (isNew) this.#setTimer();
     this.#reportProgress();
@@ -391,12 +374,12 @@ export class DeliverySender {
   }
 
   #timeOut(): void {
-    this.#timeouts++;
-    this.#timer.expire();
+    this.#counts.timeouts++;
+    this.#timer.expiries++;
     const silentMs = this.#nowMs - this.#silentSinceMs;
     if (silentMs >= this.#settings.deadAfterMs && this.#timer.expiries >= deathTimeouts) {
       this.#state = 'dead';
-      this.#timer.stop();
+      this.#timer.atMs = undefined;
       this.#outbox.report({ type: 'peerDead', silentMs });
       return;
     }
@@ -414,7 +397,7 @@ export class DeliverySender {
     const sending = this.#sending;
     sending.sendAllowed(this.#nowMs, this.#connection, this.#isFinished);
     if (sending.inFlight === 0) {
-      this.#timer.stop();
+      this.#timer.atMs = undefined;
     } else if (this.#timer.atMs === undefined) {
       // Start measuring the peer's silence now. Nothing was in flight before, so no answer was expected.
       this.#silentSinceMs = this.#nowMs;
@@ -447,12 +430,12 @@ export class DeliverySender {
 
   #lose(reason: string): void {
     this.#state = 'lost';
-    this.#timer.stop();
+    this.#timer.atMs = undefined;
     this.#outbox.report({ type: 'sessionLost', acknowledged: this.#sending.base, reason });
   }
 
   #refuseSegment(reason: string): void {
-    this.#refused++;
+    this.#counts.refused++;
     this.#outbox.report({ type: 'segmentRefused', reason });
   }
 }

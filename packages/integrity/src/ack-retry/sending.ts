@@ -6,10 +6,34 @@
  * retransmission timer expires.
  */
 import type { SenderSettings } from './options.js';
-import { Outstanding } from './outstanding.js';
 import { RetryBudget } from './retransmission.js';
 import { toSerial } from './segments.js';
 import type { SenderOutbox } from './sender-values.js';
+
+/**
+ * A block that the sender holds. A selectively acknowledged block is kept until all blocks before it are acknowledged,
+ * too, because until then the receiver may discard it (RFC 2018 section 8).
+ */
+interface HeldBlock {
+  readonly block: Uint8Array;
+  state: 'offered' | 'inFlight' | 'lost' | 'received';
+  /** Number of times that the block was sent. */
+  tries: number;
+  /** Number and time of its latest transmission. */
+  transmission: number;
+  sentAtMs: number;
+}
+
+/** What an acknowledgement means for the retransmission timer. */
+interface Acknowledged {
+  /** Whether it covered blocks that were not acknowledged before. */
+  isNew: boolean;
+  /**
+   * The latest of these blocks that was sent only once, for measuring the round trip. For retransmitted blocks it is
+   * unknown which transmission was acknowledged (Karn's algorithm).
+   */
+  sample: HeldBlock | undefined;
+}
 
 /** The receive window of the peer. */
 interface PeerWindow {
@@ -35,14 +59,26 @@ interface AcknowledgedBlocks {
 
 /** The unacknowledged blocks of one sender. */
 export class Sending {
+  /** Sequence number of the oldest unacknowledged block. */
+  base: number;
+  /** Sequence number that the next offered block will have. */
+  end: number;
+  /** Total size of all held blocks, in bytes. */
+  bytes = 0;
+  /** Number of blocks in flight. */
+  inFlight = 0;
+  /** An unacknowledged block is considered lost once this many later transmissions have arrived. */
+  reorderBlocks: number;
+  readonly budget: RetryBudget;
+  readonly counts = { sent: 0, retransmitted: 0, needless: 0 };
   readonly #settings: SenderSettings;
   readonly #outbox: SenderOutbox;
   /**
    * Whether the sender was restored from a checkpoint. Then the receiver may have blocks that this run has not sent.
    */
   readonly #isRestored: boolean;
-  readonly #outstanding: Outstanding;
-  readonly #budget: RetryBudget;
+  /** The blocks from `base` to `end` - 1, in a ring buffer of the size of the window. */
+  readonly #held: (HeldBlock | undefined)[] = [];
   /**
    * Sequence numbers in the order of their transmissions. The number of a transmission is its position, counted from 1.
    */
@@ -57,7 +93,6 @@ export class Sending {
   #sentBytes = 0;
   /** The highest transmission number that the receiver has acknowledged. */
   #arrived = 0;
-  #reorderBlocks: number;
   /**
    * The block that was retransmitted after a timeout. If this retransmission turns out to be unnecessary, it is not
    * taken as evidence of reordering.
@@ -65,39 +100,17 @@ export class Sending {
   #timedOutBlock: number | undefined;
   #peer: PeerWindow = { windowBlocks: 1, windowBytes: 0, selective: true };
   #isBudgetSpent = false;
-  sent = 0;
-  retransmitted = 0;
-  needless = 0;
 
   constructor(settings: SenderSettings, outbox: SenderOutbox, isRestored: boolean) {
     this.#settings = settings;
     this.#outbox = outbox;
     this.#isRestored = isRestored;
-    this.#outstanding = new Outstanding(settings.firstSequence);
-    this.#budget = new RetryBudget(settings.retryBudget);
+    this.base = settings.firstSequence;
+    this.end = settings.firstSequence;
+    this.budget = new RetryBudget(settings.retryBudget);
     this.#next = settings.firstSequence;
     this.#sentEnd = settings.firstSequence;
-    this.#reorderBlocks = settings.reorderBlocks;
-  }
-
-  /** Sequence number of the oldest unacknowledged block. */
-  get base(): number {
-    return this.#outstanding.base;
-  }
-
-  /** Sequence number that the next offered block will have. */
-  get end(): number {
-    return this.#outstanding.end;
-  }
-
-  /** Total size of all held blocks, in bytes. */
-  get bytes(): number {
-    return this.#outstanding.bytes;
-  }
-
-  /** Number of blocks in flight. */
-  get inFlight(): number {
-    return this.#outstanding.inFlightBlocks;
+    this.reorderBlocks = settings.reorderBlocks;
   }
 
   /** Number of the latest transmission. */
@@ -105,27 +118,28 @@ export class Sending {
     return this.#transmissions.pushed;
   }
 
-  /**
-   * Current reordering threshold: an unacknowledged block is considered lost once this many later transmissions have
-   * arrived.
-   */
-  get reorderBlocks(): number {
-    return this.#reorderBlocks;
-  }
-
-  /** Number of retransmissions that the budget allows. */
-  get retryTokens(): number {
-    return this.#budget.tokens;
-  }
-
   /** If a retransmission is waiting for the retry budget, returns the time at which it can be sent. */
   budgetAtMs(nowMs: number): number | undefined {
-    return this.#isBudgetSpent ? this.#budget.nextAtMs(nowMs) : undefined;
+    return this.#isBudgetSpent ? this.budget.nextAtMs(nowMs) : undefined;
   }
 
   /** Holds a block until it is acknowledged. */
   push(block: Uint8Array): void {
-    this.#outstanding.push(block);
+    const held: HeldBlock = { block, state: 'offered', tries: 0, transmission: 0, sentAtMs: 0 };
+    this.#held[this.end++ % this.#settings.windowBlocks] = held;
+    this.bytes += block.length;
+  }
+
+  #at(sequence: number): HeldBlock | undefined {
+    const isHeld = sequence >= this.base && sequence < this.end;
+    return isHeld ? this.#held[sequence % this.#settings.windowBlocks] : undefined;
+  }
+
+  #mark(sequence: number, state: HeldBlock['state']): void {
+    const held = this.#at(sequence);
+    if (held === undefined) return;
+    this.inFlight += Number(state === 'inFlight') - Number(held.state === 'inFlight');
+    held.state = state;
   }
 
   /**
@@ -156,7 +170,7 @@ export class Sending {
       const receivedEnd = receivedFrom + (ranges[pair + 1] ?? 0);
       this.#markMissing(sequence, receivedFrom);
       for (let block = receivedFrom; block < Math.min(receivedEnd, this.end); block++)
-        this.#outstanding.markReceived(block);
+        this.#mark(block, 'received');
       sequence = receivedEnd;
     }
     this.#markMissing(sequence, this.end);
@@ -169,19 +183,19 @@ export class Sending {
   #markMissing(from: number, end: number): void {
     for (let sequence = from; sequence < Math.min(end, this.end); sequence++) {
       if (sequence < this.#next) this.#lose(sequence);
-      else this.#outstanding.markOffered(sequence);
+      else this.#mark(sequence, 'offered');
     }
   }
 
   #lose(sequence: number): void {
-    this.#outstanding.markLost(sequence);
+    this.#mark(sequence, 'lost');
     this.#lost.push(sequence);
   }
 
   /** Handles an acknowledgement of the current connection. Returns data for the round-trip measurement. */
   acknowledge(received: AcknowledgedBlocks): Acknowledged {
     const { next, ranges, hasMore, arrived, overdueMs } = received;
-    const acknowledged = new Acknowledged();
+    const acknowledged: Acknowledged = { isNew: false, sample: undefined };
     this.#acknowledgeAll(this.base, next, arrived, acknowledged);
     let sequence = next;
     for (let pair = 0; pair < ranges.length; pair += 2) {
@@ -198,27 +212,27 @@ export class Sending {
   }
 
   #acknowledgeAll(from: number, end: number, arrived: number, acknowledged: Acknowledged): void {
-    const outstanding = this.#outstanding;
-    for (let sequence = from; sequence < Math.min(end, outstanding.end); sequence++) {
-      if (outstanding.state(sequence) === 'received') continue;
-      const tries = outstanding.tries(sequence);
-      const transmission = outstanding.transmission(sequence);
+    for (let sequence = from; sequence < Math.min(end, this.end); sequence++) {
+      const held = this.#at(sequence);
+      if (held === undefined || held.state === 'received') continue;
+      const { tries, transmission } = held;
       // The block was acknowledged before its retransmission arrived, so an earlier transmission was late, not lost.
       if (tries > 1 && transmission > arrived) this.#onSpuriousRetransmission(sequence);
-      acknowledged.add(tries, transmission, outstanding.sentAtMs(sequence));
-      outstanding.markReceived(sequence);
+      if (tries === 1 && transmission > (acknowledged.sample?.transmission ?? 0)) acknowledged.sample = held;
+      acknowledged.isNew = true;
+      this.#mark(sequence, 'received');
     }
   }
 
   #onSpuriousRetransmission(sequence: number): void {
-    this.needless++;
+    this.counts.needless++;
     const { reorderBlocksMax } = this.#settings;
     // Go-back-N retransmits many blocks that were not lost, so in that mode an unnecessary retransmission is no
     // evidence of reordering.
     const indicatesReordering = this.#peer.selective && sequence !== this.#timedOutBlock;
-    if (this.#reorderBlocks === reorderBlocksMax || !indicatesReordering) return;
-    this.#reorderBlocks = Math.min(reorderBlocksMax, this.#reorderBlocks * 2);
-    this.#outbox.report({ type: 'needlessRetransmission', sequence, reorderBlocks: this.#reorderBlocks });
+    if (this.reorderBlocks === reorderBlocksMax || !indicatesReordering) return;
+    this.reorderBlocks = Math.min(reorderBlocksMax, this.reorderBlocks * 2);
+    this.#outbox.report({ type: 'needlessRetransmission', sequence, reorderBlocks: this.reorderBlocks });
   }
 
   /**
@@ -228,22 +242,19 @@ export class Sending {
    * for their ranges.
    */
   #findLost(knownEnd: number, overdueMs: number): void {
-    const [flights, outstanding] = [this.#transmissions, this.#outstanding];
+    const flights = this.#transmissions;
     // Lower the threshold if so few blocks are outstanding that it could never be reached ("early retransmit", RFC
     // 5827).
-    const reorderBlocks = Math.min(this.#reorderBlocks, Math.max(1, this.#next - this.base - 1));
+    const reorderBlocks = Math.min(this.reorderBlocks, Math.max(1, this.#next - this.base - 1));
     let found = 0;
-    for (; flights.length > 0; flights.shift()) {
+    for (; flights.length > 0; flights.taken++) {
       const transmission = flights.taken + 1;
       const sequence = flights.oldest;
-      const isInFlight =
-        sequence < outstanding.end &&
-        outstanding.state(sequence) === 'inFlight' &&
-        outstanding.transmission(sequence) === transmission;
-      if (!isInFlight) continue;
+      const held = this.#at(sequence);
+      if (held?.state !== 'inFlight' || held.transmission !== transmission) continue;
       const isOvertaken =
         transmission + reorderBlocks <= this.#arrived ||
-        (transmission < this.#arrived && outstanding.sentAtMs(sequence) <= overdueMs);
+        (transmission < this.#arrived && held.sentAtMs <= overdueMs);
       if (!isOvertaken || sequence >= knownEnd) break;
       this.#lose(sequence);
       found++;
@@ -262,13 +273,17 @@ export class Sending {
 
   /** Removes all blocks before a sequence number, because they are delivered. */
   advanceTo(next: number): void {
-    const outstanding = this.#outstanding;
-    if (next <= outstanding.base) return;
-    while (outstanding.base < Math.min(next, outstanding.end)) {
-      if (outstanding.base < this.#next) this.#sentBytes -= outstanding.block(outstanding.base).length;
-      outstanding.dropBase();
+    if (next <= this.base) return;
+    for (; this.base < Math.min(next, this.end); this.base++) {
+      const length = this.#at(this.base)?.block.length ?? 0;
+      if (this.base < this.#next) this.#sentBytes -= length;
+      this.bytes -= length;
+      this.#mark(this.base, 'received');
+      this.#held[this.base % this.#settings.windowBlocks] = undefined;
     }
-    if (next > outstanding.base) outstanding.jumpTo(next);
+    // The receiver of a restored sender may have blocks that were not offered again yet.
+    this.base = next;
+    this.end = Math.max(this.end, next);
     this.#next = Math.max(this.#next, next);
     this.#sentEnd = Math.max(this.#sentEnd, next);
     this.#outbox.acknowledge(next);
@@ -279,87 +294,74 @@ export class Sending {
    * initial value.
    */
   loseOldest(): void {
-    this.#reorderBlocks = this.#settings.reorderBlocks;
+    this.reorderBlocks = this.#settings.reorderBlocks;
     // With selective acknowledgements, one retransmission is enough: its acknowledgement shows which other blocks are
     // lost.
-    const sequence = this.#outstanding.oldestInFlight();
-    this.#timedOutBlock = sequence;
-    if (sequence === undefined) return;
+    let sequence = this.base;
+    while (sequence < this.end && this.#at(sequence)?.state !== 'inFlight') sequence++;
+    this.#timedOutBlock = sequence < this.end ? sequence : undefined;
+    if (sequence === this.end) return;
     if (this.#peer.selective) this.#lose(sequence);
     else this.#goBack();
   }
 
   /** Sends lost blocks first, then new ones, as far as the windows of both ends and the retry budget allow. */
   sendAllowed(nowMs: number, connection: number, isFinished: boolean): void {
-    const [outstanding, peer] = [this.#outstanding, this.#peer];
+    const peer = this.#peer;
     this.#retransmitLost(nowMs, connection, isFinished);
-    while (outstanding.inFlightBlocks < this.#settings.inFlightBlocks && this.#next < outstanding.end) {
+    while (this.inFlight < this.#settings.inFlightBlocks) {
       const sequence = this.#next;
-      const sentBytes = this.#sentBytes + outstanding.block(sequence).length;
-      const fits = sequence - outstanding.base < peer.windowBlocks && sentBytes <= peer.windowBytes;
+      const held = this.#at(sequence);
+      if (held === undefined) break;
+      const sentBytes = this.#sentBytes + held.block.length;
+      const fits = sequence - this.base < peer.windowBlocks && sentBytes <= peer.windowBytes;
       // The oldest unacknowledged block needs no room in the window, because the receiver delivers it without buffering
       // it.
-      if (!fits && sequence !== outstanding.base) break;
+      if (!fits && sequence !== this.base) break;
       this.#next++;
       this.#sentBytes = sentBytes;
       // The receiver may have received this block before this sender restarted.
-      if (outstanding.state(sequence) === 'received') continue;
+      if (held.state === 'received') continue;
       this.#sentEnd = Math.max(this.#sentEnd, this.#next);
-      this.#budget.earn();
-      this.#transmit(sequence, nowMs, connection, isFinished);
+      this.budget.earn();
+      this.#transmit(sequence, held, nowMs, connection, isFinished);
     }
   }
 
   #retransmitLost(nowMs: number, connection: number, isFinished: boolean): void {
-    const [outstanding, lost] = [this.#outstanding, this.#lost];
+    const lost = this.#lost;
     const wasBudgetSpent = this.#isBudgetSpent;
     this.#isBudgetSpent = false;
-    for (; lost.length > 0 && outstanding.inFlightBlocks < this.#settings.inFlightBlocks; lost.shift()) {
+    for (; lost.length > 0 && this.inFlight < this.#settings.inFlightBlocks; lost.taken++) {
       const sequence = lost.oldest;
-      if (outstanding.state(sequence) !== 'lost') continue;
-      if (!this.#budget.spend(nowMs)) {
+      const held = this.#at(sequence);
+      if (held?.state !== 'lost') continue;
+      if (!this.budget.spend(nowMs)) {
         this.#isBudgetSpent = true;
         if (!wasBudgetSpent) this.#outbox.report({ type: 'budgetSpent', waiting: lost.length });
         return;
       }
-      this.retransmitted++;
-      this.#transmit(sequence, nowMs, connection, isFinished);
+      this.counts.retransmitted++;
+      this.#transmit(sequence, held, nowMs, connection, isFinished);
     }
   }
 
-  #transmit(sequence: number, nowMs: number, connection: number, isFinished: boolean): void {
-    const outstanding = this.#outstanding;
+  #transmit(sequence: number, held: HeldBlock, nowMs: number, connection: number, isFinished: boolean): void {
     this.#transmissions.push(sequence);
-    const transmission = this.#transmissions.pushed;
-    outstanding.markSent(sequence, transmission, nowMs);
-    this.sent++;
+    this.#mark(sequence, 'inFlight');
+    held.tries++;
+    held.transmission = this.transmission;
+    held.sentAtMs = nowMs;
+    this.counts.sent++;
     this.#outbox.send({
       type: 'data',
       epoch: this.#settings.epoch,
       connection,
       sequence: toSerial(sequence),
-      transmission: toSerial(transmission),
-      isLast: isFinished && sequence + 1 === outstanding.end,
-      block: outstanding.block(sequence),
+      transmission: toSerial(held.transmission),
+      isLast: isFinished && sequence + 1 === this.end,
+      block: held.block,
     });
-  }
-}
-
-/** Whether an acknowledgement covered new blocks, and data for the round-trip measurement. */
-class Acknowledged {
-  isNew = false;
-  /**
-   * Send time of the latest newly acknowledged block that was sent only once. For retransmitted blocks it is unknown
-   * which transmission was acknowledged (Karn's algorithm).
-   */
-  sentAtMs: number | undefined;
-  #transmission = 0;
-
-  add(tries: number, transmission: number, sentAtMs: number): void {
-    this.isNew = true;
-    if (tries !== 1 || transmission <= this.#transmission) return;
-    this.#transmission = transmission;
-    this.sentAtMs = sentAtMs;
   }
 }
 
@@ -369,51 +371,36 @@ class Acknowledged {
  */
 class NumberQueue {
   #ring = new Float64Array(16);
-  #taken = 0;
-  #pushed = 0;
+  /** Total number of elements removed so far, which is also the position of the oldest queued one. */
+  taken = 0;
+  /** Total number of elements pushed so far. */
+  pushed = 0;
 
   /** Number of queued elements. */
   get length(): number {
-    return this.#pushed - this.#taken;
-  }
-
-  /** Total number of elements pushed so far. */
-  get pushed(): number {
-    return this.#pushed;
-  }
-
-  /** Total number of elements removed so far, which is also the position of the oldest queued one. */
-  get taken(): number {
-    return this.#taken;
+    return this.pushed - this.taken;
   }
 
   /** The oldest number; 0 when the queue is empty. */
   get oldest(): number {
-    return this.#ring[this.#taken % this.#ring.length] ?? 0;
+    return this.#ring[this.taken % this.#ring.length] ?? 0;
   }
 
   /** Adds a number at the end. */
   push(number: number): void {
     if (this.length === this.#ring.length) this.#grow();
-    this.#ring[this.#pushed % this.#ring.length] = number;
-    this.#pushed++;
-  }
-
-  /** Removes and returns the oldest number. */
-  shift(): number {
-    const { oldest } = this;
-    if (this.#taken < this.#pushed) this.#taken++;
-    return oldest;
+    this.#ring[this.pushed % this.#ring.length] = number;
+    this.pushed++;
   }
 
   /** Removes all numbers. */
   clear(): void {
-    this.#taken = this.#pushed;
+    this.taken = this.pushed;
   }
 
   #grow(): void {
     const grown = new Float64Array(this.#ring.length * 2);
-    for (let place = this.#taken; place < this.#pushed; place++) {
+    for (let place = this.taken; place < this.pushed; place++) {
       grown[place % grown.length] = this.#ring[place % this.#ring.length] ?? 0;
     }
     this.#ring = grown;
