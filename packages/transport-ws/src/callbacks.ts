@@ -25,7 +25,7 @@ import {
   parseObject,
   timerDelayMs,
 } from '@synod/core/internal';
-import type { TransportEvent } from './events.js';
+import { ThrottledCounts, type TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
 
 /** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
@@ -37,16 +37,27 @@ export interface TransportCallbacks extends Partial<TransportHandler> {
   onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
 }
 
-/**
- * Minimum time between two failure reports for the same callback. Without it, a callback could cause a report for every
- * payload.
- */
-const reportIntervalMs = 1000;
-
-interface LastReport {
-  readonly atMs: number;
-  readonly failures: number;
+/** A call as passed to its handler. */
+export interface IncomingCall {
+  /** The calling node. */
+  readonly from: NodeId;
+  /** Name of the called method. */
+  readonly method: string;
+  /** The caller's data. The handler may keep and change it. */
+  readonly payload: Uint8Array<ArrayBuffer>;
+  /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
+  readonly deadline: number;
+  /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
+  readonly signal: AbortSignal;
 }
+
+/**
+ * Handles calls of one method. If it returns nothing, the reply is empty. If it throws a `SynodError`, the caller
+ * receives its code and effect. If it throws anything else, or returns a value that is not a `Uint8Array`, the caller
+ * receives `HANDLER_FAILED` with effect `unknown`.
+ */
+// biome-ignore lint/suspicious/noConfusingVoidType: async functions without a return statement give Promise<void>.
+export type CallHandler = (call: IncomingCall) => Uint8Array | void | Promise<Uint8Array | void>;
 
 /** The user's callbacks of one transport. */
 export class Callbacks {
@@ -57,8 +68,7 @@ export class Callbacks {
   /** Number of failures so far. */
   failures = 0;
   readonly #hasListener: boolean;
-  readonly #failuresOf = new Map<string, number>();
-  readonly #lastReports = new Map<string, LastReport>();
+  readonly #reports = new ThrottledCounts<string>();
 
   /**
    * @param onEvent - The user's listener.
@@ -73,13 +83,8 @@ export class Callbacks {
 
   #onFailure({ callback, reason }: CallbackFailure): void {
     this.failures++;
-    const failures = (this.#failuresOf.get(callback) ?? 0) + 1;
-    this.#failuresOf.set(callback, failures);
-    const last = this.#lastReports.get(callback);
-    const atMs = performance.now();
-    if (last !== undefined && atMs - last.atMs < reportIntervalMs) return;
-    this.#lastReports.set(callback, { atMs, failures });
-    const times = failures - (last?.failures ?? 0);
+    const times = this.#reports.add(callback, performance.now());
+    if (times === 0) return;
     if (this.#hasListener && callback !== 'onEvent')
       this.onEvent({ type: 'callbackFailed', callback, reason: printable(reason), times });
     else warn(`${callback} of a WebSocket transport failed: ${printable(reason)}`);
@@ -251,16 +256,7 @@ export function createGuardedController(guard: CallbackGuard): AbortController {
  */
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal === undefined) return;
-  const given: unknown = signal;
-  const isSignal =
-    typeof given === 'object' &&
-    given !== null &&
-    'aborted' in given &&
-    typeof given.aborted === 'boolean' &&
-    'addEventListener' in given &&
-    typeof given.addEventListener === 'function' &&
-    'removeEventListener' in given &&
-    typeof given.removeEventListener === 'function';
-  if (!isSignal)
-    throw new InvalidArgumentError(`signal is ${describeValue(given)}: it must be an AbortSignal`);
+  const methods = [signal?.addEventListener, signal?.removeEventListener];
+  if (typeof signal?.aborted !== 'boolean' || methods.some((method) => typeof method !== 'function'))
+    throw new InvalidArgumentError(`signal is ${describeValue(signal)}: it must be an AbortSignal`);
 }

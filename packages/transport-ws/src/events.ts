@@ -93,3 +93,19 @@ export type TransportEvent =
    * statistics hold the exact counts.
    */
   | { readonly type: 'dropped'; readonly peer: NodeId; readonly lane: Lane; readonly reason: DropReason };
+
+/** Limits the events of each kind to one per second, so that a flood of failures does not cause a flood of events. */
+export class ThrottledCounts<Kind> {
+  readonly #byKind = new Map<Kind, { readonly reportedAtMs: number; unreported: number }>();
+
+  /** Counts an occurrence. Returns the number of occurrences to report now, or 0 if no event is due. */
+  add(kind: Kind, nowMs: number): number {
+    const last = this.#byKind.get(kind);
+    if (last !== undefined && nowMs - last.reportedAtMs < 1000) {
+      last.unreported++;
+      return 0;
+    }
+    this.#byKind.set(kind, { reportedAtMs: nowMs, unreported: 0 });
+    return (last?.unreported ?? 0) + 1;
+  }
+}

@@ -25,10 +25,9 @@
  * @packageDocumentation
  */
 
-export type { TransportCallbacks } from './callbacks.js';
+export type { CallHandler, IncomingCall, TransportCallbacks } from './callbacks.js';
 export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js';
 export type { Failure } from './calls/exchange-items.js';
-export type { CallHandler, IncomingCall } from './calls/incoming-calls.js';
 export type { CallOptions } from './calls/outgoing-calls.js';
 export { type DropReason, type RejectReason, rejectReasons, type TransportEvent } from './events.js';
 export type { Pem, TransportTls } from './handshake/transport-tls.js';

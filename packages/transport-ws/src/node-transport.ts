@@ -44,20 +44,15 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
   return new SocketTransport(settings, options.peers, {
     afterTurn: setImmediate,
-    requiresTls: tls !== undefined,
+    tls,
     dial: (address, peer, onWrongCertificate) => {
       const socket = new WebSocket(address, {
         ...socketOptions(settings.limits),
-        ...(tls === undefined
-          ? {}
-          : { createConnection: () => tls.connect(address, peer, onWrongCertificate) }),
+        ...(tls && { createConnection: () => tls.connect(address, peer, onWrongCertificate) }),
       });
       return isBun ? adaptBunSocket(socket) : socket;
     },
     createListener: (pendingHandshakes, owner) => new Listener(settings, pendingHandshakes, owner, tls),
-    ...(keys === undefined ? {} : { authenticate: () => new TokenProof(keys) }),
-    ...(tls === undefined
-      ? {}
-      : { renewTls: (renewed) => tls.renew(renewed), certificateExpiresAtMs: () => tls.expiresAtMs }),
+    authenticate: keys && (() => new TokenProof(keys)),
   });
 }

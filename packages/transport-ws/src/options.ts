@@ -18,7 +18,7 @@ import {
   parseNodeId,
   timerDelayMsMax,
 } from '@synod/core/internal';
-import { Callbacks, guardClock, platformClock } from './callbacks.js';
+import { Callbacks, type CallHandler, guardClock, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
 import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -182,37 +182,20 @@ export interface WebSocketTransportOptions {
 }
 
 /** Validated options with all defaults filled in. */
-export interface TransportSettings {
-  /** This node's cluster. */
-  readonly clusterId: string;
-  /** This node. */
-  readonly id: NodeId;
-  /** Address on which the transport listens. */
+export interface TransportSettings
+  extends Required<Pick<WebSocketTransportOptions, 'clusterId' | 'id' | 'random' | 'clock' | 'heartbeatMs'>> {
   readonly listen: ListenSettings;
-  /** Source of the reconnection jitter. */
-  readonly random: Random;
-  /** The clock. */
-  readonly clock: Clock;
-  /** All limits. */
   readonly limits: TransportLimits;
-  /** Milliseconds between heartbeats. */
-  readonly heartbeatMs: number;
-  /** Backoff between connection attempts. */
   readonly reconnect: Required<ReconnectOptions>;
-  /** Answers HTTP requests. */
   readonly onRequest: HttpHandler | undefined;
   /** Receives the events. Never throws. */
   readonly onEvent: (event: TransportEvent) => void;
   /** Calls the user's functions. */
   readonly callbacks: Callbacks;
+  /** Handlers of calls by method name. A map and not an object, because `__proto__` is a valid name. */
+  readonly handlers: Map<string, CallHandler>;
 }
 
-const rateLimitNames: readonly (keyof HandshakeRateLimits)[] = [
-  'handshakesPerSecond',
-  'handshakeBurst',
-  'handshakesPerSecondPerAddress',
-  'handshakeBurstPerAddress',
-];
 /** Names of the options that a transport has on any sockets. */
 export const portableOptionNames = [
   'clusterId',
@@ -253,6 +236,7 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     onRequest: options.onRequest === undefined ? undefined : parseFunction(options.onRequest, 'onRequest'),
     onEvent: callbacks.onEvent,
     callbacks,
+    handlers: new Map(),
   };
 }
 
@@ -366,7 +350,8 @@ function parseLimits(given: Partial<TransportLimits>): TransportLimits {
   parseInteger(limits.socketBytesMax, 'limits.socketBytesMax', 4096, bytesMax);
   parseInteger(limits.pendingHandshakesMax, 'limits.pendingHandshakesMax', 1, 65536);
   parseInteger(limits.handshakeTimeoutMs, 'limits.handshakeTimeoutMs', 1, timerDelayMsMax);
-  for (const name of rateLimitNames) parseInteger(limits[name], `limits.${name}`, 1, 1_000_000);
+  for (const name in defaultHandshakeRateLimits)
+    parseInteger(Reflect.get(limits, name), `limits.${name}`, 1, 1_000_000);
   parseInteger(limits.callsOpenMax, 'limits.callsOpenMax', 1, 2 ** 20);
   parseInteger(limits.callBytesMax, 'limits.callBytesMax', frameBytesMax, 2 ** 40);
   parseInteger(limits.callTimeoutMs, 'limits.callTimeoutMs', 1, timerDelayMsMax);
@@ -392,16 +377,6 @@ function parseAddress(id: NodeId, address: string, requiresTls: boolean): string
  * without limit. A message may be at most `frameBytesMax` long and have only a few fragments. Nodes never fragment
  * their messages, and each fragment costs extra memory.
  */
-export function socketOptions(limits: TransportLimits): {
-  perMessageDeflate: false;
-  autoPong: false;
-  maxPayload: number;
-  maxFragments: number;
-} {
-  return {
-    perMessageDeflate: false,
-    autoPong: false,
-    maxPayload: limits.frameBytesMax,
-    maxFragments: 16,
-  };
+export function socketOptions({ frameBytesMax }: TransportLimits) {
+  return { perMessageDeflate: false, autoPong: false, maxPayload: frameBytesMax, maxFragments: 16 };
 }

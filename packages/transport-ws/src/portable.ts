@@ -40,11 +40,10 @@ export function createSocketTransport(
   const settings = parseOptions({ ...options, listen: { port: 0 } });
   return new SocketTransport(settings, options.peers, {
     afterTurn: sockets.defer,
-    requiresTls: false,
     dial: (address, peer) => sockets.dial(address, peer),
     createListener: (_, owner) => ({
       address: undefined,
-      listen: () => sockets.listen((socket, remote) => owner.onSocket(socket, undefined, remote, undefined)),
+      listen: () => sockets.listen((socket, remote) => owner.onSocket(socket, { remote })),
       trust: () => {},
       close: () => sockets.close(),
     }),

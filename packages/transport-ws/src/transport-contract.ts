@@ -3,8 +3,7 @@
  * graceful shutdown.
  */
 import type { GroupId, Incarnation, Lane, NodeId, PeerAddress, Transport } from '@synod/core';
-import type { TransportCallbacks } from './callbacks.js';
-import type { CallHandler } from './calls/incoming-calls.js';
+import type { CallHandler, TransportCallbacks } from './callbacks.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import type { TransportTls } from './handshake/transport-tls.js';
 import type { TransportStats } from './transport-stats.js';

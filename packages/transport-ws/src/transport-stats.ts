@@ -1,7 +1,7 @@
 /** Counters of a transport. */
-import type { Clock, HelloRefusal, HelloRefusalCode, Lane, NodeId } from '@synod/core';
-import { type DropReason, type RejectReason, rejectReasons, type TransportEvent } from './events.js';
-import { helloRefusalCodes } from './handshake/handshake-frames.js';
+import type { HelloRefusalCode, Lane, NodeId } from '@synod/core';
+import { helloRefusalCodes } from '@synod/core/internal';
+import { type DropReason, type RejectReason, rejectReasons } from './events.js';
 
 /** Counters since the transport was created, and its current state. */
 export interface TransportStats {
@@ -62,12 +62,6 @@ export interface PeerStats {
   readonly socketBytes: number;
 }
 
-/** Values that are not counted here, but collected when the statistics are read. */
-type PresentState = Pick<
-  TransportStats,
-  'pendingHandshakes' | 'refusals' | 'callbackFailures' | 'certificateExpiresAtMs' | 'peers'
->;
-
 /** The counters. */
 export class TransportCounters {
   framesSent = 0;
@@ -80,14 +74,9 @@ export class TransportCounters {
   framesDamaged = 0;
   refusedByPeers = 0;
   readonly dropped: Record<Lane, Record<DropReason, number>> = { protocol: noDrops(), snapshot: noDrops() };
-
-  /** Returns a copy of the counters. */
-  snapshot(): Omit<TransportStats, keyof PresentState> {
-    return {
-      ...this,
-      dropped: { protocol: { ...this.dropped.protocol }, snapshot: { ...this.dropped.snapshot } },
-    };
-  }
+  readonly refusals = Object.fromEntries(
+    [...helloRefusalCodes, ...rejectReasons].map((reason) => [reason, 0]),
+  ) as Record<RefusalReason, number>;
 }
 
 function noDrops(): Record<DropReason, number> {
@@ -96,62 +85,3 @@ function noDrops(): Record<DropReason, number> {
 
 /** Why a connection was refused: the code of the refused hello, or the reason for rejecting it before a hello. */
 export type RefusalReason = HelloRefusalCode | RejectReason;
-
-const eventIntervalMs = 1000;
-
-/**
- * Counts rejected connections by reason. Events are limited so that a flood of connections does not cause a flood of
- * events: at most one per second for each reason, with the number of rejections since the previous event.
- */
-export class Refusals {
-  readonly #clock: Clock;
-  readonly #onEvent: (event: TransportEvent) => void;
-  readonly #counts = new Map<RefusalReason, number>(
-    [...helloRefusalCodes, ...rejectReasons].map((reason) => [reason, 0]),
-  );
-  readonly #lastEvents = new Map<RefusalReason, { readonly atMs: number; readonly count: number }>();
-
-  /** @param onEvent - Receives the events. */
-  constructor(clock: Clock, onEvent: (event: TransportEvent) => void) {
-    this.#clock = clock;
-    this.#onEvent = onEvent;
-  }
-
-  /**
-   * Counts a refusal that is reported elsewhere.
-   *
-   * @param reason - Why.
-   */
-  count(reason: RefusalReason): void {
-    this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
-  }
-
-  /**
-   * Counts a rejected connection, and emits an event unless there was one with the same reason within the last second.
-   *
-   * @param reason - Why.
-   * @param remote - Address of the client.
-   */
-  countRejected(reason: RejectReason, remote: string): void {
-    this.count(reason);
-    const last = this.#lastEvents.get(reason);
-    const atMs = this.#clock.now();
-    if (last !== undefined && atMs - last.atMs < eventIntervalMs) return;
-    const count = this.#counts.get(reason) ?? 0;
-    this.#lastEvents.set(reason, { atMs, count });
-    this.#onEvent({ type: 'connectionRejected', reason, remote, times: count - (last?.count ?? 0) });
-  }
-
-  /** Returns the number of refusals for every reason. */
-  snapshot(): Readonly<Record<string, number>> {
-    return Object.fromEntries(this.#counts);
-  }
-}
-
-/** Returns the refusal to send to a peer that was removed while its connection was being opened. */
-export function removedDuringHandshake(peer: NodeId): HelloRefusal {
-  return {
-    code: 'UNKNOWN_NODE',
-    reason: `${peer} was removed from the peers during the handshake: add it again`,
-  };
-}

@@ -28,22 +28,20 @@ import {
   parseNodeId,
   timerDelayMsMax,
 } from '@synod/core/internal';
-import { checkSignal, completeHandler, type TransportCallbacks } from './callbacks.js';
+import { type CallHandler, checkSignal, completeHandler, type TransportCallbacks } from './callbacks.js';
 import type { Exchange } from './calls/exchange.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
 import { type Failure, methodNameBytesMax } from './calls/exchange-items.js';
-import type { CallHandler } from './calls/incoming-calls.js';
 import { type CallOptions, deadlineOf } from './calls/outgoing-calls.js';
 import { Connection, type ConnectionOwner } from './connection/connection.js';
 import { payloadBytesMaxOf } from './connection/lane-queue.js';
 import { PeerLink } from './connection/peer-link.js';
 import type { PeerSocket, Platform, RemoteEnd, TransportListener } from './connection/peer-socket.js';
-import type { DropReason } from './events.js';
-import { Handshake, type HandshakeRole } from './handshake/handshake.js';
+import { type RejectReason, ThrottledCounts } from './events.js';
+import { Handshake } from './handshake/handshake.js';
 import type { TransportTls } from './handshake/transport-tls.js';
 import { PendingHandshakes } from './listener/listener-limits.js';
 import { parsePeers, type TransportSettings } from './options.js';
-import { PeerWaiters } from './peer-waiters.js';
 import type {
   CloseOptions,
   CloseReport,
@@ -51,12 +49,7 @@ import type {
   WaitOptions,
   WebSocketTransport,
 } from './transport-contract.js';
-import {
-  Refusals,
-  removedDuringHandshake,
-  TransportCounters,
-  type TransportStats,
-} from './transport-stats.js';
+import { TransportCounters, type TransportStats } from './transport-stats.js';
 
 interface Running {
   readonly handler: TransportHandler;
@@ -69,18 +62,14 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   readonly payloadBytesMax: number;
   readonly #settings: TransportSettings;
   readonly #platform: Platform;
-  /** Handlers of calls by method name. Stored in a map and not in an object, because `__proto__` is a valid name. */
-  readonly #handlers = new Map<string, CallHandler>();
   readonly #counters = new TransportCounters();
-  readonly #refusals: Refusals;
+  readonly #rejections = new ThrottledCounts<RejectReason>();
   readonly #pendingHandshakes: PendingHandshakes;
   readonly #links = new Map<NodeId, PeerLink>();
   /** Every connection whose socket is not closed yet, with the link of its peer, if known. */
   readonly #connections = new Map<Connection, PeerLink | undefined>();
-  readonly #waiters: PeerWaiters;
-  readonly #refused = new WeakSet<Connection>();
   #running: Running | undefined;
-  #starting: Promise<void> | undefined;
+  #hasStarted: Promise<boolean> | undefined;
   #open = false;
   #draining = false;
   #closing: Promise<CloseReport> | undefined;
@@ -95,13 +84,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.#platform = platform;
     const { clock, limits } = settings;
     this.payloadBytesMax = payloadBytesMaxOf(limits.frameBytesMax);
-    this.#waiters = new PeerWaiters(clock);
-    this.#refusals = new Refusals(clock, settings.onEvent);
     this.#pendingHandshakes = new PendingHandshakes(
       clock,
       limits.pendingHandshakesMax,
       limits.handshakeTimeoutMs,
-      (reason, remote) => this.#refusals.countRejected(reason, remote),
+      (reason, remote) => this.#countRejected(reason, remote),
     );
     this.updatePeers(peers);
   }
@@ -120,7 +107,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
 
   async start(
     handler: TransportCallbacks = {},
-    incarnation: Incarnation = randomIncarnation(),
+    incarnation: Incarnation = crypto.randomUUID().replaceAll('-', ''),
   ): Promise<void> {
     if (!isIncarnation(incarnation)) {
       throw new InvalidArgumentError(
@@ -133,15 +120,17 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       throw new InvalidArgumentError('the transport is already started: call start() only once');
     const guarded = completeHandler(handler, this.#settings.callbacks.guard);
     const listener = this.#platform.createListener(this.#pendingHandshakes, {
-      onSocket: (socket, tcp, remote, certificateNames) =>
-        this.#connect('listener', socket, { tcp, remote, certificateNames }, undefined),
-      onRejected: (reason, remote) => this.#refusals.countRejected(reason, remote),
-      onListenerFailed: (reason) => this.#settings.onEvent({ type: 'listenerFailed', reason }),
+      onSocket: (socket, end) => this.#connect(socket, end),
+      onRejected: (reason, remote) => this.#countRejected(reason, remote),
     });
     this.#running = { handler: guarded, incarnation, listener };
-    this.#starting = this.#listen(listener);
+    const listening = this.#listen(listener);
+    this.#hasStarted = listening.then(
+      () => true,
+      () => false,
+    );
     try {
-      await this.#starting;
+      await listening;
     } catch (error) {
       this.#running = undefined;
       throw error;
@@ -157,19 +146,15 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   #send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
     checkPayload(to, group, payload, lane, this.payloadBytesMax);
     const link = this.#links.get(to);
-    const result = link?.connection?.send(group, payload, lane) ?? 'not-connected';
-    if (result !== 'queued') {
-      this.#drop(to, link, lane, result);
-      return false;
-    }
-    link?.recordDrop(lane, undefined);
-    return true;
+    const result = link?.connection?.outbox.push(group, payload, lane) ?? 'not-connected';
+    const reason = result === 'queued' ? undefined : result;
+    if (reason !== undefined) this.#counters.dropped[lane][reason]++;
+    link?.recordDrop(lane, reason);
+    return reason === undefined;
   }
 
   connected(): readonly NodeId[] {
-    const up: NodeId[] = [];
-    for (const link of this.#links.values()) if (link.connection !== undefined) up.push(link.peer);
-    return up;
+    return [...this.#links.values()].filter((link) => link.connection !== undefined).map(({ peer }) => peer);
   }
 
   async waitForPeer(peer: NodeId, options: WaitOptions = {}): Promise<void> {
@@ -179,12 +164,12 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const link = this.#links.get(peer);
     if (link === undefined) throw new InvalidArgumentError(this.#explainNoPeer(peer));
     if (this.#closing !== undefined) throw new SynodError(this.#closedFailure());
-    if (link.connection === undefined) await this.#waiters.wait(link, timeoutMs, signal);
+    if (link.connection === undefined) await link.wait(timeoutMs, signal);
   }
 
   async ready(peer: NodeId, lane: Lane = 'protocol'): Promise<boolean> {
     checkLane(lane);
-    return this.#links.get(peer)?.connection?.room(lane) ?? false;
+    return this.#links.get(peer)?.connection?.outbox.room(lane) ?? false;
   }
 
   async call(
@@ -202,21 +187,21 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   handle(method: string, handler: CallHandler): () => void {
     checkMethodName(method);
     parseFunction(handler, 'handler');
-    if (this.#handlers.has(method))
+    if (this.#settings.handlers.has(method))
       throw new InvalidArgumentError(`${JSON.stringify(method)} already has a handler: remove it first`);
-    this.#handlers.set(method, handler);
+    this.#settings.handlers.set(method, handler);
     return () => {
-      if (this.#handlers.get(method) === handler) this.#handlers.delete(method);
+      if (this.#settings.handlers.get(method) === handler) this.#settings.handlers.delete(method);
     };
   }
 
   updatePeers(peers: readonly PeerAddress[]): void {
-    const addresses = parsePeers(peers, this.local, this.#platform.requiresTls);
+    const addresses = parsePeers(peers, this.local, this.#platform.tls !== undefined);
     for (const link of [...this.#links.values()]) {
       if (addresses.has(link.peer)) continue;
       this.#links.delete(link.peer);
       const reason = `${link.peer} was removed from the peers of ${this.local}`;
-      this.#waiters.settle(link.peer, definiteFailure('NOT_CONNECTED', reason));
+      link.endWaits(definiteFailure('NOT_CONNECTED', reason));
       link.stop(reason);
     }
     for (const [peer, address] of addresses) {
@@ -228,7 +213,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       const link = new PeerLink(peer, address, this.#settings, {
         dial: (dialing, target) => this.#dial(dialing, target),
         probe: (probing, target) => this.#probe(probing, target),
-        admit: (hello) => this.#askHandler(hello),
+        admit: (hello) =>
+          this.#running?.handler.admit(hello) ?? Promise.resolve(removedDuringHandshake(hello.id)),
       });
       this.#links.set(peer, link);
       if (this.#open) link.start();
@@ -236,21 +222,22 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   renewTls(tls: TransportTls): void {
-    const { renewTls } = this.#platform;
-    if (renewTls === undefined)
+    if (this.#platform.tls === undefined)
       throw new InvalidArgumentError(
         'the transport was created without the option tls: create a new transport with tls set',
       );
-    renewTls(tls);
+    this.#platform.tls.renew(tls);
   }
 
   stats(): TransportStats {
+    const { dropped, refusals } = this.#counters;
     return {
-      ...this.#counters.snapshot(),
+      ...this.#counters,
+      dropped: { protocol: { ...dropped.protocol }, snapshot: { ...dropped.snapshot } },
+      refusals: { ...refusals },
       callbackFailures: this.#settings.callbacks.failures,
       pendingHandshakes: this.#pendingHandshakes.size,
-      refusals: this.#refusals.snapshot(),
-      certificateExpiresAtMs: this.#platform.certificateExpiresAtMs?.(),
+      certificateExpiresAtMs: this.#platform.tls?.expiresAtMs,
       peers: [...this.#links.values()].map((link) => link.stats()),
     };
   }
@@ -327,11 +314,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   async #shutDown(drainMs: number): Promise<CloseReport> {
-    for (const peer of this.#links.keys()) this.#waiters.settle(peer, this.#closedFailure());
+    for (const link of this.#links.values()) link.endWaits(this.#closedFailure());
     const running = this.#running;
-    // Await `#starting` even if it has already settled, so that no callback is called synchronously from `close`.
-    if (running === undefined || !(await settled(this.#starting)))
-      return { unconfirmed: [], payloadsLost: 0 };
+    // Await `#hasStarted` even if it has already settled, so that no callback is called synchronously from `close`.
+    if (running === undefined || !(await this.#hasStarted)) return { unconfirmed: [], payloadsLost: 0 };
     this.#draining = true;
     const lostBefore = this.#counters.payloadsLost;
     const exchanges = this.#exchanges();
@@ -373,36 +359,30 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return [...this.#links.values()].flatMap((link) => link.connection?.exchange ?? []);
   }
 
-  #dial(link: PeerLink, address: string): Connection {
-    const onWrongCertificate = (reason: string): void => {
-      this.#refusals.count('WRONG_CERTIFICATE');
+  /** Opens a connection to a peer, or a probe if `recorded` is given. */
+  #dial(link: PeerLink, remote: string, recorded?: Incarnation): Connection {
+    const socket = this.#platform.dial(remote, link.peer, (reason) => {
+      if (recorded !== undefined) return;
+      this.#counters.refusals.WRONG_CERTIFICATE++;
       const refusal = { code: 'WRONG_CERTIFICATE', reason } as const;
-      this.#settings.onEvent({ type: 'refused', by: 'us', peer: link.peer, remote: address, refusal });
-    };
-    const socket = this.#platform.dial(address, link.peer, onWrongCertificate);
-    return this.#connect(
-      'dialer',
-      socket,
-      { tcp: undefined, remote: address, certificateNames: undefined },
-      link,
-    );
+      this.#settings.onEvent({ type: 'refused', by: 'us', peer: link.peer, remote, refusal });
+    });
+    return this.#connect(socket, { remote }, link, recorded);
   }
 
   #probe(link: PeerLink, address: string): Connection | undefined {
     const recorded = this.#running?.handler.incarnationOf?.(link.peer);
-    if (!isIncarnation(recorded)) return undefined;
-    const socket = this.#platform.dial(address, link.peer, () => undefined);
-    const end = { tcp: undefined, remote: address, certificateNames: undefined };
-    return this.#connect('dialer', socket, end, link, recorded);
+    return isIncarnation(recorded) ? this.#dial(link, address, recorded) : undefined;
   }
 
+  /** Starts the handshake on a socket. `link` is given if this node has opened it. */
   #connect(
-    role: HandshakeRole,
     socket: PeerSocket,
     { tcp, remote, certificateNames }: RemoteEnd,
-    link: PeerLink | undefined,
+    link?: PeerLink,
     recorded?: Incarnation,
   ): Connection {
+    const role = link === undefined ? 'listener' : 'dialer';
     const handshake = new Handshake({
       role,
       clusterId: this.#settings.clusterId,
@@ -412,11 +392,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
         heartbeatMs: this.#settings.heartbeatMs,
         frameBytesMax: this.#settings.limits.frameBytesMax,
       },
-      ...(link === undefined ? {} : { wantedId: link.peer }),
+      wantedId: link?.peer,
       recorded,
       isKnown: (peer) => this.#links.has(peer),
-      ...(certificateNames === undefined ? {} : { certificateNames: certificateNames }),
-      ...(this.#platform.authenticate === undefined ? {} : { authentication: this.#platform.authenticate() }),
+      certificateNames,
+      authentication: this.#platform.authenticate?.(),
     });
     const connection = new Connection({
       role,
@@ -427,7 +407,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       owner: this,
       settings: this.#settings,
       platform: this.#platform,
-      handlers: this.#handlers,
       counters: this.#counters,
     });
     // The end of a probe must not affect the link.
@@ -457,7 +436,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       return;
     }
     if (!link.adopt(connection)) return;
-    this.#waiters.settle(peer);
+    link.endWaits();
     this.#settings.onEvent({
       type: 'up',
       peer,
@@ -480,11 +459,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     peer: NodeId | undefined,
     refusal: HelloRefusal,
   ): void {
-    this.#refused.add(connection);
     const link = this.#connections.get(connection);
     // A refused probe is not reported, because the ordinary connection attempts fail for the same reason.
     if (connection.role === 'dialer' && link === undefined) return;
-    if (by === 'us') this.#refusals.count(refusal.code);
+    if (by === 'us') this.#counters.refusals[refusal.code]++;
     else this.#counters.refusedByPeers++;
     this.#settings.onEvent({ type: 'refused', by, peer, remote: connection.remote, refusal });
     // Ignore refusals sent by unauthenticated clients, which could claim to be a peer. Pass a refusal on only if the
@@ -494,27 +472,21 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     }
   }
 
-  onProbed(connection: Connection, peer: NodeId, refusal: HelloRefusal | undefined): void {
-    this.#refused.add(connection);
+  onProbed(peer: NodeId, refusal: HelloRefusal | undefined): void {
     if (refusal !== undefined && this.#closing === undefined) this.#running?.handler.onRefused(peer, refusal);
-  }
-
-  onDamaged(peer: NodeId, reason: string): void {
-    this.#settings.onEvent({ type: 'damaged', peer, reason });
   }
 
   onEnded(connection: Connection, reason: string): void {
     const link = this.#connections.get(connection);
-    const refused = this.#refused.has(connection);
     if (link?.release(connection)) {
       this.#settings.onEvent({ type: 'down', peer: link.peer, reason });
       this.#running?.handler.onPeerDown(link.peer, reason);
-    } else if (connection.role === 'listener' && !refused) {
+    } else if (connection.role === 'listener' && !connection.isRefused) {
       const { rejectReason, remote } = connection;
-      if (rejectReason !== undefined) this.#refusals.countRejected(rejectReason, remote);
+      if (rejectReason !== undefined) this.#countRejected(rejectReason, remote);
       this.#settings.onEvent({ type: 'handshakeFailed', remote, reason });
     }
-    link?.retry(reason, refused);
+    link?.retry(reason, connection.isRefused);
   }
 
   onClosed(connection: Connection): void {
@@ -522,16 +494,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.#notifyIfAllClosed();
   }
 
-  #askHandler(hello: PeerHello): Promise<HelloRefusal | undefined> {
-    const running = this.#running;
-    return running === undefined
-      ? Promise.resolve(removedDuringHandshake(hello.id))
-      : running.handler.admit(hello);
-  }
-
-  #drop(to: NodeId, link: PeerLink | undefined, lane: Lane, reason: DropReason): void {
-    this.#counters.dropped[lane][reason]++;
-    if (link?.recordDrop(lane, reason)) this.#settings.onEvent({ type: 'dropped', peer: to, lane, reason });
+  #countRejected(reason: RejectReason, remote: string): void {
+    this.#counters.refusals[reason]++;
+    const times = this.#rejections.add(reason, this.#settings.clock.now());
+    if (times > 0) this.#settings.onEvent({ type: 'connectionRejected', reason, remote, times });
   }
 
   #notifyIfAllClosed(): void {
@@ -539,8 +505,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 }
 
-function randomIncarnation(): Incarnation {
-  return crypto.randomUUID().replaceAll('-', '');
+function removedDuringHandshake(peer: NodeId): HelloRefusal {
+  return {
+    code: 'UNKNOWN_NODE',
+    reason: `${peer} was removed from the peers during the handshake: add it again`,
+  };
 }
 
 function checkMethodName(name: string): void {
@@ -549,13 +518,4 @@ function checkMethodName(name: string): void {
   throw new InvalidArgumentError(
     `the method name has ${typeof name === 'string' ? `${name.length} characters` : `type ${typeof name}`}: it must be a string of 1 to ${methodNameBytesMax} bytes`,
   );
-}
-
-async function settled(promise: Promise<void> | undefined): Promise<boolean> {
-  return promise === undefined
-    ? false
-    : promise.then(
-        () => true,
-        () => false,
-      );
 }

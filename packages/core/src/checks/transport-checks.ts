@@ -10,6 +10,19 @@ import { parseBytes, parseFunctions } from './arguments.js';
 import type { CallbackGuard } from './callback-guard.js';
 import { describeThrown, describeValue } from './describe-value.js';
 
+/** All reasons to refuse a hello. */
+export const helloRefusalCodes: readonly HelloRefusalCode[] = [
+  'VERSION_MISMATCH',
+  'WRONG_CLUSTER',
+  'UNKNOWN_NODE',
+  'WRONG_NODE',
+  'WRONG_CERTIFICATE',
+  'UNAUTHENTICATED',
+  'INCARNATION_LOST',
+  'IDENTITY_MISMATCH',
+  'MALFORMED',
+];
+
 /**
  * Checks the arguments of `Transport.send`.
  *
@@ -28,8 +41,7 @@ export function checkPayload(
   payloadBytesMax: number,
 ): void {
   if (typeof to !== 'string') parseNodeId(to, 'the peer');
-  if (!(Number.isInteger(group) && group >= 0 && group <= groupIdMax))
-    parseInteger(group, 'group', 0, groupIdMax);
+  parseInteger(group, 'group', 0, groupIdMax);
   if (!(payload instanceof Uint8Array)) parseBytes(payload, 'payload');
   checkLane(lane);
   if (payload.length > payloadBytesMax)
@@ -49,18 +61,6 @@ export function checkLane(lane: Lane): void {
   if (lane === 'protocol' || lane === 'snapshot') return;
   throw new InvalidArgumentError(`lane is ${describeValue(lane)}: it must be "protocol" or "snapshot"`);
 }
-
-const refusalCodes: Readonly<Record<HelloRefusalCode, true>> = {
-  VERSION_MISMATCH: true,
-  WRONG_CLUSTER: true,
-  UNKNOWN_NODE: true,
-  WRONG_NODE: true,
-  WRONG_CERTIFICATE: true,
-  UNAUTHENTICATED: true,
-  INCARNATION_LOST: true,
-  IDENTITY_MISMATCH: true,
-  MALFORMED: true,
-};
 
 /**
  * Checks a handler and wraps it, so that its invalid results and exceptions never reach the transport's code.
@@ -95,27 +95,11 @@ export function guardHandler(handler: TransportHandler, guard: CallbackGuard): T
   };
 }
 
-/**
- * Checks the result of `admit`.
- *
- * @param answer - Anything.
- * @throws {@link InvalidArgumentError} when it is neither `undefined` nor a refusal.
- */
-function parseRefusal(answer: unknown): HelloRefusal | undefined {
-  if (answer === undefined || isRefusal(answer)) return answer;
+/** Checks that the result of `admit` is `undefined` or a refusal. */
+function parseRefusal(answer: HelloRefusal | undefined): HelloRefusal | undefined {
+  if (answer === undefined) return undefined;
+  if (helloRefusalCodes.includes(answer?.code) && typeof answer.reason === 'string') return answer;
   throw new InvalidArgumentError(
     `admit() returned ${describeValue(answer)}: it must return undefined to accept the peer, or { code, reason } with a code of HelloRefusalCode`,
-  );
-}
-
-function isRefusal(value: unknown): value is HelloRefusal {
-  return (
-    typeof value === 'object' &&
-    value !== null &&
-    'code' in value &&
-    typeof value.code === 'string' &&
-    Object.hasOwn(refusalCodes, value.code) &&
-    'reason' in value &&
-    typeof value.reason === 'string'
   );
 }

@@ -57,13 +57,13 @@ export class Outbox<Message extends EngineMessage> {
   /** Returns an independent copy. Used when an engine is cloned. */
   clone(): Outbox<Message> {
     const copy = new Outbox<Message>();
-    copy.sendNow = copyOf(this.sendNow);
-    copy.sendAfterSave = copyOf(this.sendAfterSave);
-    copy.committed = copyOf(this.committed);
-    copy.reads = copyOf(this.reads);
-    copy.refused = copyOf(this.refused);
-    copy.snapshots = copyOf(this.snapshots);
-    copy.events = copyOf(this.events);
+    copy.sendNow = this.sendNow?.slice();
+    copy.sendAfterSave = this.sendAfterSave?.slice();
+    copy.committed = this.committed?.slice();
+    copy.reads = this.reads?.slice();
+    copy.refused = this.refused?.slice();
+    copy.snapshots = this.snapshots?.slice();
+    copy.events = this.events?.slice();
     return copy;
   }
 
@@ -90,16 +90,8 @@ export class Outbox<Message extends EngineMessage> {
   take(save: DurableWrite | undefined, hasMore: boolean): Effects<Message> | undefined {
     const { sendNow, committed, reads, refused, snapshots, events } = this;
     const sendAfterSave = hasMore ? undefined : this.sendAfterSave;
-    const isEmpty =
-      save === undefined &&
-      sendNow === undefined &&
-      sendAfterSave === undefined &&
-      committed === undefined &&
-      reads === undefined &&
-      refused === undefined &&
-      snapshots === undefined &&
-      events === undefined;
-    if (isEmpty) return undefined;
+    const first = save ?? sendNow ?? sendAfterSave ?? committed ?? reads ?? refused ?? snapshots ?? events;
+    if (first === undefined) return undefined;
     this.sendNow = undefined;
     if (!hasMore) this.sendAfterSave = undefined;
     this.committed = undefined;
@@ -131,8 +123,4 @@ function withItem<Item>(list: Item[] | undefined, item: Item): Item[] {
   if (list.length === 1 && first !== undefined) return [first, item];
   list.push(item);
   return list;
-}
-
-function copyOf<Item>(list: readonly Item[] | undefined): Item[] | undefined {
-  return list === undefined ? undefined : [...list];
 }

@@ -6,7 +6,7 @@ import { parseFunction, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
 import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
-import type { HelloRefusal, Lane, Transport, TransportHandler } from '../contracts/transport.js';
+import type { Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type GroupId, type Incarnation, type NodeId, parseInteger, parseNodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
@@ -40,6 +40,30 @@ export interface MemoryNetworkStats {
   readonly callbackFailures: number;
 }
 
+/** One transport. */
+interface MemoryNode {
+  readonly id: NodeId;
+  /** Handler and incarnation; `undefined` before the start and after the close. */
+  open: { readonly handler: TransportHandler; readonly incarnation: Incarnation } | undefined;
+}
+
+/** The connection between two transports. */
+interface Link {
+  readonly ends: readonly [LinkEnd, LinkEnd];
+  state: 'down' | 'opening' | 'up';
+  /** Number of the current connection attempt. Callbacks of earlier attempts see that it has changed and do nothing. */
+  attempt: number;
+  /** Settles when no call of `admit` is pending: the contract says that calls for one peer must not overlap. */
+  admissions: Promise<unknown>;
+}
+
+/** One end of a link, with the payloads that are in flight to it. */
+interface LinkEnd {
+  readonly node: MemoryNode;
+  readonly lanes: Readonly<Record<Lane, { bytes: number; payloads: [GroupId, Uint8Array][] }>>;
+  isScheduled: boolean;
+}
+
 /**
  * Connects transports in one process. Each pair of started transports connects immediately, unless a partition
  * separates them.
@@ -60,8 +84,10 @@ export class MemoryNetwork {
   readonly #laneBytesMax: number;
   readonly #payloadBytesMax: number;
   readonly #clusterId: string | undefined;
-  readonly #transports = new Map<NodeId, MemoryTransport>();
-  readonly #links = new Map<string, MemoryLink>();
+  /** The transports that are not closed. */
+  readonly #nodes = new Map<NodeId, MemoryNode>();
+  /** The links by {@link pair}. After a restart a node has a new transport, and so new links. */
+  readonly #links = new Map<string, Link>();
   readonly #sideOf = new Map<NodeId, number>();
   readonly #muted = new Set<string>();
   readonly #stats = { sent: 0, delivered: 0, dropped: 0, bytesDelivered: 0, callbackFailures: 0 };
@@ -88,18 +114,25 @@ export class MemoryNetwork {
    */
   transport(id: NodeId): Transport {
     parseNodeId(id, 'transport id');
-    if (this.#transports.has(id))
+    if (this.#nodes.has(id))
       throw new InvalidArgumentError(`the transport of ${id} is already open: close it first`);
-    const transport = new MemoryTransport(id, this.#payloadBytesMax, {
-      guard: this.#guard,
-      started: (started) => this.#connectAll(started),
-      closed: (closed) => this.#remove(closed),
-      send: (to, group, payload, lane) => this.#send(id, to, group, payload, lane),
-      connected: () => this.#connected(id),
-    });
-    if (this.#clusterId !== undefined) transport.clusterId = this.#clusterId;
-    this.#transports.set(id, transport);
-    return transport;
+    const node: MemoryNode = { id, open: undefined };
+    this.#nodes.set(id, node);
+    return {
+      local: id,
+      payloadBytesMax: this.#payloadBytesMax,
+      ...(this.#clusterId === undefined ? {} : { clusterId: this.#clusterId }),
+      start: async (handler, incarnation) => this.#start(node, handler, incarnation),
+      send: (to, group, payload, lane = 'protocol') => {
+        checkPayload(to, group, payload, lane, this.#payloadBytesMax);
+        return node.open !== undefined && this.#send(id, to, group, payload, lane);
+      },
+      connected: () =>
+        [...this.#nodes.keys()]
+          .filter((peer) => node.open && this.#links.get(pair(id, peer))?.state === 'up')
+          .sort(),
+      close: async () => this.#close(node),
+    };
   }
 
   /**
@@ -113,9 +146,10 @@ export class MemoryNetwork {
       for (const id of side) this.#sideOf.set(id, number + 1);
     });
     for (const link of this.#links.values()) {
-      if (this.#isPartitioned(link.left.local, link.right.local)) link.disconnect('partitioned');
+      const [left, right] = link.ends;
+      if (this.#isPartitioned(left.node, right.node)) this.#disconnect(link, 'partitioned');
     }
-    for (const transport of this.#transports.values()) this.#connectAll(transport);
+    for (const node of this.#nodes.values()) this.#connectAll(node);
   }
 
   /**
@@ -139,66 +173,129 @@ export class MemoryNetwork {
     return { ...this.#stats };
   }
 
-  #isPartitioned(left: NodeId, right: NodeId): boolean {
-    return (this.#sideOf.get(left) ?? 0) !== (this.#sideOf.get(right) ?? 0);
+  #isPartitioned(left: MemoryNode, right: MemoryNode): boolean {
+    return this.#sideOf.get(left.id) !== this.#sideOf.get(right.id);
   }
 
-  #connectAll(transport: MemoryTransport): void {
-    for (const other of this.#transports.values()) {
-      if (other === transport || this.#isPartitioned(transport.local, other.local)) continue;
-      const key = pair(transport.local, other.local);
-      let link = this.#links.get(key);
-      if (link === undefined) {
-        link = new MemoryLink(transport, other, this.#defer);
-        this.#links.set(key, link);
-      }
-      link.connect();
+  #start(node: MemoryNode, handler: TransportHandler, incarnation: Incarnation): void {
+    if (node.open !== undefined || this.#nodes.get(node.id) !== node) {
+      const state = node.open === undefined ? 'closed' : 'already started';
+      throw new InvalidArgumentError(
+        `the transport of ${node.id} is ${state}: a transport can be started only once`,
+      );
     }
+    node.open = { handler: guardHandler(handler, this.#guard), incarnation };
+    this.#connectAll(node);
   }
 
-  #remove(transport: MemoryTransport): void {
-    if (this.#transports.get(transport.local) === transport) this.#transports.delete(transport.local);
+  #close(node: MemoryNode): void {
+    node.open = undefined;
+    if (this.#nodes.get(node.id) === node) this.#nodes.delete(node.id);
     for (const [key, link] of this.#links) {
-      if (link.left !== transport && link.right !== transport) continue;
-      link.disconnect(`${transport.local} closed its transport`);
+      if (!link.ends.some((end) => end.node === node)) continue;
+      this.#disconnect(link, `${node.id} closed its transport`);
       this.#links.delete(key);
     }
   }
 
-  #connected(id: NodeId): readonly NodeId[] {
-    const peers: NodeId[] = [];
-    for (const link of this.#links.values()) {
-      if (!link.isUp) continue;
-      if (link.left.local === id) peers.push(link.right.local);
-      if (link.right.local === id) peers.push(link.left.local);
+  #connectAll(node: MemoryNode): void {
+    for (const other of this.#nodes.values()) {
+      if (other === node || this.#isPartitioned(node, other)) continue;
+      const key = pair(node.id, other.id);
+      const link = this.#links.get(key) ?? createLink(node, other);
+      this.#links.set(key, link);
+      if (link.state !== 'down' || node.open === undefined || other.open === undefined) continue;
+      link.state = 'opening';
+      const [attempt, earlier] = [++link.attempt, link.admissions];
+      this.#defer(() => void earlier.then(() => exchangeHellos(link, attempt)));
     }
-    return peers.sort();
   }
 
-  #send(from: NodeId, to: NodeId, group: number, payload: Uint8Array, lane: Lane): boolean {
+  /** Cuts a link and drops all payloads in flight. Notifies the transports that are still open. */
+  #disconnect(link: Link, reason: string): void {
+    const wasUp = link.state === 'up';
+    link.state = 'down';
+    link.attempt++;
+    for (const end of link.ends) this.#stats.dropped += takeInFlight(end).length;
+    if (!wasUp) return;
+    const [{ node: left }, { node: right }] = link.ends;
+    this.#defer(() => {
+      left.open?.handler.onPeerDown(right.id, reason);
+      right.open?.handler.onPeerDown(left.id, reason);
+    });
+  }
+
+  #send(from: NodeId, to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
     const link = this.#links.get(pair(from, to));
-    const muted = this.#muted.has(direction(from, to));
-    const waitingBytes = link?.waitingBytes(to, lane) ?? 0;
+    const end = link?.ends.find(({ node }) => node.id === to);
+    const waitingBytes = end?.lanes[lane].bytes ?? 0;
     const isFull = waitingBytes > 0 && waitingBytes + payload.length > this.#laneBytesMax;
-    if (link?.isUp !== true || isFull) {
+    if (link?.state !== 'up' || end === undefined || isFull) {
       this.#stats.dropped++;
       return false;
     }
     this.#stats.sent++;
-    if (muted) {
+    if (this.#muted.has(direction(from, to))) {
       this.#stats.dropped++;
       return true;
     }
-    link.send(to, { group, bytes: new Uint8Array(payload) }, lane, (delivered) => {
-      if (!delivered) {
-        this.#stats.dropped++;
-        return;
-      }
-      this.#stats.delivered++;
-      this.#stats.bytesDelivered += payload.length;
-    });
+    end.lanes[lane].payloads.push([group, new Uint8Array(payload)]);
+    end.lanes[lane].bytes += payload.length;
+    if (end.isScheduled) return true;
+    end.isScheduled = true;
+    this.#defer(() => this.#deliver(link, end, from));
     return true;
   }
+
+  #deliver(link: Link, end: LinkEnd, from: NodeId): void {
+    end.isScheduled = false;
+    for (const [group, payload] of takeInFlight(end)) {
+      const handler = link.state === 'up' ? end.node.open?.handler : undefined;
+      this.#stats[handler === undefined ? 'dropped' : 'delivered']++;
+      if (handler !== undefined) this.#stats.bytesDelivered += payload.length;
+      handler?.onPayload(from, group, payload);
+    }
+  }
+}
+
+function createLink(left: MemoryNode, right: MemoryNode): Link {
+  const endOf = (node: MemoryNode): LinkEnd => ({
+    node,
+    lanes: { protocol: { bytes: 0, payloads: [] }, snapshot: { bytes: 0, payloads: [] } },
+    isScheduled: false,
+  });
+  return { ends: [endOf(left), endOf(right)], state: 'down', attempt: 0, admissions: Promise.resolve() };
+}
+
+/** Lets both ends admit each other, and brings the link up if both do. */
+async function exchangeHellos(link: Link, attempt: number): Promise<void> {
+  const [{ node: left }, { node: right }] = link.ends;
+  const [atLeft, atRight] = [left.open, right.open];
+  if (attempt !== link.attempt || atLeft === undefined || atRight === undefined) return;
+  const answers = Promise.all([
+    atLeft.handler.admit({ id: right.id, incarnation: atRight.incarnation }),
+    atRight.handler.admit({ id: left.id, incarnation: atLeft.incarnation }),
+  ]);
+  // The failure of an `admit` handler was already reported. The link then stays down, as after a refusal.
+  const admissions = answers.catch(() => undefined);
+  link.admissions = admissions;
+  const refusals = await admissions;
+  if (attempt !== link.attempt) return;
+  const [byLeft, byRight] = refusals ?? [];
+  const isAccepted = refusals !== undefined && byLeft === undefined && byRight === undefined;
+  link.state = isAccepted ? 'up' : 'down';
+  if (byLeft !== undefined) atRight.handler.onRefused(left.id, byLeft);
+  if (byRight !== undefined) atLeft.handler.onRefused(right.id, byRight);
+  if (isAccepted) atLeft.handler.onPeerUp(right.id);
+  // The first handler may have closed the link during the call.
+  if (link.state === 'up') atRight.handler.onPeerUp(left.id);
+}
+
+/** Removes and returns the payloads in flight to one end, those of the lane `protocol` first. */
+function takeInFlight({ lanes: { protocol, snapshot } }: LinkEnd): [GroupId, Uint8Array][] {
+  protocol.bytes = 0;
+  snapshot.bytes = 0;
+  return [...protocol.payloads.splice(0), ...snapshot.payloads.splice(0)];
 }
 
 function parseBytesMax(value: number, subject: string): number {
@@ -211,225 +308,4 @@ function pair(left: NodeId, right: NodeId): string {
 
 function direction(from: NodeId, to: NodeId): string {
   return `${from} ${to}`;
-}
-
-/** Functions that a network provides to its transports. */
-export interface MemoryExchange {
-  /** Reports callbacks that fail. */
-  readonly guard: CallbackGuard;
-  started(transport: MemoryTransport): void;
-  closed(transport: MemoryTransport): void;
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean;
-  connected(): readonly NodeId[];
-}
-
-/** Handler and incarnation of a started transport. */
-interface StartedTransport {
-  readonly handler: TransportHandler;
-  readonly incarnation: Incarnation;
-}
-
-/** A {@link Transport} of a memory network. */
-class MemoryTransport implements Transport {
-  readonly local: NodeId;
-  readonly payloadBytesMax: number;
-  clusterId?: string;
-  readonly #exchange: MemoryExchange;
-  #started: StartedTransport | undefined;
-  #closed = false;
-
-  constructor(local: NodeId, payloadBytesMax: number, exchange: MemoryExchange) {
-    this.local = local;
-    this.payloadBytesMax = payloadBytesMax;
-    this.#exchange = exchange;
-  }
-
-  /** Handler and incarnation; `undefined` before the start and after the close. */
-  get open(): StartedTransport | undefined {
-    return this.#started;
-  }
-
-  start(handler: TransportHandler, incarnation: Incarnation): Promise<void> {
-    // An exception in the executor rejects the promise.
-    return new Promise((resolve) => {
-      this.#start(handler, incarnation);
-      resolve();
-    });
-  }
-
-  #start(handler: TransportHandler, incarnation: Incarnation): void {
-    if (this.#closed || this.#started !== undefined) {
-      const state = this.#closed ? 'closed' : 'already started';
-      throw new InvalidArgumentError(
-        `the transport of ${this.local} is ${state}: a transport can be started only once`,
-      );
-    }
-    this.#started = { handler: guardHandler(handler, this.#exchange.guard), incarnation };
-    this.#exchange.started(this);
-  }
-
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
-    checkPayload(to, group, payload, lane, this.payloadBytesMax);
-    return this.#started !== undefined && this.#exchange.send(to, group, payload, lane);
-  }
-
-  connected(): readonly NodeId[] {
-    return this.#started === undefined ? [] : this.#exchange.connected();
-  }
-
-  close(): Promise<void> {
-    this.#started = undefined;
-    if (!this.#closed) {
-      this.#closed = true;
-      this.#exchange.closed(this);
-    }
-    return Promise.resolve();
-  }
-}
-
-/** A payload in flight. */
-export interface MemoryPayload {
-  readonly group: GroupId;
-  readonly bytes: Uint8Array;
-}
-
-interface Queued {
-  readonly payload: MemoryPayload;
-  readonly settle: (delivered: boolean) => void;
-}
-
-/** Payloads in flight to one of the two transports. */
-class Inbox {
-  readonly protocol: Queued[] = [];
-  readonly snapshot: Queued[] = [];
-  readonly bytes = { protocol: 0, snapshot: 0 };
-  isScheduled = false;
-
-  takeAll(): Queued[] {
-    this.bytes.protocol = 0;
-    this.bytes.snapshot = 0;
-    return [...this.protocol.splice(0), ...this.snapshot.splice(0)];
-  }
-}
-
-/**
- * The connection between two memory transports: both sides send a hello message, and payloads then arrive in order.
- * After a restart a node has a new transport, and so a new link.
- */
-class MemoryLink {
-  readonly left: MemoryTransport;
-  readonly right: MemoryTransport;
-  readonly #defer: Defer;
-  readonly #toLeft = new Inbox();
-  readonly #toRight = new Inbox();
-  #state: 'down' | 'opening' | 'up' = 'down';
-  /** Number of the current connection attempt. Callbacks of earlier attempts see that it has changed and do nothing. */
-  #attempt = 0;
-  /** Settles when no call of `admit` is pending: the contract says that calls for one peer must not overlap. */
-  #admissions: Promise<unknown> = Promise.resolve();
-
-  constructor(left: MemoryTransport, right: MemoryTransport, defer: Defer) {
-    this.left = left;
-    this.right = right;
-    this.#defer = defer;
-  }
-
-  /** Whether both sides have accepted each other and the link was not cut since. */
-  get isUp(): boolean {
-    return this.#state === 'up';
-  }
-
-  /** Exchanges hellos, unless the link is up or being established. */
-  connect(): void {
-    if (this.#state !== 'down' || this.left.open === undefined || this.right.open === undefined) return;
-    this.#state = 'opening';
-    const attempt = ++this.#attempt;
-    const earlier = this.#admissions;
-    this.#defer(() => {
-      void earlier.then(() => this.#sendHello(attempt));
-    });
-  }
-
-  /** Cuts the link and drops all payloads in flight. Notifies the transports that are still open. */
-  disconnect(reason: string): void {
-    const wasUp = this.#state === 'up';
-    this.#state = 'down';
-    this.#attempt++;
-    for (const inbox of [this.#toLeft, this.#toRight]) {
-      for (const { settle } of inbox.takeAll()) settle(false);
-    }
-    if (!wasUp) return;
-    this.#defer(() => {
-      this.left.open?.handler.onPeerDown(this.right.local, reason);
-      this.right.open?.handler.onPeerDown(this.left.local, reason);
-    });
-  }
-
-  /** Returns the number of bytes in flight to one node in one lane. */
-  waitingBytes(to: NodeId, lane: Lane): number {
-    return this.#inbox(to).bytes[lane];
-  }
-
-  /** Sends a payload. The argument passed to `settle` tells whether the payload was delivered. */
-  send(to: NodeId, payload: MemoryPayload, lane: Lane, settle: (delivered: boolean) => void): void {
-    const inbox = this.#inbox(to);
-    inbox[lane].push({ payload, settle });
-    inbox.bytes[lane] += payload.bytes.length;
-    if (inbox.isScheduled) return;
-    inbox.isScheduled = true;
-    this.#defer(() => {
-      inbox.isScheduled = false;
-      this.#deliver(inbox);
-    });
-  }
-
-  #inbox(to: NodeId): Inbox {
-    return to === this.left.local ? this.#toLeft : this.#toRight;
-  }
-
-  #deliver(inbox: Inbox): void {
-    const [receiver, sender] = inbox === this.#toLeft ? [this.left, this.right] : [this.right, this.left];
-    for (const { payload, settle } of inbox.takeAll()) {
-      const handler = this.#state === 'up' ? receiver.open?.handler : undefined;
-      settle(handler !== undefined);
-      handler?.onPayload(sender.local, payload.group, payload.bytes);
-    }
-  }
-
-  #sendHello(attempt: number): void {
-    const { left, right } = this;
-    const [atLeft, atRight] = [left.open, right.open];
-    if (attempt !== this.#attempt || atLeft === undefined || atRight === undefined) return;
-    const answers = Promise.all([
-      atLeft.handler.admit({ id: right.local, incarnation: atRight.incarnation }),
-      atRight.handler.admit({ id: left.local, incarnation: atLeft.incarnation }),
-    ]);
-    this.#admissions = answers.catch(() => undefined);
-    void answers.then(
-      ([byLeft, byRight]) => {
-        if (attempt === this.#attempt) this.#answered(atLeft, byLeft, atRight, byRight);
-      },
-      () => {
-        // An `admit` handler failed, and the failure was already reported. As after a refusal, the connection is
-        // retried when a transport starts or the network heals.
-        if (attempt === this.#attempt) this.#state = 'down';
-      },
-    );
-  }
-
-  #answered(
-    atLeft: StartedTransport,
-    byLeft: HelloRefusal | undefined,
-    atRight: StartedTransport,
-    byRight: HelloRefusal | undefined,
-  ): void {
-    const accepted = byLeft === undefined && byRight === undefined;
-    this.#state = accepted ? 'up' : 'down';
-    if (byLeft !== undefined) atRight.handler.onRefused(this.left.local, byLeft);
-    if (byRight !== undefined) atLeft.handler.onRefused(this.right.local, byRight);
-    if (!accepted) return;
-    atLeft.handler.onPeerUp(this.right.local);
-    // The first handler may have closed the link during the call.
-    if (this.#state === 'up') atRight.handler.onPeerUp(this.left.local);
-  }
 }

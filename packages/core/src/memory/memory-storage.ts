@@ -12,12 +12,12 @@ import type {
   IncarnationRegister,
   NodeIdentity,
   NodeStorage,
-  RecoveredState,
   SnapshotMeta,
   SnapshotReader,
   SnapshotWriter,
 } from '../contracts/durable.js';
 import { DurableState } from '../contracts/durable-state.js';
+import { ByteWriter } from '../encoding/bytes.js';
 import { entryBytes } from '../engine/entry.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
 import { type GroupId, type Incarnation, isIncarnation, type NodeId } from '../ids.js';
@@ -47,7 +47,7 @@ export interface MemoryStorageStats {
 /** State that survives a crash. */
 interface Disk {
   readonly incarnation: Incarnation;
-  admitted: boolean;
+  /** Set when the node is admitted. */
   identity: NodeIdentity | undefined;
   readonly peers: Map<NodeId, Incarnation>;
   readonly marks: Map<string, string>;
@@ -56,7 +56,13 @@ interface Disk {
 
 interface GroupDisk {
   readonly state: DurableState;
-  snapshot: { readonly meta: SnapshotMeta; readonly bytes: Uint8Array } | undefined;
+  snapshot: SnapshotReader | undefined;
+}
+
+interface Change {
+  readonly apply: () => void;
+  readonly resolve: () => void;
+  readonly reject: (cause: SynodError) => void;
 }
 
 /**
@@ -71,13 +77,18 @@ interface GroupDisk {
  * ```
  */
 export class MemoryNodeStorage implements NodeStorage {
-  #disk: Disk;
-  #register: IncarnationRegister;
-  readonly #defer: Defer;
   /** See {@link NodeStorage.writeBytesMax}. */
   readonly writeBytesMax: number;
-  readonly #groups = new Map<GroupId, MemoryGroupStorage>();
-  readonly #syncer: Syncer;
+  /** Incarnations of this node and its peers. */
+  readonly incarnations: IncarnationRegister;
+  #disk: Disk;
+  readonly #defer: Defer;
+  readonly #groups = new Map<GroupId, GroupStorage>();
+  readonly #stats = { saves: 0, entries: 0, syncs: 0 };
+  /** Changes that wait for the next sync, in the order of their submission. */
+  readonly #waiting: Change[] = [];
+  #isSyncPlanned = false;
+  #failure: SynodError | undefined;
 
   /**
    * Creates an empty storage, as on a new disk.
@@ -94,7 +105,6 @@ export class MemoryNodeStorage implements NodeStorage {
     }
     this.#disk = {
       incarnation,
-      admitted: false,
       identity: undefined,
       peers: new Map(),
       marks: new Map(),
@@ -102,34 +112,27 @@ export class MemoryNodeStorage implements NodeStorage {
     };
     this.#defer = options.defer ?? deferMicrotask;
     this.writeBytesMax = options.writeBytesMax ?? Number.MAX_SAFE_INTEGER;
-    this.#syncer = new Syncer(this.#defer);
-    this.#register = new MemoryIncarnationRegister(this.#disk, this.#syncer);
-  }
-
-  /** Incarnations of this node and its peers. */
-  get incarnations(): IncarnationRegister {
-    return this.#register;
+    this.incarnations = this.#createRegister();
   }
 
   /** Returns the storage of one group, creating it on first use. */
   group(group: GroupId): GroupStorage {
-    let storage = this.#groups.get(group);
-    if (storage === undefined) {
-      let disk = this.#disk.groups.get(group);
-      if (disk === undefined) {
-        disk = { state: new DurableState(), snapshot: undefined };
-        this.#disk.groups.set(group, disk);
-      }
-      storage = new MemoryGroupStorage(group, disk, this.#syncer, this.writeBytesMax);
-      this.#groups.set(group, storage);
-    }
+    const disk = this.#disk.groups.get(group) ?? { state: new DurableState(), snapshot: undefined };
+    this.#disk.groups.set(group, disk);
+    const storage = this.#groups.get(group) ?? {
+      group,
+      recover: () => disk.state.recover(),
+      save: (write) => this.#save(disk, write),
+      beginSnapshot: async (meta) => this.#beginSnapshot(disk, meta),
+      openSnapshot: async () => disk.snapshot,
+    };
+    this.#groups.set(group, storage);
     return storage;
   }
 
   /** Returns the counters since this storage was opened. */
   stats(): MemoryStorageStats {
-    const { saves, entries, syncs } = this.#syncer;
-    return { saves, entries, syncs };
+    return { ...this.#stats };
   }
 
   /**
@@ -137,13 +140,12 @@ export class MemoryNodeStorage implements NodeStorage {
    * be used, and its pending writes are rejected.
    */
   reopen(): MemoryNodeStorage {
-    this.#syncer.fail(storageFailed('the storage was reopened'));
+    this.fail('the storage was reopened');
     const reopened = new MemoryNodeStorage(this.#disk.incarnation, {
       defer: this.#defer,
       writeBytesMax: this.writeBytesMax,
     });
     reopened.#disk = this.#disk;
-    reopened.#register = new MemoryIncarnationRegister(this.#disk, reopened.#syncer);
     return reopened;
   }
 
@@ -153,71 +155,100 @@ export class MemoryNodeStorage implements NodeStorage {
    * @param reason - Reason, for the message.
    */
   fail(reason: string): void {
-    this.#syncer.fail(storageFailed(reason));
+    const failure = storageFailed(reason);
+    this.#failure ??= failure;
+    for (const { reject } of this.#waiting.splice(0)) reject(failure);
   }
 
   /** Completes pending writes; later ones are rejected. */
   close(): Promise<void> {
-    return this.#syncer.close();
-  }
-}
-
-interface Waiting {
-  readonly apply: () => void;
-  readonly resolve: () => void;
-  readonly reject: (cause: SynodError) => void;
-}
-
-/** Makes changes durable in the order of their submission. All pending changes share one simulated sync. */
-class Syncer {
-  saves = 0;
-  entries = 0;
-  syncs = 0;
-  #waiting: Waiting[] = [];
-  #failure: SynodError | undefined;
-  #planned = false;
-  readonly #defer: Defer;
-
-  constructor(defer: Defer) {
-    this.#defer = defer;
-  }
-
-  get failure(): SynodError | undefined {
-    return this.#failure;
-  }
-
-  submit(apply: () => void): Promise<void> {
-    if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ apply, resolve, reject });
-      if (this.#planned) return;
-      this.#planned = true;
-      this.#defer(() => this.#sync());
-    });
-  }
-
-  fail(cause: SynodError): void {
-    this.#failure ??= cause;
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const { reject } of waiting) reject(cause);
-  }
-
-  close(): Promise<void> {
     if (this.#failure !== undefined) return Promise.resolve();
-    const last = this.submit(() => undefined);
+    const last = this.#submit(() => undefined);
     this.#failure = storageFailed('the storage is closed');
     return last;
   }
 
+  #createRegister(): IncarnationRegister {
+    // Not a constant, because `reopen` replaces the disk of the new storage.
+    const disk = () => this.#disk;
+    return {
+      own: disk().incarnation,
+      get admitted() {
+        return disk().identity !== undefined;
+      },
+      get identity() {
+        return disk().identity;
+      },
+      get marks() {
+        return disk().marks;
+      },
+      known: (peer) => disk().peers.get(peer),
+      record: (peer, incarnation) => this.#submit(() => disk().peers.set(peer, incarnation)),
+      admit: (identity) => this.#submit(() => Object.assign(disk(), { identity })),
+      mark: (name, text) =>
+        this.#submit(() => (text === undefined ? disk().marks.delete(name) : disk().marks.set(name, text))),
+    };
+  }
+
+  #save(disk: GroupDisk, write: DurableWrite): Promise<void> {
+    let bytes = fixedBytes + (write.hardState?.length ?? 0);
+    for (const { data } of write.entries) bytes += entryBytes(data.length);
+    if (bytes > this.writeBytesMax) {
+      return Promise.reject(
+        new InvalidArgumentError(`a write has ${bytes} bytes: at most ${this.writeBytesMax} are allowed`),
+      );
+    }
+    return this.#submit(() => {
+      disk.state.apply(write);
+      this.#stats.saves++;
+      this.#stats.entries += write.entries.length;
+    });
+  }
+
+  #beginSnapshot(disk: GroupDisk, meta: SnapshotMeta): SnapshotWriter {
+    if (this.#failure !== undefined) throw this.#failure;
+    let written: ByteWriter | undefined = new ByteWriter();
+    const ended = () =>
+      new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
+    return {
+      write: async (chunk) => {
+        if (written === undefined) throw ended();
+        written.raw(chunk);
+      },
+      commit: () => {
+        const bytes = written?.copy();
+        written = undefined;
+        if (bytes === undefined) return Promise.reject(ended());
+        return this.#submit(() => {
+          const read = async (offset: number, length: number) => bytes.slice(offset, offset + length);
+          disk.snapshot = { meta, bytesTotal: bytes.length, read, close: async () => {} };
+          disk.state.snapshot = meta;
+        });
+      },
+      abort: async () => {
+        written = undefined;
+      },
+    };
+  }
+
+  /** Makes a change durable with the next simulated sync, which all pending changes share. */
+  #submit(apply: () => void): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ apply, resolve, reject });
+      if (this.#isSyncPlanned) return;
+      this.#isSyncPlanned = true;
+      this.#defer(() => this.#sync());
+    });
+  }
+
   #sync(): void {
-    this.#planned = false;
-    const waiting = this.#waiting;
-    if (waiting.length === 0) return;
-    this.#waiting = [];
-    for (const { apply } of waiting) apply();
-    this.syncs++;
-    for (const { resolve } of waiting) resolve();
+    this.#isSyncPlanned = false;
+    if (this.#waiting.length > 0) this.#stats.syncs++;
+    for (const { apply, resolve } of this.#waiting.splice(0)) {
+      apply();
+      resolve();
+    }
   }
 }
 
@@ -227,159 +258,4 @@ function storageFailed(reason: string): SynodError {
     message: `memory storage accepts no writes: ${reason}`,
     effect: 'unknown',
   });
-}
-
-class MemoryIncarnationRegister implements IncarnationRegister {
-  readonly #disk: Disk;
-  readonly #syncer: Syncer;
-
-  constructor(disk: Disk, syncer: Syncer) {
-    this.#disk = disk;
-    this.#syncer = syncer;
-  }
-
-  get own(): Incarnation {
-    return this.#disk.incarnation;
-  }
-
-  get admitted(): boolean {
-    return this.#disk.admitted;
-  }
-
-  get identity(): NodeIdentity | undefined {
-    return this.#disk.identity;
-  }
-
-  known(peer: NodeId): Incarnation | undefined {
-    return this.#disk.peers.get(peer);
-  }
-
-  record(peer: NodeId, incarnation: Incarnation): Promise<void> {
-    return this.#syncer.submit(() => {
-      this.#disk.peers.set(peer, incarnation);
-    });
-  }
-
-  admit(identity: NodeIdentity): Promise<void> {
-    return this.#syncer.submit(() => {
-      this.#disk.admitted = true;
-      this.#disk.identity = identity;
-    });
-  }
-
-  get marks(): ReadonlyMap<string, string> {
-    return this.#disk.marks;
-  }
-
-  mark(name: string, text: string | undefined): Promise<void> {
-    return this.#syncer.submit(() => {
-      if (text === undefined) this.#disk.marks.delete(name);
-      else this.#disk.marks.set(name, text);
-    });
-  }
-}
-
-class MemoryGroupStorage implements GroupStorage {
-  readonly group: GroupId;
-  readonly #disk: GroupDisk;
-  readonly #syncer: Syncer;
-  readonly #writeBytesMax: number;
-
-  constructor(group: GroupId, disk: GroupDisk, syncer: Syncer, writeBytesMax: number) {
-    this.group = group;
-    this.#disk = disk;
-    this.#syncer = syncer;
-    this.#writeBytesMax = writeBytesMax;
-  }
-
-  recover(): RecoveredState {
-    return this.#disk.state.recover();
-  }
-
-  save(write: DurableWrite): Promise<void> {
-    const bytes = writeBytes(write);
-    if (bytes > this.#writeBytesMax) {
-      return Promise.reject(
-        new InvalidArgumentError(`a write has ${bytes} bytes: at most ${this.#writeBytesMax} are allowed`),
-      );
-    }
-    return this.#syncer.submit(() => {
-      this.#disk.state.apply(write);
-      this.#syncer.saves++;
-      this.#syncer.entries += write.entries.length;
-    });
-  }
-
-  beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
-    const failure = this.#syncer.failure;
-    if (failure !== undefined) return Promise.reject(failure);
-    return Promise.resolve(new MemorySnapshotWriter(meta, this.#disk, this.#syncer));
-  }
-
-  openSnapshot(): Promise<SnapshotReader | undefined> {
-    const stored = this.#disk.snapshot;
-    if (stored === undefined) return Promise.resolve(undefined);
-    const { meta, bytes } = stored;
-    return Promise.resolve({
-      meta,
-      bytesTotal: bytes.length,
-      read: (offset, length) => Promise.resolve(bytes.slice(offset, offset + length)),
-      close: () => Promise.resolve(),
-    });
-  }
-}
-
-function writeBytes({ entries, hardState }: DurableWrite): number {
-  let bytes = fixedBytes + (hardState?.length ?? 0);
-  for (const { data } of entries) bytes += entryBytes(data.length);
-  return bytes;
-}
-
-/** Applies the fields of a write in the order that {@link DurableWrite} specifies. */
-class MemorySnapshotWriter implements SnapshotWriter {
-  readonly #meta: SnapshotMeta;
-  readonly #disk: GroupDisk;
-  readonly #syncer: Syncer;
-  #chunks: Uint8Array[] = [];
-  #length = 0;
-  #ended = false;
-
-  constructor(meta: SnapshotMeta, disk: GroupDisk, syncer: Syncer) {
-    this.#meta = meta;
-    this.#disk = disk;
-    this.#syncer = syncer;
-  }
-
-  write(chunk: Uint8Array): Promise<void> {
-    if (this.#ended) return Promise.reject(this.#afterEnd());
-    this.#chunks.push(new Uint8Array(chunk));
-    this.#length += chunk.length;
-    return Promise.resolve();
-  }
-
-  commit(): Promise<void> {
-    if (this.#ended) return Promise.reject(this.#afterEnd());
-    this.#ended = true;
-    const bytes = new Uint8Array(this.#length);
-    let offset = 0;
-    for (const chunk of this.#chunks) {
-      bytes.set(chunk, offset);
-      offset += chunk.length;
-    }
-    this.#chunks = [];
-    return this.#syncer.submit(() => {
-      this.#disk.snapshot = { meta: this.#meta, bytes };
-      this.#disk.state.snapshot = this.#meta;
-    });
-  }
-
-  abort(): Promise<void> {
-    this.#ended = true;
-    this.#chunks = [];
-    return Promise.resolve();
-  }
-
-  #afterEnd(): SynodError {
-    return new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
-  }
 }

@@ -5,12 +5,6 @@
 import { type Clock, type Defer, timerDelayMs } from '../contracts/clock.js';
 import { InvalidArgumentError } from '../errors.js';
 
-interface Timer {
-  readonly dueMs: number;
-  readonly order: number;
-  readonly callback: () => void;
-}
-
 /**
  * A {@link Clock} that advances only by {@link ManualClock.advance}.
  *
@@ -25,8 +19,9 @@ interface Timer {
  */
 export class ManualClock implements Clock {
   #nowMs: number;
-  #order = 0;
-  readonly #timers = new Set<Timer>();
+  readonly #timetable = new Timetable<() => void>();
+  /** The timers that have neither fired nor been cancelled. */
+  readonly #timers = new Set<() => void>();
 
   /** @param nowMs - Initial time in milliseconds. Default 0. */
   constructor(nowMs = 0) {
@@ -51,11 +46,10 @@ export class ManualClock implements Clock {
    * @returns Function that cancels the timer if it has not fired yet.
    */
   after(delayMs: number, callback: () => void): () => void {
-    const timer: Timer = { dueMs: this.#nowMs + timerDelayMs(delayMs), order: this.#order++, callback };
+    const timer = () => callback();
+    this.#timetable.put(this.#nowMs + timerDelayMs(delayMs), timer);
     this.#timers.add(timer);
-    return () => {
-      this.#timers.delete(timer);
-    };
+    return () => void this.#timers.delete(timer);
   }
 
   /**
@@ -72,27 +66,12 @@ export class ManualClock implements Clock {
       );
     }
     const endMs = this.#nowMs + durationMs;
-    for (;;) {
-      const timer = this.#nextDueBy(endMs);
-      if (timer === undefined) break;
-      this.#timers.delete(timer);
-      this.#nowMs = Math.max(this.#nowMs, timer.dueMs);
-      timer.callback();
+    while (this.#timetable.size > 0 && this.#timetable.nextAt <= endMs) {
+      this.#nowMs = Math.max(this.#nowMs, this.#timetable.nextAt);
+      const timer = this.#timetable.take();
+      if (timer !== undefined && this.#timers.delete(timer)) timer();
     }
     this.#nowMs = Math.max(this.#nowMs, endMs);
-  }
-
-  #nextDueBy(endMs: number): Timer | undefined {
-    let next: Timer | undefined;
-    for (const timer of this.#timers) {
-      if (timer.dueMs > endMs) continue;
-      const earlier =
-        next === undefined ||
-        timer.dueMs < next.dueMs ||
-        (timer.dueMs === next.dueMs && timer.order < next.order);
-      if (earlier) next = timer;
-    }
-    return next;
   }
 }
 

@@ -1,8 +1,7 @@
 /** Records every step of an engine without changing its behaviour. */
 
-import { parseKnown } from '../checks/arguments.js';
-import type { Bytes } from '../encoding/bytes.js';
-import { ByteWriter } from '../encoding/bytes.js';
+import { parseFunctions, parseKnown } from '../checks/arguments.js';
+import { type Bytes, ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,
   type Effects,
@@ -107,15 +106,9 @@ export class EngineRecorder<Message extends EngineMessage> {
       'logEntriesMax',
       'onError',
     ]);
-    const required = {
-      'engine.checkpoint': engine?.checkpoint,
-      'codec.encode': options?.codec?.encode,
-      nowUs: options?.nowUs,
-      write: options?.write,
-    };
-    for (const [name, value] of Object.entries(required))
-      if (typeof value !== 'function')
-        throw new InvalidArgumentError(`a recorder needs the function ${name}`);
+    parseFunctions(engine, 'engine', ['checkpoint']);
+    parseFunctions(options, 'options', ['nowUs', 'write']);
+    parseFunctions(options.codec, 'codec', ['encode']);
     this.#inner = engine;
     this.#options = options;
     this.#run = parseInteger(options.run ?? 1, 'run', 1);

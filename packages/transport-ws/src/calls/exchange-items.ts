@@ -25,8 +25,6 @@ import { printable } from '../handshake/handshake-frames.js';
 /** Maximum length of the name of a method in UTF-8, in bytes. */
 export const methodNameBytesMax = 128;
 
-/** Maximum length of a failure's message, sent or received, in UTF-16 code units. Longer ones are truncated. */
-const messageUnitsMax = 250;
 const codePattern = /^[A-Z][A-Z0-9_]{0,63}$/;
 
 /** Why a call failed, as it is sent on the wire. */
@@ -80,19 +78,11 @@ const nothing = new Uint8Array(0);
 export function writeItemHead(writer: ByteWriter, item: ExchangeItem): Uint8Array {
   if (!('id' in item)) return nothing;
   writer.varint(item.id);
-  switch (item.type) {
-    case 'call':
-      writer.string(item.method);
-      writer.varint(item.remainingMs);
-      return item.payload;
-    case 'reply':
-      return item.payload;
-    case 'failure':
-      writeFailure(writer, item.failure);
-      return nothing;
-    case 'cancel':
-      return nothing;
-  }
+  if (item.type === 'call') {
+    writer.string(item.method);
+    writer.varint(item.remainingMs);
+  } else if (item.type === 'failure') writeFailure(writer, item.failure);
+  return 'payload' in item ? item.payload : nothing;
 }
 
 /**
@@ -145,14 +135,14 @@ function writeFailure(writer: ByteWriter, { code, message, effect, retryable }: 
   writer.boolean(effect === 'unknown');
   writer.boolean(retryable);
   writer.string(code);
-  writer.string(printable(message).slice(0, messageUnitsMax));
+  writer.string(printable(message));
 }
 
 function readFailure(reader: ByteReader): Failure {
   const effect = reader.boolean() ? 'unknown' : 'none';
   const retryable = reader.boolean();
   const code = reader.string();
-  const message = printable(reader.string()).slice(0, messageUnitsMax);
+  const message = printable(reader.string());
   return { code: codePattern.test(code) ? code : 'HANDLER_FAILED', message, effect, retryable };
 }
 

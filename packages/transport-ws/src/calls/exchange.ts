@@ -3,11 +3,10 @@
  * first, open calls end. In the second, each side sends what it has queued and then a marker. Items arrive in order, so
  * the answer to this side's marker shows that everything has arrived, in both directions.
  */
-import { type Clock, DecodeError, type NodeId } from '@synod/core';
-import type { CallbackGuard } from '@synod/core/internal';
-import type { TransportLimits } from '../options.js';
+import { DecodeError, type NodeId } from '@synod/core';
+import type { TransportSettings } from '../options.js';
 import { type ExchangeLink, type Failure, readItem } from './exchange-items.js';
-import { type CallHandler, IncomingCalls } from './incoming-calls.js';
+import { IncomingCalls } from './incoming-calls.js';
 import { OutgoingCalls } from './outgoing-calls.js';
 
 /** Open calls between this node and one peer. */
@@ -25,25 +24,11 @@ export class Exchange {
   #finishing: Promise<void> | undefined;
   #onFinished: (() => void) | undefined;
 
-  /**
-   * @param link - The connection.
-   * @param parts - Clock, limits, handlers and their guard.
-   */
-  constructor(
-    link: ExchangeLink,
-    parts: {
-      readonly clock: Clock;
-      readonly limits: TransportLimits;
-      readonly handlers: ReadonlyMap<string, CallHandler>;
-      readonly guard: CallbackGuard;
-    },
-  ) {
-    const { clock, limits, handlers, guard } = parts;
+  constructor(link: ExchangeLink, settings: TransportSettings) {
     this.#link = link;
-    this.outgoing = new OutgoingCalls(link, clock, limits.callsOpenMax);
-    this.#incoming = new IncomingCalls(link, clock, limits, handlers, guard);
+    this.outgoing = new OutgoingCalls(link, settings.clock, settings.limits.callsOpenMax);
     this.outgoing.onEnded = () => this.#notifyIfIdle();
-    this.#incoming.onEnded = () => this.#notifyIfIdle();
+    this.#incoming = new IncomingCalls(link, settings, this.outgoing.onEnded);
   }
 
   /** The peer. */

@@ -2,76 +2,30 @@
  * Serves the calls that a peer makes over one connection. The number and total size of open calls are limited. Each
  * call inherits the caller's deadline.
  */
-import { type Clock, DecodeError, type NodeId } from '@synod/core';
+import { DecodeError, type NodeId } from '@synod/core';
 import { type CallbackGuard, describeValue, isBytes, timerDelayMs } from '@synod/core/internal';
-import { createGuardedController } from '../callbacks.js';
+import { type CallHandler, createGuardedController, type IncomingCall } from '../callbacks.js';
+import type { TransportSettings } from '../options.js';
 import { definiteFailure, ExchangeError, failureOf, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
-
-/** A call as passed to its handler. */
-export interface IncomingCall {
-  /** The calling node. */
-  readonly from: NodeId;
-  /** Name of the called method. */
-  readonly method: string;
-  /** The caller's data. The handler may keep and change it. */
-  readonly payload: Uint8Array<ArrayBuffer>;
-  /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
-  readonly deadline: number;
-  /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
-  readonly signal: AbortSignal;
-}
-
-/**
- * Handles calls of one method. If it returns nothing, the reply is empty. If it throws a `SynodError`, the caller
- * receives its code and effect. If it throws anything else, or returns a value that is not a `Uint8Array`, the caller
- * receives `HANDLER_FAILED` with effect `unknown`.
- */
-// biome-ignore lint/suspicious/noConfusingVoidType: async functions without a return statement give Promise<void>.
-export type CallHandler = (call: IncomingCall) => Uint8Array | void | Promise<Uint8Array | void>;
-
-/** Limits on the open calls of one peer. */
-export interface IncomingCallLimits {
-  /** Maximum number of open calls. */
-  readonly callsOpenMax: number;
-  /** Maximum total size of their payloads, in bytes. */
-  readonly callBytesMax: number;
-}
 
 type CallItem = Extract<ExchangeItem, { type: 'call' }>;
 
 /** Calls made by the peer. */
 export class IncomingCalls {
   readonly #link: ExchangeLink;
-  readonly #clock: Clock;
-  readonly #limits: IncomingCallLimits;
-  readonly #handlers: ReadonlyMap<string, CallHandler>;
-  readonly #guard: CallbackGuard;
+  readonly #settings: TransportSettings;
   readonly #open = new Map<number, ServedCall>();
+  readonly #onEnded: () => void;
   #openBytes = 0;
   /** Whether new calls are refused because this side is about to close. */
   draining = false;
-  /** Called when a call was answered, or its caller has given up. */
-  onEnded: () => void = () => {};
 
-  /**
-   * @param link - The connection.
-   * @param clock - Clock for the deadlines.
-   * @param handlers - Handlers by name.
-   * @param guard - Calls the listeners of the calls' abort signals.
-   */
-  constructor(
-    link: ExchangeLink,
-    clock: Clock,
-    limits: IncomingCallLimits,
-    handlers: ReadonlyMap<string, CallHandler>,
-    guard: CallbackGuard,
-  ) {
+  /** @param onEnded - Called when a call was answered, or its caller has given up. */
+  constructor(link: ExchangeLink, settings: TransportSettings, onEnded: () => void) {
     this.#link = link;
-    this.#clock = clock;
-    this.#limits = limits;
-    this.#handlers = handlers;
-    this.#guard = guard;
+    this.#settings = settings;
+    this.#onEnded = onEnded;
   }
 
   /** Whether the peer still waits for an answer. A handler whose caller has given up may never return. */
@@ -87,12 +41,12 @@ export class IncomingCalls {
    */
   receive(item: CallItem): void {
     if (this.#open.has(item.id)) throw new DecodeError(`call ${item.id} was received twice`);
-    const handler = this.#handlers.get(item.method);
+    const handler = this.#settings.handlers.get(item.method);
     if (handler === undefined || this.draining || this.#isFull(item.payload.length)) {
-      this.#answer({ type: 'failure', id: item.id, failure: this.#refusalOf(handler) });
+      this.#link.push({ type: 'failure', id: item.id, failure: this.#refusalOf(handler) }, 'forced');
       return;
     }
-    const call = new ServedCall(this.#link.peer, item, this.#clock, this.#guard, this.onEnded);
+    const call = new ServedCall(this.#link.peer, item, this.#settings, this.#onEnded);
     this.#open.set(item.id, call);
     this.#openBytes += call.payload.length;
     void this.#serve(item.id, call, handler);
@@ -113,7 +67,7 @@ export class IncomingCalls {
   }
 
   #isFull(payloadBytes: number): boolean {
-    const { callsOpenMax, callBytesMax } = this.#limits;
+    const { callsOpenMax, callBytesMax } = this.#settings.limits;
     return this.#open.size >= callsOpenMax || this.#openBytes + payloadBytes > callBytesMax;
   }
 
@@ -138,30 +92,19 @@ export class IncomingCalls {
       };
     }
     call.release();
-    if (!call.aborted) await this.#answerInTurn(answer);
+    if (!call.aborted) await this.#answer(id, answer);
     this.#open.delete(id);
     this.#openBytes -= call.payload.length;
-    this.onEnded();
+    this.#onEnded();
   }
 
-  async #answerInTurn(answer: ExchangeItem): Promise<void> {
-    for (;;) {
-      const result = this.#link.push(answer, 'bounded');
-      if (result === 'queued') return;
-      if (result === 'too-large') {
-        const failure = indefiniteFailure(
-          'TOO_LARGE',
-          'the answer does not fit into one frame: return less data, or raise frameBytesMax',
-        );
-        this.#answer({ type: 'failure', id: idOf(answer), failure });
-        return;
-      }
-      if (!(await this.#link.room())) return;
-    }
-  }
-
-  #answer(item: ExchangeItem): void {
-    this.#link.push(item, 'forced');
+  /** Queues an answer as soon as the lane has room. */
+  async #answer(id: number, answer: ExchangeItem): Promise<void> {
+    let result = this.#link.push(answer, 'bounded');
+    while (result === 'lane-full' && (await this.#link.room())) result = this.#link.push(answer, 'bounded');
+    if (result !== 'too-large') return;
+    const message = 'the answer does not fit into one frame: return less data, or raise frameBytesMax';
+    this.#link.push({ type: 'failure', id, failure: indefiniteFailure('TOO_LARGE', message) }, 'forced');
   }
 }
 
@@ -173,10 +116,6 @@ function answerOf(id: number, method: string, returned: unknown): ExchangeItem {
   if (isBytes(returned)) return { type: 'reply', id, payload: returned };
   const reason = `the handler of ${method} returned ${describeValue(returned)}: it must return a Uint8Array or undefined`;
   return { type: 'failure', id, failure: indefiniteFailure('HANDLER_FAILED', reason) };
-}
-
-function idOf(item: ExchangeItem): number {
-  return 'id' in item ? item.id : 0;
 }
 
 /** A call that is being served. */
@@ -195,15 +134,14 @@ class ServedCall implements IncomingCall {
   constructor(
     from: NodeId,
     { method, payload, remainingMs }: CallItem,
-    clock: Clock,
-    guard: CallbackGuard,
+    { clock, callbacks }: TransportSettings,
     onAborted: () => void,
   ) {
     this.#onAborted = onAborted;
     this.from = from;
     this.method = method;
     this.payload = new Uint8Array(payload);
-    this.#guard = guard;
+    this.#guard = callbacks.guard;
     const timeoutMs = timerDelayMs(remainingMs);
     this.deadline = clock.now() + timeoutMs;
     this.#stopTimer = clock.after(timeoutMs, () =>

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { PushResult } from '../connection/lane-queue.js';
 import { indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink } from './exchange-items.js';
-import { CallTable, OutgoingCalls } from './outgoing-calls.js';
+import { OutgoingCalls } from './outgoing-calls.js';
 
 const nothing = new Uint8Array(0);
 
@@ -124,32 +124,9 @@ describe('calls', () => {
   });
 });
 
-describe('the table of calls', () => {
-  it('returns each call once, respects its limit, and recognizes its own ids', () => {
-    const step = fc.oneof(fc.constant('open' as const), fc.integer({ min: -1, max: 40 }));
-    fc.assert(
-      fc.property(fc.array(step, { maxLength: 100 }), fc.integer({ min: 1, max: 8 }), (steps, openMax) => {
-        const table = new CallTable<number>(openMax);
-        const open = new Map<number, number>();
-        const given = new Set<number>();
-        for (const [at, one] of steps.entries()) {
-          if (one === 'open') {
-            const id = table.open(at);
-            expect(id === undefined).toBe(open.size === openMax);
-            if (id === undefined) continue;
-            expect(given.has(id)).toBe(false);
-            given.add(id);
-            open.set(id, at);
-          } else {
-            expect(table.take(one)).toBe(open.get(one));
-            open.delete(one);
-            expect(table.knows(one)).toBe(given.has(one));
-          }
-          expect(table.size).toBe(open.size);
-        }
-        expect(table.takeAll()).toEqual([...open.values()]);
-        expect(table.size).toBe(0);
-      }),
-    );
-  });
+it('an answer is recognized only if its call was made', () => {
+  const calls = new OutgoingCalls(new RecordingLink(), new ManualClock(), 8);
+  void calls.call('m', nothing, 100, undefined);
+  const known = [0, 1, 1, 2].map((id) => calls.receive({ type: 'reply', id, payload: nothing }));
+  expect(known).toEqual([false, true, true, false]);
 });

@@ -29,24 +29,23 @@ interface OpenCall {
 export class OutgoingCalls {
   readonly #link: ExchangeLink;
   readonly #clock: Clock;
-  readonly #table: CallTable<OpenCall>;
+  readonly #openMax: number;
+  /** The calls that wait for an answer. Each id is used once, so a late or repeated answer finds no call. */
+  readonly #open = new Map<number, OpenCall>();
+  #lastId = 0;
   /** Called when a call is no longer open. */
   onEnded: () => void = () => {};
 
-  /**
-   * @param link - The connection.
-   * @param clock - Clock for the deadlines.
-   * @param openMax - Maximum number of open calls.
-   */
+  /** @param openMax - Maximum number of open calls. */
   constructor(link: ExchangeLink, clock: Clock, openMax: number) {
     this.#link = link;
     this.#clock = clock;
-    this.#table = new CallTable(openMax);
+    this.#openMax = openMax;
   }
 
   /** Number of calls that wait for an answer. */
   get size(): number {
-    return this.#table.size;
+    return this.#open.size;
   }
 
   /**
@@ -65,13 +64,14 @@ export class OutgoingCalls {
   ): Promise<Uint8Array<ArrayBuffer>> {
     const peer = this.#link.peer;
     const remainingMs = Math.floor(deadlineMs - this.#clock.now());
-    const refusal = immediateFailure(remainingMs, signal);
+    const id = this.#lastId + 1;
+    const refusal = this.#send({ type: 'call', id, method, remainingMs, payload }, signal);
     if (refusal !== undefined) return Promise.reject(new ExchangeError(peer, method, refusal));
+    this.#lastId = id;
     return new Promise((resolve, reject) => {
-      let id = 0;
       const abandon = (failure: Failure, cause?: unknown): void => {
         this.#link.push({ type: 'cancel', id }, 'forced');
-        this.#settle(id, failure, { cause });
+        this.#take(id)?.reject(new ExchangeError(peer, method, failure, { cause }));
       };
       const stopListening = onAbort(signal, () =>
         abandon(
@@ -88,13 +88,7 @@ export class OutgoingCalls {
         stopTimer();
         stopListening();
       };
-      const opened = this.#table.open({ method, resolve, reject, release });
-      id = opened ?? 0;
-      const failure = opened === undefined ? tooMany : this.#send({ id, method, remainingMs, payload });
-      if (failure === undefined) return;
-      this.#table.take(id);
-      release();
-      reject(new ExchangeError(peer, method, failure));
+      this.#open.set(id, { method, resolve, reject, release });
     });
   }
 
@@ -105,61 +99,43 @@ export class OutgoingCalls {
    * @returns Whether a call with this id was ever made.
    */
   receive(item: Extract<ExchangeItem, { type: 'reply' | 'failure' }>): boolean {
-    if (item.type === 'failure') this.#settle(item.id, item.failure, { remote: true });
-    else {
-      const call = this.#table.take(item.id);
-      call?.release();
-      call?.resolve(new Uint8Array(item.payload));
-      this.onEnded();
-    }
-    return this.#table.knows(item.id);
+    const call = this.#take(item.id);
+    if (item.type === 'reply') call?.resolve(new Uint8Array(item.payload));
+    else call?.reject(new ExchangeError(this.#link.peer, call.method, item.failure, { remote: true }));
+    return item.id >= 1 && item.id <= this.#lastId;
   }
 
-  /**
-   * Fails all open calls, because the connection ended.
-   *
-   * @param failure - Why.
-   */
+  /** Fails all open calls, because the connection ended. */
   end(failure: Failure): void {
-    for (const call of this.#table.takeAll()) {
-      call.release();
-      call.reject(new ExchangeError(this.#link.peer, call.method, failure));
-    }
+    for (const [id, { method }] of this.#open)
+      this.#take(id)?.reject(new ExchangeError(this.#link.peer, method, failure));
   }
 
-  #send(call: Omit<Extract<ExchangeItem, { type: 'call' }>, 'type'>): Failure | undefined {
-    switch (this.#link.push({ type: 'call', ...call }, 'bounded')) {
-      case 'queued':
-        return undefined;
-      case 'too-large':
-        return definiteFailure(
-          'TOO_LARGE',
-          `${call.payload.length} bytes do not fit into one call: split the data, or raise frameBytesMax`,
-        );
-      case 'lane-full':
-        return definiteFailure('LANE_FULL', 'too many bytes are queued for the peer: retry later');
-    }
+  /** Queues a call, or returns why it cannot be made. */
+  #send(call: Extract<ExchangeItem, { type: 'call' }>, signal: AbortSignal | undefined): Failure | undefined {
+    if (signal?.aborted) return definiteFailure('CANCELLED', 'the signal was aborted before the call');
+    if (call.remainingMs < 1)
+      return definiteFailure('DEADLINE_EXCEEDED', 'the deadline passed before the call');
+    if (this.#open.size >= this.#openMax)
+      return definiteFailure('TOO_MANY_CALLS', 'too many calls to this peer are in progress: retry later');
+    const result = this.#link.push(call, 'bounded');
+    if (result === 'queued') return undefined;
+    if (result === 'lane-full')
+      return definiteFailure('LANE_FULL', 'too many bytes are queued for the peer: retry later');
+    return definiteFailure(
+      'TOO_LARGE',
+      `${call.payload.length} bytes do not fit into one call: split the data, or raise frameBytesMax`,
+    );
   }
 
-  #settle(
-    id: number,
-    failure: Failure,
-    details: { readonly remote?: boolean; readonly cause?: unknown },
-  ): void {
-    const call = this.#table.take(id);
-    if (call === undefined) return;
-    call.release();
-    call.reject(new ExchangeError(this.#link.peer, call.method, failure, details));
+  /** Removes a call, which the caller must then settle. Returns `undefined` if it has ended already. */
+  #take(id: number): OpenCall | undefined {
+    const call = this.#open.get(id);
+    this.#open.delete(id);
+    call?.release();
     this.onEnded();
+    return call;
   }
-}
-
-const tooMany = definiteFailure('TOO_MANY_CALLS', 'too many calls to this peer are in progress: retry later');
-
-function immediateFailure(remainingMs: number, signal: AbortSignal | undefined): Failure | undefined {
-  if (signal?.aborted) return definiteFailure('CANCELLED', 'the signal was aborted before the call');
-  if (remainingMs < 1) return definiteFailure('DEADLINE_EXCEEDED', 'the deadline passed before the call');
-  return undefined;
 }
 
 /**
@@ -172,65 +148,4 @@ export function deadlineOf(options: CallOptions, now: number, defaultMs: number)
   const { timeoutMs, deadline } = options;
   if (timeoutMs === undefined && deadline !== undefined) return Math.min(deadline, now + timerDelayMsMax);
   return Math.min(now + (timeoutMs ?? defaultMs), deadline ?? Number.POSITIVE_INFINITY);
-}
-
-/**
- * Table of calls that wait for an answer, by id, without sockets, clocks or promises. Each id is used once, so a late
- * or repeated answer finds no call. Only the code that removes a call from the table settles it.
- */
-export class CallTable<Call> {
-  readonly #openMax: number;
-  readonly #open = new Map<number, Call>();
-  #nextId = 1;
-
-  /** @param openMax - Maximum number of open calls. */
-  constructor(openMax: number) {
-    this.#openMax = openMax;
-  }
-
-  /** Number of open calls. */
-  get size(): number {
-    return this.#open.size;
-  }
-
-  /** Whether the table is full. */
-  get full(): boolean {
-    return this.#open.size >= this.#openMax;
-  }
-
-  /**
-   * Opens a call.
-   *
-   * @param call - Data to store for the call.
-   * @returns Its id; `undefined` when the table is full.
-   */
-  open(call: Call): number | undefined {
-    if (this.full) return undefined;
-    const id = this.#nextId++;
-    this.#open.set(id, call);
-    return id;
-  }
-
-  /**
-   * Removes a call.
-   *
-   * @returns The call; `undefined` when it was already removed or never opened.
-   */
-  take(id: number): Call | undefined {
-    const call = this.#open.get(id);
-    this.#open.delete(id);
-    return call;
-  }
-
-  /** Returns whether an id was ever assigned. An answer with any other id is a protocol error. */
-  knows(id: number): boolean {
-    return id >= 1 && id < this.#nextId;
-  }
-
-  /** Removes and returns all calls. */
-  takeAll(): Call[] {
-    const calls = [...this.#open.values()];
-    this.#open.clear();
-    return calls;
-  }
 }

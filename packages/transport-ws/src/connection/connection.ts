@@ -9,7 +9,6 @@ import {
   DecodeError,
   type GroupId,
   type HelloRefusal,
-  type Lane,
   type NodeId,
   type PeerHello,
 } from '@synod/core';
@@ -17,15 +16,14 @@ import { describeThrown } from '@synod/core/internal';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
 import type { ExchangeItem, ExchangeLink } from '../calls/exchange-items.js';
-import type { CallHandler } from '../calls/incoming-calls.js';
-import type { DropReason, RejectReason } from '../events.js';
-import type { Handshake, HandshakeRole, HandshakeStep } from '../handshake/handshake.js';
-import { handshakeFrameBytesMax, printable } from '../handshake/handshake-frames.js';
+import type { RejectReason } from '../events.js';
+import type { Handshake, HandshakeStep } from '../handshake/handshake.js';
+import { type HandshakeRole, handshakeFrameBytesMax, printable } from '../handshake/handshake-frames.js';
 import type { TransportSettings } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
 import { BatchReader, exchangeFrameKind } from './batch.js';
 import type { PushResult } from './lane-queue.js';
-import { Outbox, type OutboxLane } from './outbox.js';
+import { Outbox } from './outbox.js';
 import type { PeerSocket, Platform } from './peer-socket.js';
 
 /** Receives the events of a connection. */
@@ -39,9 +37,7 @@ export interface ConnectionOwner {
   /** A hello was refused by this side or by the peer; `onEnded` follows. */
   onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
   /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
-  onProbed(connection: Connection, peer: NodeId, refusal: HelloRefusal | undefined): void;
-  /** The peer sent something that is not a valid batch; `onEnded` follows. */
-  onDamaged(peer: NodeId, reason: string): void;
+  onProbed(peer: NodeId, refusal: HelloRefusal | undefined): void;
   /** The connection ended. Called once. */
   onEnded(connection: Connection, reason: string): void;
   /** The socket is closed. Called once, after `onEnded`. */
@@ -66,8 +62,6 @@ export interface ConnectionInit {
   readonly settings: TransportSettings;
   /** Platform-specific functions. */
   readonly platform: Platform;
-  /** Handlers of calls. */
-  readonly handlers: ReadonlyMap<string, CallHandler>;
   /** Counters to update. */
   readonly counters: TransportCounters;
 }
@@ -78,6 +72,8 @@ export interface ConnectionInit {
 const handshakeBytesMax = 4096;
 /** Time limit for the peer to answer a close frame, in milliseconds. */
 const lingerMs = 500;
+/** A close frame can hold a reason of this many UTF-16 code units (RFC 6455 §5.5). */
+const closeReasonUnitsMax = 40;
 
 /** A connection to one peer. */
 export class Connection implements ExchangeLink {
@@ -85,23 +81,27 @@ export class Connection implements ExchangeLink {
   readonly role: HandshakeRole;
   /** Address of the other end, for logs. */
   readonly remote: string;
+  /** Id of the peer. Empty until the handshake has completed. */
+  peer: NodeId = '';
+  /** Calls. `undefined` until the handshake has completed. */
+  exchange: Exchange | undefined;
+  /** Queues the outgoing payloads. */
+  readonly outbox: Outbox;
   /** The TCP socket, once it exists. */
   tcp: Socket | undefined;
   /** The negotiated protocol version (0 until the handshake has completed). */
   version = 0;
   /** Why the connection was rejected. Set only if the rejection came before a hello was evaluated. */
   rejectReason: RejectReason | undefined;
+  /** Whether a hello was refused by either side, or the connection was a probe. */
+  isRefused = false;
   readonly #socket: PeerSocket;
   readonly #handshake: Handshake;
   readonly #owner: ConnectionOwner;
   readonly #settings: TransportSettings;
   readonly #counters: TransportCounters;
-  readonly #outbox: Outbox;
-  readonly #handlers: ReadonlyMap<string, CallHandler>;
-  #exchange: Exchange | undefined;
   #messageBytes = 0;
   #state: 'handshake' | 'up' | 'ended' | 'closed' = 'handshake';
-  #peer: NodeId = '';
   #handshakeBytes = 0;
   #heartbeat: Heartbeat | undefined;
   #cancelTimer: () => void;
@@ -117,23 +117,12 @@ export class Connection implements ExchangeLink {
     this.#owner = init.owner;
     this.#settings = init.settings;
     this.#counters = init.counters;
-    this.#handlers = init.handlers;
     const { limits, clock } = init.settings;
-    this.#outbox = new Outbox(init.socket, init.platform, limits, init.counters);
+    this.outbox = new Outbox(init.socket, init.platform, limits, init.counters);
     this.#cancelTimer = clock.after(limits.handshakeTimeoutMs, () =>
       this.#reject('TIMED_OUT', `the handshake took more than ${limits.handshakeTimeoutMs} ms`, 'cut'),
     );
     this.#attach();
-  }
-
-  /** Id of the peer. Empty until the handshake has completed. */
-  get peer(): NodeId {
-    return this.#peer;
-  }
-
-  /** Calls. `undefined` until the handshake has completed. */
-  get exchange(): Exchange | undefined {
-    return this.#exchange;
   }
 
   /** Whether the connection has ended. */
@@ -146,27 +135,9 @@ export class Connection implements ExchangeLink {
     return this.#socket.bufferedAmount;
   }
 
-  /** Returns the number of bytes queued in a lane. */
-  queuedBytes(lane: Lane): number {
-    return this.#outbox.queuedBytes(lane);
-  }
-
-  /**
-   * Queues a payload on a connection that is up.
-   *
-   * @param payload - The bytes. Copied.
-   */
-  send(group: GroupId, payload: Uint8Array, lane: Lane): 'queued' | DropReason {
-    return this.#outbox.push(group, payload, lane);
-  }
-
-  /**
-   * Resolves with `true` once a lane has room, or with `false` when the connection ends.
-   *
-   * @param lane - The lane. Default: `calls`.
-   */
-  room(lane: OutboxLane = 'calls'): Promise<boolean> {
-    return this.#outbox.room(lane);
+  /** See {@link ExchangeLink.room}. */
+  room(): Promise<boolean> {
+    return this.outbox.room('calls');
   }
 
   /**
@@ -176,7 +147,7 @@ export class Connection implements ExchangeLink {
    */
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
     if (this.#state !== 'up') return 'lane-full';
-    const result = this.#outbox.pushItem(item, bound === 'forced');
+    const result = this.outbox.pushItem(item, bound === 'forced');
     if (result !== 'queued' && bound === 'forced')
       this.end('the peer sends requests but does not read the answers', 'cut');
     return result;
@@ -184,7 +155,7 @@ export class Connection implements ExchangeLink {
 
   /** Writes all queued data to the socket, and accepts no further payloads. Called before the connection is closed. */
   flush(): void {
-    if (this.#state === 'up') this.#outbox.flush();
+    if (this.#state === 'up') this.outbox.flush();
   }
 
   /**
@@ -198,15 +169,15 @@ export class Connection implements ExchangeLink {
     this.#state = 'ended';
     this.#cancelTimer();
     this.#heartbeat?.stop();
-    this.#outbox.close();
-    this.#exchange?.end(
+    this.outbox.close();
+    this.exchange?.end(
       mode === 'closing' ? indefiniteFailure('CLOSED', reason) : indefiniteFailure('PEER_LOST', reason),
     );
     const socket = this.#socket;
     if (mode === 'cut' || socket.readyState === socket.CONNECTING) {
       socket.terminate();
     } else {
-      socket.close(closeCode[mode], closeReason(reason));
+      socket.close(closeCode[mode], printable(reason).slice(0, closeReasonUnitsMax));
       this.#cancelTimer = this.#settings.clock.after(lingerMs, () => socket.terminate());
     }
     this.#owner.onEnded(this, reason);
@@ -231,7 +202,7 @@ export class Connection implements ExchangeLink {
     });
     socket.on('open', () => {
       this.#watchHandshakeBytes();
-      this.#outbox.sendAtOnce(this.#handshake.open());
+      this.outbox.sendAtOnce(this.#handshake.open());
     });
   }
 
@@ -273,7 +244,7 @@ export class Connection implements ExchangeLink {
   }
 
   #follow(step: HandshakeStep): void {
-    this.#outbox.sendAtOnce(step.send);
+    this.outbox.sendAtOnce(step.send);
     switch (step.type) {
       case 'wait':
         return;
@@ -284,10 +255,12 @@ export class Connection implements ExchangeLink {
         if (!this.ended) this.#onUp(step.peer, step.version);
         return;
       case 'probed':
-        this.#owner.onProbed(this, step.peer, step.refusal);
+        this.isRefused = true;
+        this.#owner.onProbed(step.peer, step.refusal);
         this.end('the probe has ended', 'closing');
         return;
       case 'refused':
+        this.isRefused = true;
         this.#refusedByUs ||= step.by === 'us';
         this.#owner.onRefused(this, step.by, step.peer, step.refusal);
         this.end(
@@ -310,13 +283,12 @@ export class Connection implements ExchangeLink {
 
   #onUp(peer: NodeId, version: number): void {
     this.#state = 'up';
-    this.#peer = peer;
+    this.peer = peer;
     this.version = version;
     this.#cancelTimer();
     const { clock, heartbeatMs } = this.#settings;
     const theirs = this.#handshake.peerSettings;
-    if (theirs !== undefined)
-      this.#outbox.limitFrames(Math.max(theirs.frameBytesMax, handshakeFrameBytesMax));
+    if (theirs !== undefined) this.outbox.limitFrames(Math.max(theirs.frameBytesMax, handshakeFrameBytesMax));
     this.#heartbeat = new Heartbeat(clock, heartbeatMs, theirs?.heartbeatMs ?? heartbeatMs, {
       bytesReceived: () => this.tcp?.bytesRead ?? this.#messageBytes + (this.#socket.controlFrames ?? 0),
       // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
@@ -327,13 +299,8 @@ export class Connection implements ExchangeLink {
       onSilence: () =>
         this.end(`received nothing from the peer for ${silentPeriodsMax * heartbeatMs} ms`, 'cut'),
     });
-    this.#exchange = new Exchange(this, {
-      clock,
-      limits: this.#settings.limits,
-      handlers: this.#handlers,
-      guard: this.#settings.callbacks.guard,
-    });
-    this.#outbox.tcp = this.tcp;
+    this.exchange = new Exchange(this, this.#settings);
+    this.outbox.tcp = this.tcp;
     this.#owner.onUp(this, peer);
   }
 
@@ -347,45 +314,20 @@ export class Connection implements ExchangeLink {
     const counters = this.#counters;
     counters.bytesReceived += data.length;
     this.#messageBytes += data.length;
-    const batch = this.#readOrEnd(() => new BatchReader(data, this.#settings.limits.frameBytesMax));
-    if (batch === undefined) return;
-    counters.framesReceived++;
-    const next = (): Uint8Array | undefined => batch.next();
-    if (batch.kind === exchangeFrameKind) {
-      this.#onExchange(batch);
-      return;
-    }
-    for (;;) {
-      const payload = this.#readOrEnd(next);
-      if (payload === undefined) return;
-      counters.payloadsReceived++;
-      this.#owner.onPayload(this.#peer, batch.group, payload);
-      if (this.ended) return;
-    }
-  }
-
-  #onExchange(batch: BatchReader): void {
-    const take = (): boolean | undefined => {
-      const body = batch.next();
-      if (body === undefined) return undefined;
-      this.#exchange?.receive(batch.group, body);
-      return true;
-    };
-    while (!this.ended && this.#readOrEnd(take) === true);
-  }
-
-  /**
-   * Ends the connection if reading fails with a `DecodeError`. Such an error never comes from a user's handler, because
-   * handlers are called through a guard.
-   */
-  #readOrEnd<Read>(read: () => Read): Read | undefined {
     try {
-      return read();
+      const batch = new BatchReader(data, this.#settings.limits.frameBytesMax);
+      counters.framesReceived++;
+      for (let body = batch.next(); body !== undefined; body = this.ended ? undefined : batch.next()) {
+        if (batch.kind === exchangeFrameKind) this.exchange?.receive(batch.group, body);
+        else {
+          counters.payloadsReceived++;
+          this.#owner.onPayload(this.peer, batch.group, body);
+        }
+      }
     } catch (error) {
+      // A `DecodeError` never comes from a user's handler, because handlers are called through a guard.
       if (!(error instanceof DecodeError)) throw error;
-      this.#reportDamage(error.message);
-      this.end(error.message, 'protocolError');
-      return undefined;
+      this.#reject('MALFORMED_FRAME', error.message, 'protocolError');
     }
   }
 
@@ -402,13 +344,11 @@ export class Connection implements ExchangeLink {
    */
   #reject(why: RejectReason, reason: string, mode: CloseMode): void {
     if (this.#state === 'handshake') this.rejectReason = why;
-    else if (this.#state === 'up') this.#reportDamage(reason);
+    else if (this.#state === 'up') {
+      this.#counters.framesDamaged++;
+      this.#settings.onEvent({ type: 'damaged', peer: this.peer, reason });
+    }
     this.end(reason, mode);
-  }
-
-  #reportDamage(reason: string): void {
-    this.#counters.framesDamaged++;
-    if (this.#peer !== '') this.#owner.onDamaged(this.#peer, reason);
   }
 }
 
@@ -510,15 +450,4 @@ function describe(error: unknown): string {
   // If a host name has several addresses and all fail, Node.js reports an `AggregateError` without a message.
   const hasMessage = !(error instanceof Error) || error.message !== '';
   return printable(hasMessage ? describeThrown(error) : 'code' in error ? String(error.code) : error.name);
-}
-
-const closeReasonUnitsMax = 40;
-
-/**
- * Returns the close reason that is sent to the peer, truncated to what a close frame can hold (RFC 6455 §5.5).
- *
- * @param reason - Why.
- */
-function closeReason(reason: string): string {
-  return printable(reason).slice(0, closeReasonUnitsMax);
 }

@@ -31,18 +31,10 @@ export class FairBacklog {
   readonly #queues = new Map<GroupId, GroupQueue>();
   /** Groups with queued payloads, in the order of their turns. */
   #turns: GroupQueue[] = [];
-  #bytes = 0;
-  #payloads = 0;
-
   /** Number of queued bytes, including the header that each payload has in a batch. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
+  bytes = 0;
   /** Number of queued payloads. */
-  get payloads(): number {
-    return this.#payloads;
-  }
+  payloads = 0;
 
   /**
    * Adds a payload to its group's queue, or refuses it.
@@ -62,8 +54,8 @@ export class FairBacklog {
     const target = queue ?? this.#addGroup(group);
     target.payloads.push(new Uint8Array(payload));
     target.bytes += itemBytes;
-    this.#bytes += itemBytes;
-    this.#payloads++;
+    this.bytes += itemBytes;
+    this.payloads++;
     return true;
   }
 
@@ -100,8 +92,8 @@ export class FairBacklog {
   clear(): void {
     this.#queues.clear();
     this.#turns = [];
-    this.#bytes = 0;
-    this.#payloads = 0;
+    this.bytes = 0;
+    this.payloads = 0;
   }
 
   #addGroup(group: GroupId): GroupQueue {
@@ -122,8 +114,8 @@ export class FairBacklog {
       queue.deficit -= itemBytes;
       queue.bytes -= itemBytes;
       queue.first++;
-      this.#bytes -= itemBytes;
-      this.#payloads--;
+      this.bytes -= itemBytes;
+      this.payloads--;
       taken++;
     }
     if (queue.first > 64 && queue.first * 2 > queue.payloads.length) {

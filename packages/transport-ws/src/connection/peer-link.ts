@@ -4,8 +4,11 @@
  */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { HelloRefusal, Lane, NodeId, PeerHello } from '@synod/core';
+import { type HelloRefusal, type Lane, type NodeId, type PeerHello, SynodError } from '@synod/core';
+import { onAbort } from '@synod/core/internal';
 import { jitterOf } from '../callbacks.js';
+import { definiteFailure } from '../calls/exchange-error.js';
+import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
 import type { TransportSettings } from '../options.js';
 import type { PeerStats } from '../transport-stats.js';
@@ -40,14 +43,18 @@ export class PeerLink {
    * are never dialed.
    */
   readonly dials: boolean;
+  /** The connection that is up. */
+  connection: Connection | undefined;
+  /** Why the latest connection or attempt ended; `undefined` while a connection is up and before the first attempt. */
+  lastFailure: string | undefined;
+  /** The open calls of `waitForPeer`. */
+  readonly #waits = new Set<(failure: Failure | undefined) => void>();
   readonly #settings: TransportSettings;
   readonly #owner: PeerLinkOwner;
   readonly #backoff: Backoff;
   readonly #dropping: Record<Lane, DropReason | undefined> = { protocol: undefined, snapshot: undefined };
   #address: string;
-  #current: Connection | undefined;
   #upSinceMs = 0;
-  #lastFailure: string | undefined;
   #certificateExpiresAtMs: number | undefined;
   #pending: Connection | undefined;
   #isAdmissionPending = false;
@@ -74,33 +81,51 @@ export class PeerLink {
     this.#backoff = new Backoff(baseMs, capMs, jitterOf(random, `reconnect ${id} ${peer}`, callbacks));
   }
 
-  /** The connection that is up. */
-  get connection(): Connection | undefined {
-    return this.#current;
-  }
-
   /** Returns the current state of the peer. */
   stats(): PeerStats {
-    const connection = this.#current;
+    const connection = this.connection;
     return {
       peer: this.peer,
       connected: connection !== undefined,
-      lastFailure: this.#lastFailure,
+      lastFailure: this.lastFailure,
       certificateExpiresAtMs: this.#certificateExpiresAtMs,
       queuedBytes: {
-        protocol: connection?.queuedBytes('protocol') ?? 0,
-        snapshot: connection?.queuedBytes('snapshot') ?? 0,
+        protocol: connection?.outbox.queuedBytes('protocol') ?? 0,
+        snapshot: connection?.outbox.queuedBytes('snapshot') ?? 0,
       },
       socketBytes: connection?.socketBytes ?? 0,
     };
   }
 
-  /**
-   * Why the latest connection or connection attempt ended; `undefined` while a connection is up and before the first
-   * attempt.
-   */
-  get lastFailure(): string | undefined {
-    return this.#lastFailure;
+  /** Waits until {@link endWaits} is called, the time is over, or the signal is aborted. */
+  wait(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const { peer } = this;
+    return new Promise((resolve, reject) => {
+      const settle = (failure: Failure | undefined, cause?: unknown): void => {
+        this.#waits.delete(settle);
+        stopTimer();
+        stopListening();
+        if (failure === undefined) resolve();
+        else reject(new SynodError({ ...failure, cause }));
+      };
+      const cancel = (): void =>
+        settle(definiteFailure('CANCELLED', `the wait for ${peer} was cancelled`), signal?.reason);
+      const stopTimer = this.#settings.clock.after(timeoutMs, () => {
+        const reason =
+          this.lastFailure ??
+          (this.dials ? 'no answer' : `${peer} opens the connection, as it has the smaller id`);
+        const message = `not connected to ${peer} after ${timeoutMs} ms (${reason}): check that it runs, with the same peers, clusterId and token`;
+        settle(definiteFailure('NOT_CONNECTED', message));
+      });
+      const stopListening = onAbort(signal, cancel);
+      this.#waits.add(settle);
+      if (signal?.aborted) cancel();
+    });
+  }
+
+  /** Ends all waits: with a failure if the peer will not connect, without one if it has connected. */
+  endWaits(failure?: Failure): void {
+    for (const settle of this.#waits) settle(failure);
   }
 
   /** Starts connecting, if this node is the one that connects. */
@@ -121,8 +146,8 @@ export class PeerLink {
     this.#cancelProbe?.();
     this.#probe?.end(reason, 'closing');
     this.#pending?.end(reason, 'closing');
-    this.#current?.flush();
-    this.#current?.end(reason, 'closing');
+    this.connection?.flush();
+    this.connection?.end(reason, 'closing');
   }
 
   /**
@@ -135,7 +160,7 @@ export class PeerLink {
     this.#address = address;
     if (!this.dials || this.#stopped) return;
     this.#backoff.reset();
-    const connection = this.#current ?? this.#pending;
+    const connection = this.connection ?? this.#pending;
     if (connection !== undefined) {
       connection.end(`the address of ${this.peer} changed to ${address}`, 'goingAway');
       return;
@@ -172,12 +197,12 @@ export class PeerLink {
    */
   adopt(connection: Connection): boolean {
     this.#pending = connection;
-    this.#current?.end('replaced by a newer connection from this peer', 'replaced');
+    this.connection?.end('replaced by a newer connection from this peer', 'replaced');
     if (connection.ended) return false;
     this.#pending = undefined;
-    this.#current = connection;
+    this.connection = connection;
     this.#upSinceMs = this.#settings.clock.now();
-    this.#lastFailure = undefined;
+    this.lastFailure = undefined;
     this.#certificateExpiresAtMs = peerExpiryMs(connection.tcp);
     return true;
   }
@@ -189,8 +214,8 @@ export class PeerLink {
    */
   release(connection: Connection): boolean {
     if (this.#pending === connection) this.#pending = undefined;
-    if (this.#current !== connection) return false;
-    this.#current = undefined;
+    if (this.connection !== connection) return false;
+    this.connection = undefined;
     this.#certificateExpiresAtMs = undefined;
     this.#probeLater();
     const { clock, reconnect } = this.#settings;
@@ -206,27 +231,22 @@ export class PeerLink {
    * @param refused - Whether the connection was refused.
    */
   retry(reason: string, refused: boolean): void {
-    if (this.#current === undefined) this.#lastFailure = reason;
+    if (this.connection === undefined) this.lastFailure = reason;
     if (!this.dials || this.#stopped || this.#hasConnection) return;
     const delayMs = refused ? this.#backoff.afterRefusal() : this.#backoff.afterFailure();
     this.#cancelRetry = this.#settings.clock.after(delayMs, () => this.#dial());
     this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, delayMs });
   }
 
-  /**
-   * Records whether a payload was dropped.
-   *
-   * @param reason - Why it was dropped; `undefined` if it was sent.
-   * @returns Whether this is the first of a run of drops, which is reported as an event.
-   */
-  recordDrop(lane: Lane, reason: DropReason | undefined): boolean {
-    if (this.#dropping[lane] === reason) return false;
+  /** Records why a payload was dropped, or `undefined` if it was sent. The first of a run of drops causes an event. */
+  recordDrop(lane: Lane, reason: DropReason | undefined): void {
+    if (this.#dropping[lane] === reason) return;
     this.#dropping[lane] = reason;
-    return reason !== undefined;
+    if (reason !== undefined) this.#settings.onEvent({ type: 'dropped', peer: this.peer, lane, reason });
   }
 
   get #hasConnection(): boolean {
-    return this.#current !== undefined || this.#pending !== undefined;
+    return this.connection !== undefined || this.#pending !== undefined;
   }
 
   #dial(): void {
@@ -240,7 +260,7 @@ export class PeerLink {
     this.#cancelProbe?.();
     if (this.#stopped || this.#address === '') return;
     this.#cancelProbe = this.#settings.clock.after(probeEveryMs, () => {
-      if (this.#current !== undefined) return;
+      if (this.connection !== undefined) return;
       if (this.#probe?.ended !== false) this.#probe = this.#owner.probe(this, this.#address);
       this.#probeLater();
     });
@@ -265,20 +285,11 @@ export class PeerLink {
   }
 }
 
-/**
- * Returns the expiry time of the certificate that a peer presented, in milliseconds since 1970.
- *
- * @param socket - The TCP socket; `undefined` if the connection has none.
- * @returns `undefined` without TLS, or when the peer presented no certificate.
- */
-function peerExpiryMs(socket: Socket | undefined): number | undefined {
-  if (socket === undefined || !isTlsSocket(socket)) return undefined;
-  const certificate = socket.getPeerX509Certificate();
-  return certificate === undefined ? undefined : Date.parse(certificate.validTo);
-}
-
-function isTlsSocket(socket: Socket): socket is TLSSocket {
-  return 'getPeerX509Certificate' in socket;
+/** Returns when the certificate that a peer presented expires, in milliseconds since 1970; `undefined` without one. */
+function peerExpiryMs(socket: Socket | TLSSocket | undefined): number | undefined {
+  const certificate =
+    socket !== undefined && 'encrypted' in socket ? socket.getPeerX509Certificate() : undefined;
+  return certificate && Date.parse(certificate.validTo);
 }
 
 /**

@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import type { NodeId } from '@synod/core';
 import type { RejectReason } from '../events.js';
-import type { HandshakeAuthentication } from '../handshake/handshake.js';
-import type { TransportTls } from '../handshake/transport-tls.js';
+import type { TokenProof } from '../handshake/token-proof.js';
+import type { TlsIdentity } from '../handshake/transport-tls.js';
 import type { PendingHandshakes } from '../listener/listener-limits.js';
 import type { ListenAddress } from '../transport-contract.js';
 
@@ -53,29 +53,19 @@ export interface PeerSocket {
 /** What is known about the other end of a connection before the handshake starts. */
 export interface RemoteEnd {
   /** The TCP socket, if it exists already. */
-  readonly tcp: Socket | undefined;
+  readonly tcp?: Socket | undefined;
   /** Its address, for logs. */
   readonly remote: string;
   /** Whether its certificate was issued for a given node; `undefined` when no certificate is required. */
-  readonly certificateNames: ((id: NodeId) => boolean) | undefined;
+  readonly certificateNames?: ((id: NodeId) => boolean) | undefined;
 }
 
 /** Receives the events of a listener. */
 export interface ListenerOwner {
-  /**
-   * A client opened a WebSocket and is not authenticated yet. `certificateNames` tells whether its certificate was
-   * issued for a given node. It is `undefined` when no certificate is required.
-   */
-  onSocket(
-    socket: PeerSocket,
-    tcp: Socket | undefined,
-    remote: string,
-    certificateNames: ((id: NodeId) => boolean) | undefined,
-  ): void;
+  /** A client opened a WebSocket and is not authenticated yet. */
+  onSocket(socket: PeerSocket, end: RemoteEnd): void;
   /** A connection was rejected before the handshake. */
   onRejected(reason: RejectReason, remote: string): void;
-  /** The listening socket failed after it had started to listen. */
-  onListenerFailed(reason: string): void;
 }
 
 /** The listener of a transport. */
@@ -94,19 +84,15 @@ export interface TransportListener {
 export interface Platform {
   /** Calls a function at the end of the current turn of the event loop. */
   afterTurn(callback: () => void): void;
-  /** Whether all addresses must begin with `wss://`, because this node has a certificate. */
-  readonly requiresTls: boolean;
+  /** This node's keys and certificates. With them, all addresses must begin with `wss://`. */
+  readonly tls?: TlsIdentity | undefined;
   /**
    * Opens a WebSocket to a peer; `onWrongCertificate` is called when the certificate of the other end does not name
    * that peer.
    */
   dial(address: string, peer: NodeId, onWrongCertificate: (reason: string) => void): PeerSocket;
   /** Creates the token authentication for one handshake; omitted without a token. */
-  readonly authenticate?: () => HandshakeAuthentication;
-  /** Replaces keys and certificates; omitted without TLS. */
-  readonly renewTls?: (tls: TransportTls) => void;
-  /** When this node's certificate expires, in milliseconds since 1970; omitted without TLS. */
-  readonly certificateExpiresAtMs?: () => number;
+  readonly authenticate?: (() => TokenProof) | undefined;
   /** Creates the listener. */
   createListener(pendingHandshakes: PendingHandshakes, owner: ListenerOwner): TransportListener;
 }

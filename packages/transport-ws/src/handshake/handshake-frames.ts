@@ -21,12 +21,12 @@ import {
   ByteWriter,
   DecodeError,
   type HelloRefusal,
-  type HelloRefusalCode,
   type Incarnation,
   isIncarnation,
   isNodeId,
   type NodeId,
 } from '@synod/core';
+import { helloRefusalCodes } from '@synod/core/internal';
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
 
 /** First payload byte of each kind of frame. */
@@ -46,6 +46,9 @@ const proofBytes = 32;
 
 /** Maximum length of a refusal's reason, sent or received, in UTF-16 code units. Longer ones are truncated. */
 const reasonUnitsMax = 250;
+
+/** Which end of the connection this side is. */
+export type HandshakeRole = 'dialer' | 'listener';
 
 /** A range of protocol versions, both ends included. */
 export interface VersionRange {
@@ -215,19 +218,6 @@ function readExactly(reader: ByteReader, length: number, what: string): Uint8Arr
   if (bytes.length === length) return bytes;
   throw new DecodeError(`the ${what} is ${bytes.length} bytes long: it must be ${length}`);
 }
-
-/** All reasons to refuse a hello. */
-export const helloRefusalCodes: readonly HelloRefusalCode[] = [
-  'VERSION_MISMATCH',
-  'WRONG_CLUSTER',
-  'UNKNOWN_NODE',
-  'WRONG_NODE',
-  'WRONG_CERTIFICATE',
-  'UNAUTHENTICATED',
-  'INCARNATION_LOST',
-  'IDENTITY_MISMATCH',
-  'MALFORMED',
-];
 
 function readRefusal(reader: ByteReader): HelloRefusal {
   const codeText = reader.string();

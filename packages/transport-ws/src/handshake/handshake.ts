@@ -33,6 +33,7 @@
  */
 import { DecodeError, type HelloRefusal, type Incarnation, type NodeId, type PeerHello } from '@synod/core';
 import {
+  type HandshakeRole,
   type Hello,
   type LinkSettings,
   openHandshakeFrame,
@@ -43,37 +44,7 @@ import {
   sealWelcome,
   supportedVersions,
 } from './handshake-frames.js';
-
-/** Which end of the connection this side is. */
-export type HandshakeRole = 'dialer' | 'listener';
-
-/** Proves that this end holds the cluster's token, and verifies the proof of the other end. */
-export interface HandshakeAuthentication {
-  /** Fresh random bytes, never reused. */
-  readonly nonce: Uint8Array;
-  /**
-   * Creates a proof.
-   *
-   * @param prover - The end that proves.
-   * @param dialerHello - The dialer's hello, exactly as sent.
-   * @param listenerHello - The listener's hello, exactly as sent.
-   */
-  prove(prover: HandshakeRole, dialerHello: Uint8Array, listenerHello: Uint8Array): Uint8Array;
-  /**
-   * Verifies a proof from the other end.
-   *
-   * @param prover - The end that created the proof.
-   * @param dialerHello - The dialer's hello, exactly as sent.
-   * @param listenerHello - The listener's hello, exactly as sent.
-   * @param proof - The received proof.
-   */
-  verify(
-    prover: HandshakeRole,
-    dialerHello: Uint8Array,
-    listenerHello: Uint8Array,
-    proof: Uint8Array,
-  ): boolean;
-}
+import type { TokenProof } from './token-proof.js';
 
 /** Parameters of a handshake. */
 export interface HandshakeTerms {
@@ -88,15 +59,15 @@ export interface HandshakeTerms {
   /** This node's settings, which its welcome tells the peer. */
   readonly settings?: LinkSettings;
   /** The node that a dialer wants to reach; unused by a listener. */
-  readonly wantedId?: NodeId;
+  readonly wantedId?: NodeId | undefined;
   /** Makes a dialer send a probe with this incarnation. */
   readonly recorded?: Incarnation | undefined;
   /** Whether a node is a configured peer. */
   isKnown(id: NodeId): boolean;
   /** Whether the dialer's certificate was issued for the given node. Omitted when no certificate is required. */
-  readonly certificateNames?: (id: NodeId) => boolean;
+  readonly certificateNames?: ((id: NodeId) => boolean) | undefined;
   /** Creates and verifies token proofs; omitted when this node has no token. */
-  readonly authentication?: HandshakeAuthentication;
+  readonly authentication?: TokenProof | undefined;
 }
 
 /** What to do after a frame or a decision. First send the frames in `send`. */
@@ -175,6 +146,7 @@ export class Handshake {
   receive(bytes: Uint8Array): HandshakeStep {
     try {
       const frame = openHandshakeFrame(bytes);
+      if (this.#refused && frame.type !== 'refuse') return { type: 'wait', send: nothing };
       switch (frame.type) {
         case 'hello':
           return this.#onHello({ hello: frame.hello, bytes: bytes.slice() });
@@ -204,7 +176,6 @@ export class Handshake {
   }
 
   #onHello(checked: CheckedHello): HandshakeStep {
-    if (this.#refused) return { type: 'wait', send: nothing };
     if (this.#checked !== undefined)
       return this.#refuse('MALFORMED', 'received a second hello: send only one');
     const { hello } = checked;
@@ -220,7 +191,6 @@ export class Handshake {
   }
 
   #onProof(proof: Uint8Array): HandshakeStep {
-    if (this.#refused) return { type: 'wait', send: nothing };
     const { role, authentication, id } = this.#terms;
     const checked = this.#checked;
     if (checked === undefined || authentication === undefined || this.#admissionPeer !== undefined)
@@ -233,7 +203,7 @@ export class Handshake {
     return this.#admit(checked.hello, role === 'listener' ? [this.#prove(authentication, checked)] : nothing);
   }
 
-  #prove(authentication: HandshakeAuthentication, checked: CheckedHello): Uint8Array {
+  #prove(authentication: TokenProof, checked: CheckedHello): Uint8Array {
     return sealProof(authentication.prove(this.#terms.role, ...this.#hellos(checked)));
   }
 
@@ -258,7 +228,6 @@ export class Handshake {
   }
 
   #onWelcome(settings: LinkSettings | undefined): HandshakeStep {
-    if (this.#refused) return { type: 'wait', send: nothing };
     if (this.#admissionPeer === undefined)
       return this.#refuse(
         'MALFORMED',

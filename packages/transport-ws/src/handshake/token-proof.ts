@@ -7,8 +7,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
 import { parseArray } from '@synod/core/internal';
-import type { HandshakeAuthentication, HandshakeRole } from './handshake.js';
-import { nonceBytes } from './handshake-frames.js';
+import { type HandshakeRole, nonceBytes } from './handshake-frames.js';
 
 /** Minimum length of a token in UTF-8, in bytes. An eavesdropper can guess tokens offline. */
 const tokenBytesMin = 16;
@@ -39,7 +38,8 @@ export function parseTokens(tokens: string | readonly string[]): readonly [Uint8
 }
 
 /** The token authentication of one handshake. */
-export class TokenProof implements HandshakeAuthentication {
+export class TokenProof {
+  /** Fresh random bytes, never reused. */
   readonly nonce: Uint8Array = randomBytes(nonceBytes);
   readonly #keys: readonly Uint8Array[];
   #key: Uint8Array;
@@ -50,10 +50,12 @@ export class TokenProof implements HandshakeAuthentication {
     this.#key = keys[0];
   }
 
+  /** Creates the proof of this end. The hellos must be exactly as sent. */
   prove(prover: HandshakeRole, dialerHello: Uint8Array, listenerHello: Uint8Array): Uint8Array {
     return mac(this.#key, prover, dialerHello, listenerHello);
   }
 
+  /** Returns whether the proof of the other end, the `prover`, is valid. */
   verify(
     prover: HandshakeRole,
     dialerHello: Uint8Array,

@@ -58,8 +58,10 @@ const pemCertificates = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE---
 /** TLS settings of a node. They can be replaced while connections are up. */
 export class TlsIdentity {
   readonly #id: NodeId;
-  #options: SecureContextOptions;
-  #expiresAtMs: number;
+  /** Options for `node:tls`. */
+  contextOptions: SecureContextOptions;
+  /** Earliest expiry time of the certificates that this node presents, in milliseconds since 1970. */
+  expiresAtMs: number;
   #tls: TransportTls;
   /** Called with the new options, for the listener. */
   onRenewed: ((options: SecureContextOptions) => void) | undefined;
@@ -71,23 +73,13 @@ export class TlsIdentity {
   constructor(tls: TransportTls, id: NodeId) {
     this.#id = id;
     this.#tls = tls;
-    this.#options = readTls(tls, id);
-    this.#expiresAtMs = earliestExpiryMs(tls.cert);
-  }
-
-  /** Earliest expiry time of the certificates that this node presents, in milliseconds since 1970. */
-  get expiresAtMs(): number {
-    return this.#expiresAtMs;
+    this.contextOptions = readTls(tls, id);
+    this.expiresAtMs = earliestExpiryMs(tls.cert);
   }
 
   /** Whether connecting nodes must present a certificate. */
   get mutual(): boolean {
     return this.#tls.mutual ?? this.#tls.insecureSkipVerify !== true;
-  }
-
-  /** TLS options for the listener. */
-  get contextOptions(): SecureContextOptions {
-    return this.#options;
   }
 
   /**
@@ -100,7 +92,7 @@ export class TlsIdentity {
     const { hostname, port } = new URL(address);
     const verifies = this.#tls.insecureSkipVerify !== true;
     return connect({
-      ...this.#options,
+      ...this.contextOptions,
       host: hostname.replace(/^\[|\]$/g, ''),
       port: port === '' ? 443 : Number(port),
       // SNI does not allow IP addresses. An empty name disables SNI.
@@ -122,10 +114,10 @@ export class TlsIdentity {
    * @throws InvalidArgumentError like the constructor. Nothing is changed then.
    */
   renew(tls: TransportTls): void {
-    this.#options = readTls(tls, this.#id);
-    this.#expiresAtMs = earliestExpiryMs(tls.cert);
+    this.contextOptions = readTls(tls, this.#id);
+    this.expiresAtMs = earliestExpiryMs(tls.cert);
     this.#tls = { ...tls, mutual: this.mutual };
-    this.onRenewed?.(this.#options);
+    this.onRenewed?.(this.contextOptions);
   }
 
   /**

@@ -146,11 +146,9 @@ function addressKey(address: string): string {
   return groups.slice(0, 4).join(':');
 }
 
-function removeOldest(entries: { keys(): Iterable<string>; delete(key: string): boolean }): void {
-  for (const key of entries.keys()) {
-    entries.delete(key);
-    return;
-  }
+function removeOldest(entries: Set<string> | Map<string, unknown>): void {
+  const [oldest = ''] = entries.keys();
+  entries.delete(oldest);
 }
 
 /**
@@ -193,7 +191,8 @@ export class PendingHandshakes {
   add(socket: Socket): void {
     const remote = remoteOf(socket);
     if (this.#connections.get(remote)?.socket === socket) return;
-    if (this.#connections.size >= this.#connectionsMax) this.#closeOldest();
+    const [oldest = ''] = this.#connections.keys();
+    if (this.#connections.size >= this.#connectionsMax) this.#reject(oldest, 'CROWDED_OUT');
     const cancel = this.#clock.after(this.#timeoutMs, () => this.#reject(remote, 'TIMED_OUT'));
     this.#connections.set(remote, { socket, cancel });
     socket.on('close', () => {
@@ -217,13 +216,6 @@ export class PendingHandshakes {
     for (const [remote, { socket }] of [...this.#connections]) {
       this.remove(remote);
       socket.destroy();
-    }
-  }
-
-  #closeOldest(): void {
-    for (const remote of this.#connections.keys()) {
-      this.#reject(remote, 'CROWDED_OUT');
-      return;
     }
   }
 

@@ -122,7 +122,9 @@ export class Listener implements TransportListener {
       server.once('error', onError);
       server.listen(port, host, () => {
         server.off('error', onError);
-        server.on('error', (error) => this.#owner.onListenerFailed(error.message));
+        server.on('error', (error) =>
+          this.#settings.onEvent({ type: 'listenerFailed', reason: error.message }),
+        );
         resolve();
       });
     });
@@ -221,11 +223,10 @@ export class Listener implements TransportListener {
       tcp.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
       return;
     }
-    const named = this.#namedBy(tcp);
-    const remote = remoteOf(tcp);
+    const end = { remote: remoteOf(tcp), certificateNames: this.#namedBy(tcp) };
     this.#upgrader.handleUpgrade(request, tcp, head, (socket) => {
-      if (isBun) this.#owner.onSocket(adaptBunSocket(socket), undefined, remote, named);
-      else this.#owner.onSocket(socket, tcp, remote, named);
+      if (isBun) this.#owner.onSocket(adaptBunSocket(socket), end);
+      else this.#owner.onSocket(socket, { tcp, ...end });
     });
   }
 
