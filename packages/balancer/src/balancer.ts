@@ -7,7 +7,7 @@ import { describeValue, parseFunctions, parseKnown, parseObject } from '@synod/c
 import { type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Health } from './health/health.js';
-import { LenientClock } from './lenient-clock.js';
+import { MonotonicClock } from './monotonic-clock.js';
 import { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
 import { EndpointView, SlotTable } from './slot-table.js';
 import type { Strategy } from './strategies/strategy.js';
@@ -54,7 +54,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
   readonly #view = new EndpointView(this.#table);
   readonly #strategy: Strategy;
   readonly #health: Health | undefined;
-  readonly #clock = new LenientClock();
+  readonly #clock = new MonotonicClock();
 
   /**
    * @param options - Endpoints, strategy and health.
@@ -87,7 +87,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
     this.#table.replace(endpoints, (weights) => this.#strategy.check?.(weights));
     this.#view.show(this.#table.slots, this.#table.added);
     this.#strategy.update(this.#view);
-    this.#health?.update(this.#table, this.#clock.at(nowMs));
+    this.#health?.update(this.#table, this.#clock.lenientAt(nowMs));
   }
 
   /**
@@ -102,10 +102,10 @@ export class Balancer<E extends Endpoint = Endpoint> {
    */
   pick(context: PickContext, reused?: Pick<E>): Pick<E> | NoEndpoint {
     checkContext(parseObject(context, 'context'));
-    const nowMs = this.#clock.at(context.nowMs);
+    const nowMs = this.#clock.lenientAt(context.nowMs);
     this.#health?.advance(nowMs);
     const slot = this.#choose(context, nowMs);
-    const endpoint = slot === noSlot ? undefined : this.#table.endpoint(slot);
+    const endpoint = slot === noSlot ? undefined : this.#table.rows[slot]?.endpoint;
     if (endpoint === undefined) return this.#noEndpoint();
     this.#begin(slot, nowMs);
     const pick = reused === undefined || reused.isOpen ? new Pick(endpoint) : reused;
@@ -135,10 +135,10 @@ export class Balancer<E extends Endpoint = Endpoint> {
       );
     }
     if (!pick.end(this)) return false;
-    const nowMs = this.#clock.at(outcome.nowMs);
+    const nowMs = this.#clock.lenientAt(outcome.nowMs);
     const { slot } = pick;
-    this.#table.end(slot);
-    if (!this.#table.isListed(slot)) return true;
+    this.#table.count(slot, -1);
+    if (!this.#table.rows[slot]?.isListed) return true;
     const latencyMs = latencyOf(pick, outcome, nowMs);
     try {
       this.#strategy.ended?.(slot, result, latencyMs, nowMs);
@@ -189,12 +189,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   #begin(slot: number, nowMs: number): void {
-    this.#table.begin(slot);
+    this.#table.count(slot, 1);
     try {
       this.#strategy.picked?.(slot, nowMs);
       this.#health?.picked?.(slot, nowMs);
     } catch (error) {
-      this.#table.end(slot);
+      this.#table.count(slot, -1);
       throw error;
     }
   }

@@ -8,7 +8,7 @@ import {
   parseNumber,
   timerDelayMsMax,
 } from '@synod/core/internal';
-import { LenientClock } from './lenient-clock.js';
+import { MonotonicClock } from './monotonic-clock.js';
 import { checkDelay, checkTime, isNumber } from './value-checks.js';
 
 /** Settings of {@link RetryBudget}. */
@@ -38,7 +38,7 @@ export class RetryBudget {
   readonly #partMs: number;
   /** Retries added by requests minus retries used, for each bucket of the window. */
   readonly #balances = new Float64Array(parts);
-  readonly #clock = new LenientClock();
+  readonly #clock = new MonotonicClock();
   #part = 0;
   #refused = 0;
 
@@ -108,7 +108,7 @@ export class RetryBudget {
   }
 
   #moveTo(nowMs: number): void {
-    const part = Math.floor(this.#clock.at(nowMs) / this.#partMs);
+    const part = Math.floor(this.#clock.lenientAt(nowMs) / this.#partMs);
     if (part <= this.#part) return;
     const passed = Math.min(part - this.#part, parts);
     for (let step = 1; step <= passed; step++) this.#balances[(part - passed + step) % parts] = 0;

@@ -8,15 +8,15 @@ export function isNumber(value: unknown, least: number, most = Number.MAX_VALUE)
 }
 
 /** @throws InvalidArgumentError unless the value is finite and above 0. */
-export function checkTime(name: string, value: unknown): void {
-  if (!isNumber(value, Number.MIN_VALUE))
-    throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number above 0`);
+export function checkTime(name: string, value: unknown): number {
+  if (isNumber(value, Number.MIN_VALUE)) return value;
+  throw new InvalidArgumentError(`${name} is ${describeValue(value)}: it must be a number above 0`);
 }
 
 /** @throws InvalidArgumentError unless the value is above 0 and can be the delay of a timer. */
-export function checkDelay(name: string, value: unknown): void {
-  if (!isNumber(value, Number.MIN_VALUE, timerDelayMsMax))
-    throw new InvalidArgumentError(
-      `${name} is ${describeValue(value)}: it must be a number above 0 and up to ${timerDelayMsMax}`,
-    );
+export function checkDelay(name: string, value: unknown): number {
+  if (isNumber(value, Number.MIN_VALUE, timerDelayMsMax)) return value;
+  throw new InvalidArgumentError(
+    `${name} is ${describeValue(value)}: it must be a number above 0 and up to ${timerDelayMsMax}`,
+  );
 }

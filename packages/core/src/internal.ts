@@ -23,7 +23,7 @@ export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './check
 export { CheckedStateMachine } from './checks/checked-state-machine.js';
 export { describeContent, describeThrown, describeValue } from './checks/describe-value.js';
 export { checkLane, checkPayload, guardHandler, helloRefusalCodes } from './checks/transport-checks.js';
-export { MonotonicClock, sleep, timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
+export { sleep, timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
 export { BytePool } from './encoding/bytes.js';
 export { type EngineSizes, entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
 export { entryBytes, entryKinds } from './engine/entry.js';

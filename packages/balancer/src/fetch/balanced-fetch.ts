@@ -12,6 +12,7 @@ import {
   type Balancing,
   checkFetchOptions,
   fetchNames,
+  pickServer,
   resolveBalancing,
   updateServers,
 } from './settings.js';
@@ -56,22 +57,12 @@ export function balancedFetch(
   checkFetchOptions(options);
   const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
   parseInteger(retriesMax, 'retriesMax', 0, 1_000);
-  const { balancer, nowMs, keyOf } = balancing;
+  const { balancer, nowMs } = balancing;
   const settings = {
     ...balancing,
     attemptTimeoutMs,
     isHedging: hedging !== undefined,
     fetch: options.fetch ?? ((...args) => fetch(...args)),
-  };
-
-  const pickFor = (
-    outgoing: OutgoingRequest,
-    excluded: readonly string[],
-  ): Pick<ServerEndpoint> | NoServerError => {
-    const key = keyOf(outgoing);
-    const context = { nowMs: nowMs(), excluded, ...(key === undefined ? {} : { key }) };
-    const picked = balancer.pick(context);
-    return picked.type === 'none' ? new NoServerError(picked.reason) : picked;
   };
 
   /**
@@ -88,9 +79,8 @@ export function balancedFetch(
     if (hedging === undefined || waitMs === undefined) return await first.result;
     const early = await within(first.result, waitMs);
     if (early !== undefined) return early;
-    const other = hedging.tryHedge(nowMs()) ? pickFor(outgoing, tried) : undefined;
+    const other = hedging.tryHedge(nowMs()) ? pickServer(balancing, outgoing, tried) : undefined;
     if (other === undefined || other instanceof NoServerError) return await first.result;
-    tried.push(other.endpoint.id);
     return await firstGood(first, startAttempt(outgoing, other, settings));
   };
 
@@ -103,13 +93,12 @@ export function balancedFetch(
     const tried: string[] = [];
     let last: AttemptResult | undefined;
     for (let attempts = 0; ; attempts++) {
-      const pick = pickFor(outgoing, tried);
+      const pick = pickServer(balancing, outgoing, tried);
       if (pick instanceof NoServerError) {
         if (last === undefined) throw pick;
         return unwrap(last);
       }
       if (last?.type === 'response') discard(last.response);
-      tried.push(pick.endpoint.id);
       last = await sendOnce(outgoing, pick, tried);
       if (last.type === 'response' && !last.failed) {
         hedging?.answered(last.latencyMs);
@@ -186,30 +175,17 @@ async function within(result: Promise<AttemptResult>, waitMs: number): Promise<A
   }
 }
 
-/**
- * Waits for the first good response and cancels the other attempt.
- *
- * @param other - The other one.
- * @returns The first good response, or the last result when there is none.
- */
+/** Returns the first good response and cancels the other attempt. If neither is good, returns the later result. */
 async function firstGood(one: Attempt, other: Attempt): Promise<AttemptResult> {
-  const sides = [
-    { attempt: one, rival: other },
-    { attempt: other, rival: one },
-  ];
-  return await new Promise((resolve) => {
-    let left = sides.length;
-    let isDecided = false;
-    for (const { attempt, rival } of sides) {
-      void attempt.result.then((result) => {
-        left--;
-        const isGood = result.type === 'response' && !result.failed;
-        if (!isDecided && (isGood || left === 0)) {
-          isDecided = true;
-          if (isGood) rival.cancel();
-          resolve(result);
-        } else if (result.type === 'response') discard(result.response);
-      });
-    }
-  });
+  const [first, rival] = await Promise.race([
+    one.result.then((result) => [result, other] as const),
+    other.result.then((result) => [result, one] as const),
+  ]);
+  if (first.type === 'error' || first.failed) {
+    if (first.type === 'response') discard(first.response);
+    return await rival.result;
+  }
+  rival.cancel();
+  void rival.result.then((late) => late.type === 'response' && discard(late.response));
+  return first;
 }

@@ -16,9 +16,12 @@ export class Exchange {
   readonly #balancing: Balancing;
   readonly #signal: AbortSignal | undefined;
   readonly #startedAtMs: number;
-  #latencyMs: number | undefined;
-  #hasFailingStatus = false;
-  #result: Outcome['result'] | undefined;
+  /** Time from the start to the status line, in milliseconds; `undefined` until the status line arrives. */
+  latencyMs: number | undefined;
+  /** Whether the server has answered with a status that counts as a failure. */
+  hasFailingStatus = false;
+  /** How the request ended; `undefined` while it is in flight. */
+  result: Outcome['result'] | undefined;
 
   /**
    * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
@@ -32,21 +35,6 @@ export class Exchange {
     this.#startedAtMs = balancing.nowMs();
   }
 
-  /** How the request ended; `undefined` while it is in flight. */
-  get result(): Outcome['result'] | undefined {
-    return this.#result;
-  }
-
-  /** Time from the start to the status line, in milliseconds; `undefined` until the status line arrives. */
-  get latencyMs(): number | undefined {
-    return this.#latencyMs;
-  }
-
-  /** Whether the server has answered with a status that counts as a failure. */
-  get hasFailingStatus(): boolean {
-    return this.#hasFailingStatus;
-  }
-
   /**
    * Records that a status line has arrived. Informational responses (1xx) are ignored, because the final one follows.
    *
@@ -54,9 +42,9 @@ export class Exchange {
    * @throws Any exception that the caller's `isFailure` throws.
    */
   statusReceived(status: number): void {
-    if (status < 200 || this.#result !== undefined) return;
-    this.#latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
-    this.#hasFailingStatus = this.#balancing.isFailure(status);
+    if (status < 200 || this.result !== undefined) return;
+    this.latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
+    this.hasFailingStatus = this.#balancing.isFailure(status);
   }
 
   /**
@@ -67,16 +55,16 @@ export class Exchange {
    *   this value.
    */
   ended(end: ExchangeEnd): void {
-    if (this.#result !== undefined) return;
-    this.#result = 'cancelled';
-    const latencyMs = this.#latencyMs;
+    if (this.result !== undefined) return;
+    this.result = 'cancelled';
+    const latencyMs = this.latencyMs;
     try {
       const nowMs = this.#balancing.nowMs();
       const result = this.#judge(
         end === 'cancelled' && isTimeout(this.#signal?.reason) ? 'timeout' : end,
         nowMs,
       );
-      this.#result = result;
+      this.result = result;
       const outcome = { result, nowMs, ...(latencyMs === undefined ? {} : { latencyMs }) };
       this.#balancing.balancer.done(this.#pick, outcome);
     } catch {
@@ -89,9 +77,9 @@ export class Exchange {
   #judge(end: ExchangeEnd, nowMs: number): Outcome['result'] {
     const { silentServers } = this.#balancing;
     const { id } = this.#pick.endpoint;
-    const hasStatus = this.#latencyMs !== undefined;
-    if (this.#hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
-    if (end === 'success') silentServers.answered(id, this.#latencyMs ?? 0);
+    const hasStatus = this.latencyMs !== undefined;
+    if (this.hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
+    if (end === 'success') silentServers.answered(id, this.latencyMs ?? 0);
     if (end === 'success' || (end === 'cancelled' && hasStatus)) return end;
     // Either an abort before the response, or a timeout in its body, which may be endless by design.
     return silentServers.abandoned(id, nowMs - this.#startedAtMs) ? 'failure' : 'cancelled';

@@ -170,62 +170,35 @@ export function observeHandler(handler: object, observer: Observer): object {
     if (isTimeout(error)) observer.ended('timeout');
     else observer.ended(!abortedByCaller && !isAborted && isServerFault(error) ? 'failure' : 'cancelled');
   };
+  const succeeded = (): void => observer.ended('success');
   const observed: Record<string, Callback> = {
-    onConnect: (abort, ...rest) => {
-      const abortAndRecord = (reason: unknown): unknown => {
-        abortedByCaller = true;
-        return typeof abort === 'function' ? Reflect.apply(abort, undefined, [reason]) : undefined;
-      };
-      return pass('onConnect', [abortAndRecord, ...rest]);
-    },
-    onHeaders: (status, ...rest) => {
-      observer.statusReceived(Number(status));
-      return pass('onHeaders', [status, ...rest]);
-    },
-    onUpgrade: (...values) => {
-      observer.ended('success');
-      return pass('onUpgrade', values);
-    },
-    onComplete: (...values) => {
-      observer.ended('success');
-      return pass('onComplete', values);
-    },
-    onError: (error) => {
-      failed(error);
-      return pass('onError', [error]);
-    },
-    onResponseStart: (controller, status, ...rest) => {
-      observer.statusReceived(Number(status));
-      return pass('onResponseStart', [controller, status, ...rest]);
-    },
-    onRequestUpgrade: (...values) => {
-      observer.ended('success');
-      return pass('onRequestUpgrade', values);
-    },
-    onResponseEnd: (...values) => {
-      observer.ended('success');
-      return pass('onResponseEnd', values);
-    },
-    onResponseError: (controller, error) => {
-      failed(error, isAborted(controller));
-      return pass('onResponseError', [controller, error]);
-    },
+    onHeaders: (status) => observer.statusReceived(Number(status)),
+    onUpgrade: succeeded,
+    onComplete: succeeded,
+    onError: (error) => failed(error),
+    onResponseStart: (_controller, status) => observer.statusReceived(Number(status)),
+    onRequestUpgrade: succeeded,
+    onResponseEnd: succeeded,
+    onResponseError: (controller, error) =>
+      failed(error, Reflect.get(Object(controller), 'aborted') === true),
+  };
+  const onConnect: Callback = (abort, ...rest) => {
+    const abortAndRecord = (reason: unknown): unknown => {
+      abortedByCaller = true;
+      return typeof abort === 'function' ? Reflect.apply(abort, undefined, [reason]) : undefined;
+    };
+    return pass('onConnect', [abortAndRecord, ...rest]);
   };
   const isCurrent = typeof Reflect.get(handler, 'onRequestStart') === 'function';
   const entries: [string, Callback][] = [];
   for (const name of isCurrent ? currentNames : earlierNames) {
     // Undici tests which callbacks a legacy handler defines, so the wrapper must not define additional callbacks.
     if (!isCurrent && typeof Reflect.get(handler, name) !== 'function') continue;
-    entries.push([name, observed[name] ?? ((...values) => pass(name, values))]);
+    const observe: Callback = (...values) => {
+      observed[name]?.(...values);
+      return pass(name, values);
+    };
+    entries.push([name, name === 'onConnect' ? onConnect : observe]);
   }
   return Object.fromEntries(entries);
-}
-
-function isAborted(controller: unknown): boolean {
-  return (
-    typeof controller === 'object' &&
-    controller !== null &&
-    'aborted' in controller &&
-    controller.aborted === true
-  );
 }

@@ -48,12 +48,7 @@ export function endpointsOf(servers: readonly (string | URL | Server)[]): readon
 }
 
 function parse(address: unknown): URL {
-  let url: URL | undefined;
-  try {
-    url = new URL(String(address));
-  } catch {
-    // The error below says what is allowed.
-  }
+  const url = URL.canParse(String(address)) ? new URL(String(address)) : undefined;
   if (url === undefined || !['http:', 'https:'].includes(url.protocol)) {
     throw new InvalidArgumentError(
       `server address is ${show(address)}: it must be a URL such as http://10.0.0.1:8080`,

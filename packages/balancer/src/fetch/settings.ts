@@ -1,16 +1,23 @@
 /** Settings of `balancedFetch` and of the undici interceptor. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunction, parseFunctions, parseKnown } from '@synod/core/internal';
+import {
+  describeAsyncValue,
+  describeValue,
+  parseFunction,
+  parseFunctions,
+  parseKnown,
+} from '@synod/core/internal';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';
+import type { Pick } from '../pick.js';
 import type { Hedging, RetryBudget } from '../retries.js';
 import { PriorityTiers } from '../strategies/priority-tiers.js';
 import type { Strategy } from '../strategies/strategy.js';
 import { PowerOfChoices } from '../strategies/two-choices.js';
 import { checkDelay } from '../value-checks.js';
-import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
+import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
 import { SilentServers } from './silent-servers.js';
 
 /** Settings of load balancing. */
@@ -60,13 +67,9 @@ export interface BalancedFetchOptions extends BalancingOptions {
 }
 
 /** Settings with the defaults filled in. */
-export interface Balancing {
+export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> {
   readonly balancer: Balancer<ServerEndpoint>;
-  readonly health: Health;
   readonly silentServers: SilentServers;
-  readonly nowMs: () => number;
-  readonly isFailure: (status: number) => boolean;
-  readonly keyOf: (request: { readonly method: string; readonly path: string }) => string | undefined;
 }
 
 const balancingNames = ['strategy', 'health', 'nowMs', 'isFailure', 'keyOf'];
@@ -90,35 +93,28 @@ export function resolveBalancing(
   const { strategy = new PriorityTiers({ strategy: () => new PowerOfChoices() }) } = options;
   const { health = new EndpointHealth(), nowMs = () => performance.now(), keyOf = () => undefined } = options;
   const { isFailure = (status) => failures.has(status) } = options;
-  for (const [name, value] of Object.entries({ nowMs, keyOf, isFailure })) parseFunction(value, name);
   return {
     balancer: new Balancer({ endpoints: endpointsOf(servers), strategy, health }),
     health,
     silentServers: new SilentServers(),
-    nowMs: () => {
-      const now: unknown = nowMs();
-      if (typeof now === 'number') return now;
-      ignoreRejection(now);
-      throw new InvalidArgumentError(`nowMs returned ${describeValue(now)}: it must return a number`);
-    },
-    isFailure: (status) => {
-      const failed: unknown = isFailure(status);
-      if (typeof failed === 'boolean') return failed;
-      ignoreRejection(failed);
-      // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
-      throw new InvalidArgumentError(
-        `isFailure returned ${describeValue(failed)}: it must return true or false`,
-      );
-    },
-    keyOf: (request) => {
-      const key: unknown = keyOf(request);
-      if (key === undefined || typeof key === 'string') return key;
-      ignoreRejection(key);
-      throw new InvalidArgumentError(
-        `keyOf returned ${describeValue(key)}: it must return a string or undefined`,
-      );
-    },
+    nowMs: checkingResult('nowMs', nowMs, ['number']),
+    // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
+    isFailure: checkingResult('isFailure', isFailure, ['boolean']),
+    keyOf: checkingResult('keyOf', keyOf, ['string', 'undefined']),
   };
+}
+
+/** Picks a server that a request has not tried, and adds it to `tried`. */
+export function pickServer(
+  { balancer, nowMs, keyOf }: Balancing,
+  request: { readonly method: string; readonly path: string },
+  tried: string[],
+): Pick<ServerEndpoint> | NoServerError {
+  const key = keyOf(request);
+  const pick = balancer.pick({ nowMs: nowMs(), excluded: tried, ...(key === undefined ? {} : { key }) });
+  if (pick.type === 'none') return new NoServerError(pick.reason);
+  tried.push(pick.endpoint.id);
+  return pick;
 }
 
 /**
@@ -148,10 +144,26 @@ export function checkFetchOptions(options: BalancedFetchOptions): void {
   if (attemptTimeoutMs !== undefined) checkDelay('attemptTimeoutMs', attemptTimeoutMs);
 }
 
-/**
- * Prevents an unhandled rejection when the caller passed an async function where a synchronous one is required. That
- * mistake is reported by a separate error.
- */
-function ignoreRejection(result: unknown): void {
-  if (result instanceof Promise) result.catch(() => {});
+const typeTexts = {
+  number: 'a number',
+  boolean: 'true or false',
+  string: 'a string',
+  undefined: 'undefined',
+};
+
+/** Wraps a function of the caller, so that a result of another type throws an `InvalidArgumentError`. */
+function checkingResult<Values extends unknown[], Result>(
+  name: string,
+  given: (...values: Values) => Result,
+  types: readonly (keyof typeof typeTexts)[],
+): (...values: Values) => Result {
+  parseFunction(given, name);
+  return (...values) => {
+    const result = given(...values);
+    if (types.some((type) => typeof result === type)) return result;
+    const allowed = types.map((type) => typeTexts[type]).join(' or ');
+    // Also handles the rejection of a promise, which would end the process.
+    const shown = describeAsyncValue(result) ?? describeValue(result);
+    throw new InvalidArgumentError(`${name} returned ${shown}: it must return ${allowed}`);
+  };
 }

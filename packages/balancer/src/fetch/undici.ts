@@ -11,7 +11,7 @@ import type { Pick } from '../pick.js';
 import { Exchange } from './exchange.js';
 import { observeHandler } from './observers.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
-import { type Balancing, type BalancingOptions, resolveBalancing, updateServers } from './settings.js';
+import { type BalancingOptions, pickServer, resolveBalancing, updateServers } from './settings.js';
 
 export type { Server, ServerEndpoint } from './server.js';
 export { NoServerError } from './server.js';
@@ -52,9 +52,13 @@ export function balance(
   const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (request, handler) => {
     const tried = triedBy.get(handler) ?? [];
     triedBy.set(handler, tried);
-    let pick: Pick<ServerEndpoint>;
+    let pick: Pick<ServerEndpoint> | NoServerError;
     try {
-      pick = pickUntried(balancing, request, tried);
+      pick = pickServer(balancing, request, tried);
+      // When all servers have been tried, a new round begins, because undici decides how often to retry.
+      if (pick instanceof NoServerError && tried.splice(0).length > 0)
+        pick = pickServer(balancing, request, tried);
+      if (pick instanceof NoServerError) throw pick;
     } catch (error) {
       return reportError(handler, error);
     }
@@ -81,29 +85,6 @@ export function balance(
     balancer: balancing.balancer,
     update: (set: readonly (string | URL | Server)[]) => updateServers(balancing, set),
   });
-}
-
-/**
- * Picks a server that is not in `tried`, and adds it. When all have been tried, a new round begins, because undici
- * decides how often to retry.
- *
- * @throws NoServerError when no server can take the request.
- */
-function pickUntried(
-  { balancer, nowMs, keyOf }: Balancing,
-  { method, path }: Dispatcher.DispatchOptions,
-  tried: string[],
-): Pick<ServerEndpoint> {
-  const key = keyOf({ method, path });
-  const context = { nowMs: nowMs(), excluded: tried, ...(key === undefined ? {} : { key }) };
-  let pick = balancer.pick(context);
-  if (pick.type === 'none' && tried.length > 0) {
-    tried.length = 0;
-    pick = balancer.pick(context);
-  }
-  if (pick.type === 'none') throw new NoServerError(pick.reason);
-  tried.push(pick.endpoint.id);
-  return pick;
 }
 
 /**

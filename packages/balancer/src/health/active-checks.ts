@@ -5,7 +5,7 @@
 import type { Random } from '@synod/core';
 import { parseArray, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
 import { randomOrDefault } from '../default-random.js';
-import { LenientClock } from '../lenient-clock.js';
+import { MonotonicClock } from '../monotonic-clock.js';
 import { checkDelay } from '../value-checks.js';
 
 /** Settings of {@link ActiveChecks}. */
@@ -44,13 +44,9 @@ interface Checked {
  * ```
  */
 export class ActiveChecks {
-  readonly #random: Random;
-  readonly #intervalMs: number;
-  readonly #jitterShare: number;
-  readonly #failuresToFall: number;
-  readonly #successesToRise: number;
+  readonly #settings: Required<ActiveChecksOptions>;
   readonly #endpoints = new Map<string, Checked>();
-  readonly #clock = new LenientClock();
+  readonly #clock = new MonotonicClock();
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
   constructor(options: ActiveChecksOptions = {}) {
@@ -61,16 +57,13 @@ export class ActiveChecks {
       'failuresToFall',
       'successesToRise',
     ]);
-    const { intervalMs = 5_000, jitterShare = 0.2, failuresToFall = 3, successesToRise = 2 } = options;
-    checkDelay('intervalMs', intervalMs);
-    parseNumber(jitterShare, 'jitterShare', 0, 1);
-    parseInteger(failuresToFall, 'failuresToFall', 1);
-    parseInteger(successesToRise, 'successesToRise', 1);
-    this.#random = randomOrDefault(options.random);
-    this.#intervalMs = intervalMs;
-    this.#jitterShare = jitterShare;
-    this.#failuresToFall = failuresToFall;
-    this.#successesToRise = successesToRise;
+    this.#settings = {
+      random: randomOrDefault(options.random),
+      intervalMs: checkDelay('intervalMs', options.intervalMs ?? 5_000),
+      jitterShare: parseNumber(options.jitterShare ?? 0.2, 'jitterShare', 0, 1),
+      failuresToFall: parseInteger(options.failuresToFall ?? 3, 'failuresToFall', 1),
+      successesToRise: parseInteger(options.successesToRise ?? 2, 'successesToRise', 1),
+    };
   }
 
   /**
@@ -81,7 +74,7 @@ export class ActiveChecks {
    * @param nowMs - Time in milliseconds.
    */
   update(ids: readonly string[], nowMs: number): void {
-    const dueMs = this.#clock.at(nowMs);
+    const dueMs = this.#clock.lenientAt(nowMs);
     const wanted = new Set(parseArray(ids, 'ids'));
     for (const id of this.#endpoints.keys()) if (!wanted.has(id)) this.#endpoints.delete(id);
     for (const id of wanted) {
@@ -96,7 +89,7 @@ export class ActiveChecks {
    * @param nowMs - Time in milliseconds.
    */
   due(nowMs: number): readonly string[] {
-    const steadyMs = this.#clock.at(nowMs);
+    const steadyMs = this.#clock.lenientAt(nowMs);
     const due: string[] = [];
     for (const [id, checked] of this.#endpoints) {
       if (checked.isInProgress || checked.dueMs > steadyMs) continue;
@@ -125,18 +118,18 @@ export class ActiveChecks {
    */
   answered(id: string, good: boolean, nowMs: number): 'healthy' | 'unhealthy' | undefined {
     parseChoice(good, 'good', [true, false]);
-    const steadyMs = this.#clock.at(nowMs);
+    const steadyMs = this.#clock.lenientAt(nowMs);
     const checked = this.#endpoints.get(id);
     if (checked === undefined || !checked.isInProgress) return undefined;
+    const { random, intervalMs, jitterShare, failuresToFall, successesToRise } = this.#settings;
     checked.isInProgress = false;
-    checked.dueMs = steadyMs + this.#intervalMs * (1 + this.#jitterShare * (2 * this.#random.float() - 1));
+    checked.dueMs = steadyMs + intervalMs * (1 + jitterShare * (2 * random.float() - 1));
     if (good === checked.isHealthy) {
       checked.contraryResults = 0;
       return undefined;
     }
     checked.contraryResults++;
-    if (checked.contraryResults < (checked.isHealthy ? this.#failuresToFall : this.#successesToRise))
-      return undefined;
+    if (checked.contraryResults < (checked.isHealthy ? failuresToFall : successesToRise)) return undefined;
     checked.isHealthy = good;
     checked.contraryResults = 0;
     return good ? 'healthy' : 'unhealthy';

@@ -157,14 +157,6 @@ describe('outlier detection at the end of an interval', () => {
     expect([...few.events, ...four.events]).toEqual([]);
   });
 
-  it('optionally ejects endpoints with more than 85 % failures, even if all fail equally', () => {
-    const fleet = new Fleet({ ejection: { ...quiet, successRate: undefined, failureShare: {} } });
-    fleet.serve(500, () => true);
-    fleet.nowMs = 10_000;
-    fleet.serve(1, () => true);
-    expect(fleet.events).toMatchObject(ids.map((id) => ({ type: 'ejected', id, reason: 'failureShare' })));
-  });
-
   it('runs once after a long idle period', () => {
     const fleet = new Fleet({ ejection: quiet });
     fleet.serve(1_000, (id) => id === 'c');
@@ -321,7 +313,7 @@ it.each([
   [{ ejection: { intervalMs: Number.NaN } }, 'ejection.intervalMs is NaN'],
   [{ ejection: { consecutiveFailures: -1 } }, 'ejection.consecutiveFailures is -1'],
   [{ ejection: { successRate: { deviationFactor: -1 } } }, 'ejection.successRate.deviationFactor is -1'],
-  [{ ejection: { failureShare: { requestsLeast: 0 } } }, 'ejection.failureShare.requestsLeast is 0'],
+  [{ ejection: { successRate: { requestsLeast: 0 } } }, 'ejection.successRate.requestsLeast is 0'],
 ] satisfies [EndpointHealthOptions, string][])('%j is rejected', (options, message) => {
   expect(() => new EndpointHealth(options)).toThrow(message);
 });

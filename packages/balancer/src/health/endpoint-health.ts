@@ -6,7 +6,7 @@
  * What the policy knows can be out of date: an ejected endpoint may have restarted long ago. So by default it only
  * orders the endpoints and never fails a request: one that has no fit endpoint left gets an unfit one as a last resort.
  */
-import { parseChoice } from '@synod/core/internal';
+import { CallbackGuard, parseChoice } from '@synod/core/internal';
 import type { Slot } from '../endpoint.js';
 import type { Outcome } from '../pick.js';
 import { isNumber } from '../value-checks.js';
@@ -17,7 +17,7 @@ import {
   type HealthSettings,
   settleHealth,
 } from './health-settings.js';
-import { exceedsFailureShare, isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
+import { isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
 import { slowStartShare, slowStartStepMs } from './slow-start.js';
 
 type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
@@ -27,6 +27,9 @@ type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
  * this many requests per ejected endpoint, so that trials are at most 1 % of the requests.
  */
 const requestsPerEarlyTrial = 100;
+
+/** Discards the exceptions of event listeners, which must neither fail a request nor end the process. */
+const listenerGuard = new CallbackGuard(() => {});
 
 /** Health of one endpoint. */
 export interface EndpointHealthStatus {
@@ -71,12 +74,10 @@ export class EndpointHealth implements Health {
   #verdicts: HealthVerdicts | undefined;
   #sweptAtMs: number | undefined;
   #steppedAtMs = 0;
-  #starting = 0;
-  /**
-   * Numbers of fit and of ejected endpoints. They are kept as counters because a set can have thousands of endpoints.
-   */
-  #fit = 0;
-  #ejected = 0;
+  /** The records by state, because a set can have thousands of endpoints. */
+  readonly #fit = new Set<EndpointRecord>();
+  readonly #ejected = new Set<EndpointRecord>();
+  readonly #starting = new Set<EndpointRecord>();
   #inPanic = false;
   #picks = 0;
   #nowMs = 0;
@@ -104,9 +105,8 @@ export class EndpointHealth implements Health {
     if (record === undefined) return false;
     if (isNumber(nowMs, this.#nowMs)) this.#nowMs = nowMs;
     if (record.isMarkedUnhealthy !== healthy) return true;
-    const wasFit = record.isFit;
     record.isMarkedUnhealthy = !healthy;
-    this.#countFit(record, wasFit);
+    this.#classify(record);
     if (healthy) this.#startSlowStart(record);
     this.#emit({ type: 'marked', id, nowMs: this.#nowMs, healthy });
     this.#updateShare(record);
@@ -144,7 +144,8 @@ export class EndpointHealth implements Health {
       if (known === undefined && !isFirst) this.#startSlowStart(record);
     }
     this.#records = records;
-    this.#count();
+    for (const state of [this.#fit, this.#ejected, this.#starting]) state.clear();
+    for (const record of records.values()) this.#classify(record);
     this.#updateAllShares();
   }
 
@@ -162,7 +163,7 @@ export class EndpointHealth implements Health {
     }
     if (
       slowStart !== undefined &&
-      this.#starting > 0 &&
+      this.#starting.size > 0 &&
       nowMs >= this.#steppedAtMs + slowStartStepMs(slowStart)
     )
       this.#step();
@@ -223,7 +224,7 @@ export class EndpointHealth implements Health {
    * cause, such as this client's network. Then all get a trial, so that this one does not get the whole load.
    */
   #recovered(record: EndpointRecord): void {
-    for (const each of this.#fit === 0 ? [...this.#records.values()] : [record])
+    for (const each of this.#fit.size === 0 ? [...this.#records.values()] : [record])
       if (each.ejectedAtMs !== undefined) this.#readmit(each);
   }
 
@@ -245,9 +246,9 @@ export class EndpointHealth implements Health {
     if (ejection === undefined) return;
     const records = [...this.#records.values()];
     const requests = records.reduce((sum, { successes, failures }) => sum + successes + failures, 0);
-    const endsEarly = 2 * this.#ejected > records.length && requests >= requestsPerEarlyTrial * this.#ejected;
+    const endsEarly =
+      2 * this.#ejected.size > records.length && requests >= requestsPerEarlyTrial * this.#ejected.size;
     this.#ejectBySuccessRate(records);
-    this.#ejectByFailureShare(records);
     for (const record of records) {
       record.closeInterval();
       if (record.ejectedAtMs === undefined) record.ejections = Math.max(0, record.ejections - intervals);
@@ -267,45 +268,31 @@ export class EndpointHealth implements Health {
     }
   }
 
-  #ejectByFailureShare(records: readonly EndpointRecord[]): void {
-    const rule = this.#settings.ejection?.failureShare;
-    if (rule === undefined || records.length < rule.endpointsLeast) return;
-    for (const record of records) {
-      if (!this.#mayEject()) return;
-      if (record.ejectedAtMs === undefined && exceedsFailureShare(record, rule))
-        this.#eject(record, 'failureShare');
-    }
-  }
-
   /**
    * Returns whether the fraction of ejected endpoints is below its limit. The limit is checked before an ejection, not
    * after it, so that even a small set can eject one endpoint.
    */
   #mayEject(): boolean {
     const most = this.#settings.ejection?.ejectedShareMost ?? 0;
-    return this.#ejected / this.#records.size < most;
+    return this.#ejected.size / this.#records.size < most;
   }
 
   #eject(record: EndpointRecord, reason: Reason): void {
-    const wasFit = record.isFit;
     record.ejectedAtMs = this.#nowMs;
-    this.#ejected++;
-    this.#countFit(record, wasFit);
     record.ejections++;
     record.isOnTrial = false;
     record.trialInFlight = 0;
-    this.#endSlowStart(record);
+    record.startedAtMs = undefined;
+    this.#classify(record);
     const forMs = this.#ejectionMs(record);
     this.#emit({ type: 'ejected', id: record.id, nowMs: this.#nowMs, reason, forMs });
     this.#updateShare(record);
   }
 
   #readmit(record: EndpointRecord): void {
-    const wasFit = record.isFit;
     record.ejectedAtMs = undefined;
     record.wasPickedWhileEjected = false;
-    this.#ejected--;
-    this.#countFit(record, wasFit);
+    this.#classify(record);
     record.failuresInARow = 0;
     record.isOnTrial = this.#settings.trialRequests !== undefined;
     if (!record.isOnTrial) this.#startSlowStart(record);
@@ -320,14 +307,8 @@ export class EndpointHealth implements Health {
 
   #startSlowStart(record: EndpointRecord): void {
     if (this.#settings.slowStart === undefined) return;
-    if (record.startedAtMs === undefined) this.#starting++;
     record.startedAtMs = this.#nowMs;
-  }
-
-  #endSlowStart(record: EndpointRecord): void {
-    if (record.startedAtMs === undefined) return;
-    record.startedAtMs = undefined;
-    this.#starting--;
+    this.#starting.add(record);
   }
 
   /**
@@ -345,9 +326,9 @@ export class EndpointHealth implements Health {
 
   #step(): void {
     this.#steppedAtMs = this.#nowMs;
-    for (const record of this.#records.values()) {
-      if (record.startedAtMs === undefined) continue;
-      if (this.#startShare(record) === 1) this.#endSlowStart(record);
+    for (const record of this.#starting) {
+      if (this.#startShare(record) === 1) record.startedAtMs = undefined;
+      this.#classify(record);
       this.#write(record);
     }
   }
@@ -371,33 +352,20 @@ export class EndpointHealth implements Health {
     const begins = this.#isPanic();
     if (begins !== this.#inPanic) {
       this.#inPanic = begins;
-      this.#emit({ type: 'panic', nowMs: this.#nowMs, begins, fit: this.#fit, all: this.#records.size });
+      this.#emit({ type: 'panic', nowMs: this.#nowMs, begins, fit: this.#fit.size, all: this.#records.size });
     }
     for (const record of this.#records.values()) this.#write(record);
   }
 
-  /**
-   * Updates the number of fit endpoints. Must be called immediately after `record` changes and before any event is
-   * emitted, because an event listener may call `mark`.
-   */
-  #countFit(record: EndpointRecord, wasFit: boolean): void {
-    this.#fit += Number(record.isFit) - Number(wasFit);
-  }
-
-  /** Recounts, because endpoints may have left the set. */
-  #count(): void {
-    this.#starting = 0;
-    this.#fit = 0;
-    this.#ejected = 0;
-    for (const record of this.#records.values()) {
-      if (record.startedAtMs !== undefined) this.#starting++;
-      if (record.isFit) this.#fit++;
-      if (record.ejectedAtMs !== undefined) this.#ejected++;
-    }
+  /** Must be called immediately after `record` changes and before any event is emitted: a listener may call `mark`. */
+  #classify(record: EndpointRecord): void {
+    this.#fit[record.isFit ? 'add' : 'delete'](record);
+    this.#ejected[record.ejectedAtMs === undefined ? 'delete' : 'add'](record);
+    this.#starting[record.startedAtMs === undefined ? 'delete' : 'add'](record);
   }
 
   #isPanic(): boolean {
-    return this.#fit < this.#settings.panicShare * this.#records.size;
+    return this.#fit.size < this.#settings.panicShare * this.#records.size;
   }
 
   #write(record: EndpointRecord): void {
@@ -441,22 +409,7 @@ export class EndpointHealth implements Health {
   }
 
   #emit(event: HealthEvent): void {
-    if (this.#onEvent !== undefined) notify(this.#onEvent, event);
-  }
-}
-
-/**
- * Calls a listener with an event. Exceptions and rejected promises of the listener are discarded: they must neither
- * fail a request nor end the process.
- */
-function notify<Event>(listener: (event: Event) => unknown, event: Event): void {
-  try {
-    const answer = listener(event);
-    if (typeof answer !== 'object' || answer === null || !('then' in answer)) return;
-    const ignore = () => {};
-    if (typeof answer.then === 'function') answer.then(ignore, ignore);
-  } catch {
-    // Discarded, see above.
+    listenerGuard.run('onEvent', () => this.#onEvent?.(event));
   }
 }
 

@@ -1,8 +1,8 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
 import { parseChoice, parseFunction, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
 import { checkTime } from '../value-checks.js';
-import type { FailureShareSettings, SuccessRateSettings } from './outlier-arithmetic.js';
-import { type SlowStartOptions, type SlowStartSettings, settleSlowStart } from './slow-start.js';
+import type { SuccessRateSettings } from './outlier-arithmetic.js';
+import { type SlowStartOptions, settleSlowStart } from './slow-start.js';
 
 /** Settings of outlier ejection. The rules follow Envoy's outlier detection and gRPC's proposal A50. */
 export interface EjectionOptions {
@@ -14,12 +14,7 @@ export interface EjectionOptions {
    */
   readonly successRate?: Partial<SuccessRateSettings> | undefined;
   /**
-   * Ejects endpoints whose fraction of failures is too high, independently of other endpoints. Default: disabled.
-   * Passing `{}` enables the rule with these defaults: 0.85, 5 endpoints, 50 requests.
-   */
-  readonly failureShare?: Partial<FailureShareSettings> | undefined;
-  /**
-   * Interval, in milliseconds, at which success rates and failure fractions are evaluated and ejections can end.
+   * Interval, in milliseconds, at which success rates are evaluated and ejections can end.
    * Default 10,000.
    */
   readonly intervalMs?: number;
@@ -83,7 +78,7 @@ export type HealthEvent =
       readonly id: string;
       readonly nowMs: number;
       /** Rule that caused the ejection. */
-      readonly reason: 'consecutiveFailures' | 'successRate' | 'failureShare' | 'trialFailed';
+      readonly reason: 'consecutiveFailures' | 'successRate' | 'trialFailed';
       /** Duration in milliseconds. The endpoint returns at the latest at the first evaluation after this time. */
       readonly forMs: number;
     }
@@ -100,38 +95,8 @@ export type HealthEvent =
       readonly all: number;
     };
 
-/** Settings of ejection with the defaults filled in. */
-interface EjectionSettings {
-  readonly consecutiveFailures: number | undefined;
-  readonly successRate: SuccessRateSettings | undefined;
-  readonly failureShare: FailureShareSettings | undefined;
-  readonly intervalMs: number;
-  readonly ejectionMs: number;
-  readonly ejectionMostMs: number;
-  readonly ejectedShareMost: number;
-}
-
 /** Settings of health with the defaults filled in. */
-export interface HealthSettings {
-  readonly ejection: EjectionSettings | undefined;
-  readonly trialRequests: number | undefined;
-  readonly inFlightMost: number | undefined;
-  readonly slowStart: SlowStartSettings | undefined;
-  readonly panicShare: number;
-  readonly usesAllInPanic: boolean;
-  readonly isMarkedLastResort: boolean;
-}
-
-const successRateDefaults: SuccessRateSettings = {
-  deviationFactor: 1.9,
-  endpointsLeast: 5,
-  requestsLeast: 100,
-};
-const failureShareDefaults: FailureShareSettings = {
-  failureShareMost: 0.85,
-  endpointsLeast: 5,
-  requestsLeast: 50,
-};
+export type HealthSettings = Readonly<ReturnType<typeof settleHealth>>;
 
 /**
  * Fills in the defaults.
@@ -139,7 +104,7 @@ const failureShareDefaults: FailureShareSettings = {
  * @param options - Settings from the caller.
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
-export function settleHealth(options: EndpointHealthOptions): HealthSettings {
+export function settleHealth(options: EndpointHealthOptions) {
   parseKnown(options, 'options', [
     'ejection',
     'trialRequests',
@@ -170,54 +135,36 @@ export function settleHealth(options: EndpointHealthOptions): HealthSettings {
   };
 }
 
-function settleEjection(options: EjectionOptions): EjectionSettings {
+function settleEjection(options: EjectionOptions) {
   parseKnown(options, 'ejection', [
     'consecutiveFailures',
     'successRate',
-    'failureShare',
     'intervalMs',
     'ejectionMs',
     'ejectionMostMs',
     'ejectedShareMost',
   ]);
-  const {
-    intervalMs = 10_000,
-    ejectionMs = 30_000,
-    ejectionMostMs = 300_000,
-    ejectedShareMost = 1,
-  } = options;
-  checkTime('ejection.intervalMs', intervalMs);
-  checkTime('ejection.ejectionMs', ejectionMs);
-  checkTime('ejection.ejectionMostMs', ejectionMostMs);
-  parseNumber(ejectedShareMost, 'ejection.ejectedShareMost', 0, 1);
+  const ejectionMs = checkTime('ejection.ejectionMs', options.ejectionMs ?? 30_000);
+  const ejectionMostMs = checkTime('ejection.ejectionMostMs', options.ejectionMostMs ?? 300_000);
   const consecutiveFailures = 'consecutiveFailures' in options ? options.consecutiveFailures : 5;
   if (consecutiveFailures !== undefined) parseInteger(consecutiveFailures, 'ejection.consecutiveFailures', 1);
-  const asked = 'successRate' in options ? options.successRate : {};
-  const successRate = settleRule('ejection.successRate', asked, successRateDefaults);
-  const failureShare = settleRule('ejection.failureShare', options.failureShare, failureShareDefaults);
-  if (successRate !== undefined)
-    parseNumber(successRate.deviationFactor, 'ejection.successRate.deviationFactor', 0);
-  if (failureShare !== undefined)
-    parseNumber(failureShare.failureShareMost, 'ejection.failureShare.failureShareMost', 0, 1);
+  const successRate = 'successRate' in options ? options.successRate : {};
   return {
     consecutiveFailures,
-    successRate,
-    failureShare,
-    intervalMs,
+    successRate: successRate === undefined ? undefined : settleSuccessRate(successRate),
+    intervalMs: checkTime('ejection.intervalMs', options.intervalMs ?? 10_000),
     ejectionMs,
     ejectionMostMs: Math.max(ejectionMs, ejectionMostMs),
-    ejectedShareMost,
+    ejectedShareMost: parseNumber(options.ejectedShareMost ?? 1, 'ejection.ejectedShareMost', 0, 1),
   };
 }
 
-function settleRule<Rule extends SuccessRateSettings | FailureShareSettings>(
-  name: string,
-  asked: Partial<Rule> | undefined,
-  defaults: Rule,
-): Rule | undefined {
-  if (asked === undefined) return undefined;
-  const rule = { ...defaults, ...parseKnown(asked, name, Object.keys(defaults)) };
-  parseInteger(rule.endpointsLeast, `${name}.endpointsLeast`, 1);
-  parseInteger(rule.requestsLeast, `${name}.requestsLeast`, 1);
-  return rule;
+function settleSuccessRate(options: Partial<SuccessRateSettings>): SuccessRateSettings {
+  const name = 'ejection.successRate';
+  parseKnown(options, name, ['deviationFactor', 'endpointsLeast', 'requestsLeast']);
+  return {
+    deviationFactor: parseNumber(options.deviationFactor ?? 1.9, `${name}.deviationFactor`, 0),
+    endpointsLeast: parseInteger(options.endpointsLeast ?? 5, `${name}.endpointsLeast`, 1),
+    requestsLeast: parseInteger(options.requestsLeast ?? 100, `${name}.requestsLeast`, 1),
+  };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { exceedsFailureShare, isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
+import { isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
 
 const rule = { deviationFactor: 1.9, endpointsLeast: 5, requestsLeast: 100 };
 const counts = (successes: number, failures: number) => ({ successes, failures });
@@ -22,11 +22,4 @@ describe('success rates', () => {
     expect(successRateBound([...alike.slice(1), counts(99, 0)], rule)).toBeUndefined();
     expect(successRateBound([], { ...rule, endpointsLeast: 0 })).toBeUndefined();
   });
-});
-
-it('failure shares are outliers above their bound, with enough requests', () => {
-  const most = { failureShareMost: 0.85, endpointsLeast: 5, requestsLeast: 50 };
-  expect(exceedsFailureShare(counts(15, 85), most)).toBe(false);
-  expect(exceedsFailureShare(counts(14, 86), most)).toBe(true);
-  expect(exceedsFailureShare(counts(0, 49), most)).toBe(false);
 });

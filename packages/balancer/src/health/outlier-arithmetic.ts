@@ -1,6 +1,6 @@
 /**
- * Outlier rules of Envoy's outlier detection and gRPC's proposal A50. Both rules evaluate one interval at a time and
- * consider only endpoints that had enough requests in that interval.
+ * The success rate rule of Envoy's outlier detection and gRPC's proposal A50. It evaluates one interval at a time and
+ * considers only endpoints that had enough requests in that interval.
  */
 
 /** Outcomes of an endpoint's requests in one interval. */
@@ -18,16 +18,6 @@ export interface SuccessRateSettings {
   /** Minimum number of endpoints with enough requests for the rule to apply. Default 5. */
   readonly endpointsLeast: number;
   /** Minimum number of requests in the interval for an endpoint to be considered. Default 100. */
-  readonly requestsLeast: number;
-}
-
-/** Settings of the failure share rule. */
-export interface FailureShareSettings {
-  /** Maximum fraction of failed requests, from 0 to 1. Default 0.85. */
-  readonly failureShareMost: number;
-  /** Minimum number of endpoints in the set for the rule to apply. Default 5. */
-  readonly endpointsLeast: number;
-  /** Minimum number of requests in the interval for an endpoint to be considered. Default 50. */
   readonly requestsLeast: number;
 }
 
@@ -75,18 +65,4 @@ export function isBelowSuccessRate(
 ): boolean {
   const requests = successes + failures;
   return requests >= requestsLeast && requests > 0 && successes / requests < bound;
-}
-
-/**
- * Returns whether the fraction of failures of an endpoint exceeds the limit (gRPC A50, "Failure Percentage Algorithm").
- *
- * @param counts - Outcomes of the endpoint.
- * @param settings - Settings of the rule.
- */
-export function exceedsFailureShare(
-  { successes, failures }: IntervalCounts,
-  { failureShareMost, requestsLeast }: FailureShareSettings,
-): boolean {
-  const requests = successes + failures;
-  return requests >= requestsLeast && requests > 0 && failures / requests > failureShareMost;
 }

@@ -14,11 +14,7 @@ export interface SlowStartOptions {
 }
 
 /** Settings of a slow start with the defaults filled in. */
-export interface SlowStartSettings {
-  readonly windowMs: number;
-  readonly aggression: number;
-  readonly shareLeast: number;
-}
+type SlowStartSettings = Required<SlowStartOptions>;
 
 /**
  * Number of steps to the full weight. It is limited because strategies must process each step as a change of weights.

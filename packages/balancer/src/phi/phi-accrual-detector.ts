@@ -6,7 +6,8 @@
  * trusted again.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, MonotonicClock } from '@synod/core/internal';
+import { describeValue } from '@synod/core/internal';
+import { MonotonicClock } from '../monotonic-clock.js';
 import { type PhiOptions, type PhiSettings, parseMs, parsePhiOptions } from './phi-options.js';
 import { type PhiEvent, type PhiPeerStatus, WatchedPeer } from './watched-peer.js';
 

@@ -37,17 +37,7 @@ export interface PhiOptions {
 }
 
 /** Settings with all defaults filled in. */
-export interface PhiSettings {
-  readonly form: PhiForm;
-  readonly threshold: number;
-  readonly windowSize: number;
-  readonly firstEstimateMs: number;
-  readonly minDeviationMs: number;
-  readonly acceptablePauseMs: number;
-  readonly minUpTimeMs: number;
-  readonly verdictsEveryMs: number;
-  readonly peersMax: number;
-}
+export type PhiSettings = Required<PhiOptions>;
 
 /** Largest accepted time, about 31 years. Its square is far from overflow. */
 const msMax = 1e12;

@@ -1,7 +1,6 @@
 /** Time for the runtime: implemented by the platform's clock and event loop, or by a simulator. */
 
 import { type AbortSource, onAbort } from '../abort-listeners.js';
-import { describeValue } from '../checks/describe-value.js';
 import { InvalidArgumentError } from '../errors.js';
 
 /** A monotonic clock with timers. */
@@ -65,51 +64,4 @@ export function timerDelayMs(delayMs: number): number {
       `the delay of a timer is ${typeof delayMs === 'number' ? 'NaN' : `of type ${typeof delayMs}`}: it must be a number of milliseconds`,
     );
   return Math.min(Math.max(delayMs, 0), timerDelayMsMax);
-}
-
-/**
- * Largest backward jump that is treated as reordering. A larger jump means that the clock was set back, and is
- * compensated by an offset.
- */
-const jitterMs = 1000;
-const readingMax = Number.MAX_SAFE_INTEGER;
-
-/**
- * Monotonic time from a caller's clock that may be set back. A reading slightly earlier than the latest one is treated
- * as equal to it, because packets carry their arrival time and may be processed out of order. A much earlier reading
- * means that the clock was set back: time then continues from the latest value.
- */
-export class MonotonicClock {
-  #latestMs = Number.NEGATIVE_INFINITY;
-  #offsetMs = 0;
-
-  /**
-   * Returns the monotonic time of a reading.
-   *
-   * @param reading - Time on the caller's clock, in milliseconds.
-   * @returns Monotonic time in milliseconds, never less than an earlier result.
-   * @throws InvalidArgumentError when the reading is not a number or is outside the safe integer range.
-   */
-  at(reading: number): number {
-    if (!(typeof reading === 'number' && Math.abs(reading) <= readingMax))
-      throw new InvalidArgumentError(
-        `now is ${describeValue(reading)}: it must be a number of milliseconds from ${-readingMax} to ${readingMax}`,
-      );
-    const monotonic = reading + this.#offsetMs;
-    if (monotonic >= this.#latestMs) this.#latestMs = monotonic;
-    else if (this.#latestMs - monotonic > jitterMs) this.#offsetMs += this.#latestMs - monotonic;
-    return this.#latestMs;
-  }
-
-  /**
-   * Returns the reading of the caller's clock at a monotonic time, provided that the clock is not adjusted before then.
-   *
-   * @param monotonicMs - Monotonic time in milliseconds.
-   * @returns A reading whose monotonic time is not before `monotonicMs`.
-   */
-  readingAt(monotonicMs: number): number {
-    const reading = monotonicMs - this.#offsetMs;
-    // Compensate for rounding. Otherwise a caller that waits until this reading would always be slightly too early.
-    return reading + this.#offsetMs >= monotonicMs ? reading : reading + Math.abs(reading) * 2 ** -51;
-  }
 }

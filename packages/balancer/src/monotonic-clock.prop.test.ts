@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MonotonicClock } from './clock.js';
+import { MonotonicClock } from './monotonic-clock.js';
 
 const readings = fc.array(fc.double({ min: -1e13, max: 1e13, noNaN: true }), { minLength: 1, maxLength: 20 });
 

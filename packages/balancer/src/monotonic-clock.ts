@@ -1,0 +1,51 @@
+/** Converts readings of the caller's clock to a time that never decreases. */
+import { parseNumber } from '@synod/core/internal';
+import { isNumber } from './value-checks.js';
+
+/**
+ * Largest backward jump that is treated as reordering. A larger jump means that the clock was set back, and is
+ * compensated by an offset.
+ */
+const jitterMs = 1000;
+const readingMax = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Monotonic time from a caller's clock that may be set back. A reading slightly earlier than the latest one is treated
+ * as equal to it, because packets carry their arrival time and may be processed out of order. A much earlier reading
+ * means that the clock was set back: time then continues from the latest value.
+ */
+export class MonotonicClock {
+  #latestMs = Number.NEGATIVE_INFINITY;
+  #offsetMs = 0;
+
+  /**
+   * Returns the monotonic time of a reading.
+   *
+   * @param reading - Time on the caller's clock, in milliseconds.
+   * @returns Monotonic time in milliseconds, never less than an earlier result.
+   * @throws InvalidArgumentError when the reading is not a number or is outside the safe integer range.
+   */
+  at(reading: number): number {
+    const monotonic = parseNumber(reading, 'now', -readingMax, readingMax) + this.#offsetMs;
+    if (monotonic >= this.#latestMs) this.#latestMs = monotonic;
+    else if (this.#latestMs - monotonic > jitterMs) this.#offsetMs += this.#latestMs - monotonic;
+    return this.#latestMs;
+  }
+
+  /** Like {@link at}, but never negative. An invalid reading must not fail a request, so it gives the latest time. */
+  lenientAt(reading: number): number {
+    return Math.max(0, isNumber(reading, -readingMax, readingMax) ? this.at(reading) : this.#latestMs);
+  }
+
+  /**
+   * Returns the reading of the caller's clock at a monotonic time, provided that the clock is not adjusted before then.
+   *
+   * @param monotonicMs - Monotonic time in milliseconds.
+   * @returns A reading whose monotonic time is not before `monotonicMs`.
+   */
+  readingAt(monotonicMs: number): number {
+    const reading = monotonicMs - this.#offsetMs;
+    // Compensate for rounding. Otherwise a caller that waits until this reading would always be slightly too early.
+    return reading + this.#offsetMs >= monotonicMs ? reading : reading + Math.abs(reading) * 2 ** -51;
+  }
+}
