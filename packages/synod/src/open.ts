@@ -22,7 +22,7 @@ import { type Machine, parseMachine } from './machine/machine.js';
 import { MachineNode } from './node/machine-node.js';
 import type { MonitoringOptions } from './node/monitoring.js';
 import type { Node } from './node/node.js';
-import { NodeWarnings } from './node/node-warnings.js';
+import { eventWarnings, warn } from './node/node-warnings.js';
 import { openReplayFile, ReplayGuard, setupOf } from './node/replay-guard.js';
 import { parseEngine } from './options.js';
 
@@ -172,7 +172,7 @@ export async function open<State, Commands, Views>(
     // A closed connection starts an election, so the transport must not give up on a blocked leader first.
     heartbeatMs: Math.max(1000, Math.ceil((timing.tickMs * timing.electionTicks) / 2)),
   });
-  const warnings = new NodeWarnings(id);
+  const warnAbout = eventWarnings(id);
   const addresses = Object.entries({ ...peers, ...(address === undefined ? {} : { [id]: address }) });
   const isChecked = process.env.NODE_ENV !== 'production';
   const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
@@ -191,14 +191,14 @@ export async function open<State, Commands, Views>(
       founders: peers === undefined ? undefined : addresses.map(([each]) => each),
       addresses: { ...Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])), [id]: ownUrls },
       onEvent: (event) => {
-        warnings.observe(event);
+        warnAbout(event);
         return onEvent?.(event);
       },
     },
   });
   const { replica } = await node.open();
   if (isChecked) replay.snapshotOften(replica);
-  warnings.follow(node.failed);
+  node.failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
   try {
     if (options.serve !== undefined) await node.serve(options.serve);
     return node;

@@ -51,9 +51,9 @@ export function runChecked(
   return first.effects;
 }
 
-function runTrial(state: Container, { name, call, input }: HandlerRun, watch: Watch): Trial {
+function runTrial(state: Container, given: HandlerRun, watch: Watch): Trial {
   // The handler may change its input, which must not affect the next run.
-  const run = { name, call, input: copyPlain(input, 'the input') };
+  const run = { ...given, input: copyPlain(given.input, 'the input') };
   const transaction = new Transaction();
   let outcome: Omit<Trial, 'accesses'>;
   try {

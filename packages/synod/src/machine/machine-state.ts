@@ -2,9 +2,8 @@
  * State of a machine with its time and timers. It is changed only through the methods in this file, which have the same
  * effect on every node.
  */
-import { format } from 'node:util';
-import { InvalidArgumentError, Random, type StateMachineRestore, SynodError } from '@synod/core';
-import { describeAsyncValue, describeThrown, timerDelayMsMax } from '@synod/core/internal';
+import { InvalidArgumentError, type StateMachineRestore, SynodError } from '@synod/core';
+import { describeAsyncValue, describeThrown } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
@@ -14,8 +13,7 @@ import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
 import { type ReadListener, Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
-import { unwatched } from './platform-watch.js';
-import { type HandlerChecks, type HandlerRun, runHandler, type TimerChange } from './run-handler.js';
+import { type HandlerChecks, type HandlerRun, runHandler, type TimerRecord } from './run-handler.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
 
 /** Timestamp and settings that the leader attaches to a command. */
@@ -35,14 +33,6 @@ export interface Stamp {
 export type Outcome =
   | { readonly type: 'done'; readonly result: unknown }
   | { readonly type: 'failed'; readonly error: SynodError };
-
-interface TimerRecord {
-  readonly name: string;
-  readonly input: unknown;
-  readonly dueMs: number;
-  /** Number of times in a row that the handler has thrown. */
-  readonly failures: number;
-}
 
 /** Delay before a timer whose handler threw runs again, in milliseconds. It doubles with each failure. */
 const retryMs = 100;
@@ -156,7 +146,7 @@ export class MachineState {
     onRead?.(this.#root, this.version === this.newestVersion ? 'state' : undefined);
     const transaction = new Transaction(true, onRead);
     try {
-      const value = transaction.run(this.#newestState(), (view) => select(view as never));
+      const value = transaction.run(this.#newestState(), select);
       const late = describeAsyncValue(value);
       if (late !== undefined)
         throw new PlainDataError(
@@ -286,9 +276,8 @@ export class MachineState {
   }
 
   #runOf(name: string, handler: Handler, input: unknown, index: number, timer?: TimerRecord): HandlerRun {
-    const call: HandlerRun['call'] = (state, given, changes) =>
-      handler(state, given, new Context(name, this.#root, index, this.#versions, changes, timer));
-    return { name, call, input };
+    const { log } = this.#versions.newest.machine;
+    return { name, handler, input, index, timer, log, root: this.#root, timers: this.#active.timers };
   }
 
   #newestState(): Record<string, unknown> {
@@ -339,92 +328,6 @@ export class MachineState {
     }
     return result;
   }
-}
-
-/** Context of one run of a handler. Its functions are created on first access, because most handlers use none. */
-class Context {
-  readonly now: number;
-  readonly index: number;
-  readonly leaderToken: number;
-  readonly epoch: number;
-  readonly #name: string;
-  readonly #version: number;
-  readonly #versions: Versions;
-  readonly #changes: TimerChange[];
-  readonly #timer: TimerRecord | undefined;
-  #random: Random | undefined;
-
-  /** @param changes - Collects the timers that the handler starts and cancels. */
-  constructor(
-    name: string,
-    root: Root,
-    index: number,
-    versions: Versions,
-    changes: TimerChange[],
-    timer?: TimerRecord,
-  ) {
-    this.now = root.nowMs;
-    this.index = index;
-    this.leaderToken = root.leaderToken ?? 0;
-    this.epoch = root.epoch ?? 0;
-    this.#name = name;
-    this.#version = root.version;
-    this.#versions = versions;
-    this.#changes = changes;
-    this.#timer = timer;
-  }
-
-  get failures(): number | undefined {
-    return this.#timer?.failures;
-  }
-
-  get again(): ((ms: number) => void) | undefined {
-    return this.#timer && ((ms) => this.after(ms, this.#name, this.#timer?.input));
-  }
-
-  get random(): () => number {
-    const random = this.#random ?? new Random(this.index);
-    this.#random = random;
-    return () => random.float();
-  }
-
-  get log(): (...values: unknown[]) => void {
-    const { now, index } = this;
-    return (...values) =>
-      unwatched(() => {
-        try {
-          this.#versions.newest.machine.log({ handler: this.#name, now, index, message: format(...values) });
-        } catch {
-          // A logger can fail on one node only, so its error must not reach the handler.
-        }
-      });
-  }
-
-  get after(): (ms: number, timer: string, input: unknown) => void {
-    return (ms, timer, input) => this.#add(timer, input, parseDelay(ms, timer));
-  }
-
-  get cancel(): (timer: string, input: unknown) => void {
-    return (timer, input) => this.#add(timer, input, undefined);
-  }
-
-  #add(name: string, input: unknown, ms: number | undefined): void {
-    const { timers } = this.#versions.get(this.#version);
-    if (!timers.has(name)) {
-      const names = [...timers.keys()].join(', ');
-      throw new InvalidArgumentError(
-        `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
-      );
-    }
-    this.#changes.push({ name, input: copyPlain(input, `the input of the timer ${name}`), ms });
-  }
-}
-
-function parseDelay(ms: number, timer: string): number {
-  if (typeof ms === 'number' && ms >= 1 && ms <= timerDelayMsMax) return Math.ceil(ms);
-  throw new InvalidArgumentError(
-    `the delay of the timer ${timer} is ${ms}: it must be from 1 to ${timerDelayMsMax} milliseconds`,
-  );
 }
 
 function timerId(name: string, input: unknown): string {

@@ -1,13 +1,27 @@
 /** Runs handlers on the state. */
-import { describeAsyncValue } from '@synod/core/internal';
+import { format } from 'node:util';
+import { InvalidArgumentError, Random } from '@synod/core';
+import { describeAsyncValue, timerDelayMsMax } from '@synod/core/internal';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import type { Draft } from '../state/draft.js';
 import { copyPlain } from '../state/plain-data.js';
 import { Transaction } from '../state/transaction.js';
+import type { LogLine } from './machine.js';
+import { unwatched } from './platform-watch.js';
+import type { Handler } from './versions.js';
+
+/** A timer that waits. */
+export interface TimerRecord {
+  readonly name: string;
+  readonly input: unknown;
+  readonly dueMs: number;
+  /** Number of times in a row that the handler has thrown. */
+  readonly failures: number;
+}
 
 /** A timer that a handler starts or cancels. */
-export interface TimerChange {
+interface TimerChange {
   readonly name: string;
   readonly input: unknown;
   /** Delay in milliseconds; `undefined` to cancel the timer. */
@@ -21,13 +35,19 @@ export interface HandlerEffects {
   readonly timers: readonly TimerChange[];
 }
 
-/** A handler with its input. */
+/** A handler with its input, and what its context is made of. */
 export interface HandlerRun {
   /** Name, for messages. */
   readonly name: string;
-  /** Calls the handler. */
-  readonly call: (state: unknown, input: unknown, timers: TimerChange[]) => unknown;
+  readonly handler: Handler;
   readonly input: unknown;
+  readonly index: number;
+  /** The timer that fires, if the handler is not a command. */
+  readonly timer: TimerRecord | undefined;
+  readonly root: { readonly nowMs: number; readonly leaderToken?: number; readonly epoch?: number };
+  /** The timers that the handler may start. */
+  readonly timers: ReadonlyMap<string, unknown>;
+  readonly log: (line: LogLine) => void;
 }
 
 /** A way to run handlers, with or without checks. */
@@ -47,12 +67,13 @@ export interface HandlerChecks {
  */
 export function runHandler(
   state: Container,
-  { name, call, input }: HandlerRun,
+  run: HandlerRun,
   transaction = new Transaction(),
 ): HandlerEffects {
+  const { name, handler, input } = run;
   const timers: TimerChange[] = [];
   try {
-    const value = transaction.run(state, (view) => call(view, input, timers));
+    const value = transaction.run(state, handler, input, new Context(run, timers));
     const late = describeAsyncValue(value);
     if (late !== undefined)
       throw new NotDeterministicError(
@@ -63,4 +84,77 @@ export function runHandler(
   } finally {
     transaction.close();
   }
+}
+
+/** Context of one run of a handler. Its functions are created on first access, because most handlers use none. */
+class Context {
+  readonly now: number;
+  readonly index: number;
+  readonly leaderToken: number;
+  readonly epoch: number;
+  readonly #run: HandlerRun;
+  readonly #changes: TimerChange[];
+  #random: Random | undefined;
+
+  constructor(run: HandlerRun, changes: TimerChange[]) {
+    this.now = run.root.nowMs;
+    this.index = run.index;
+    this.leaderToken = run.root.leaderToken ?? 0;
+    this.epoch = run.root.epoch ?? 0;
+    this.#run = run;
+    this.#changes = changes;
+  }
+
+  get failures(): number | undefined {
+    return this.#run.timer?.failures;
+  }
+
+  get again(): ((ms: number) => void) | undefined {
+    const { timer } = this.#run;
+    return timer && ((ms) => this.after(ms, timer.name, timer.input));
+  }
+
+  get random(): () => number {
+    const random = this.#random ?? new Random(this.index);
+    this.#random = random;
+    return () => random.float();
+  }
+
+  get log(): (...values: unknown[]) => void {
+    const { now, index } = this;
+    return (...values) =>
+      unwatched(() => {
+        try {
+          this.#run.log({ handler: this.#run.name, now, index, message: format(...values) });
+        } catch {
+          // A logger can fail on one node only, so its error must not reach the handler.
+        }
+      });
+  }
+
+  get after(): (ms: number, timer: string, input: unknown) => void {
+    return (ms, timer, input) => this.#add(timer, input, parseDelay(ms, timer));
+  }
+
+  get cancel(): (timer: string, input: unknown) => void {
+    return (timer, input) => this.#add(timer, input, undefined);
+  }
+
+  #add(name: string, input: unknown, ms: number | undefined): void {
+    const { timers } = this.#run;
+    if (!timers.has(name)) {
+      const names = [...timers.keys()].join(', ');
+      throw new InvalidArgumentError(
+        `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
+      );
+    }
+    this.#changes.push({ name, input: copyPlain(input, `the input of the timer ${name}`), ms });
+  }
+}
+
+function parseDelay(ms: number, timer: string): number {
+  if (typeof ms === 'number' && ms >= 1 && ms <= timerDelayMsMax) return Math.ceil(ms);
+  throw new InvalidArgumentError(
+    `the delay of the timer ${timer} is ${ms}: it must be from 1 to ${timerDelayMsMax} milliseconds`,
+  );
 }

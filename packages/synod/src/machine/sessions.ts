@@ -115,10 +115,10 @@ export class Sessions {
       const isOwn = command.client === undefined;
       const isFull = isOwn && heldBytes + bytes >= answerBytesMax;
       const outcome = isFull ? overloaded('the open calls of this node') : execute(command);
-      const answer = isOwn ? answerOf(outcome) : { code: askAgainCode };
-      if ('result' in answer) answers.push(last, answer.result);
-      else answers.push(-last, answer.code);
-      bytes += sizeOf(answer);
+      const isKept = isOwn && outcome.type === 'done';
+      if (isKept) answers.push(last, outcome.result);
+      else answers.push(-last, isOwn && outcome.type === 'failed' ? outcome.error.code : askAgainCode);
+      bytes += answerBytes + (isKept ? plainSize(outcome.result) : 0);
       answered(last, outcome);
     }
     if (answers.length > 0) this.#tree.set(session.requests, last, { answers, bytes });

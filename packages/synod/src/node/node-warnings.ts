@@ -12,46 +12,30 @@ export function warn(message: string): void {
   process.emitWarning(message, { type: 'SynodWarning' });
 }
 
-/** The warnings of one node. */
-export class NodeWarnings {
-  readonly #id: NodeId;
-  readonly #reportedMs = new Map<string, number>();
-
-  constructor(id: NodeId) {
-    this.#id = id;
-  }
-
-  /** Emits a warning when the node fails. */
-  follow(failed: Promise<never>): void {
-    failed.catch(({ message }: Error) => this.#report('failed', `has stopped: ${message}`));
-  }
-
-  /** Processes an event of the node. */
-  observe({ event }: NodeEvent): void {
-    const { type } = event;
-    if (type === 'waiting') this.#warn(type, event.message.replace('waiting: ', ''));
-    else if (type === 'storageFull') this.#report(type, 'has a full disk: free some space');
-    else if (type === 'snapshotFailed') this.#report(type, `cannot compact its log: ${event.reason}`);
-    else if (type === 'refusedByPeer' || type === 'peerRefused') this.#refused(event.peer, event.refusal);
-    else if (type === 'refused') this.#refused(event.peer ?? event.remote, event.refusal);
-    else if (type === 'listenerFailed' || type === 'callbackFailed')
-      this.#report(type, `has a problem with its connections: ${event.reason}`);
-  }
-
-  #refused(peer: string, { code, reason }: { readonly code: string; readonly reason: string }): void {
-    // Do not warn about an unknown node: some members learn of a joining node slightly later than others.
-    if (code !== 'UNKNOWN_NODE')
-      this.#report('refused', `and ${peer} cannot work together (${code}): ${reason}`);
-  }
-
-  #report(type: string, problem: string): void {
-    this.#warn(type, `${this.#id} ${problem}`);
-  }
-
-  #warn(type: string, message: string): void {
+/** Returns a listener for the events of a node, which emits the warnings. */
+export function eventWarnings(id: NodeId): (event: NodeEvent) => void {
+  const reportedMs = new Map<string, number>();
+  return ({ event }) => {
+    const problem = problemOf(id, event);
+    if (problem === undefined) return;
+    const type = 'refusal' in event ? 'refused' : event.type;
     const nowMs = performance.now();
-    if (nowMs - (this.#reportedMs.get(type) ?? Number.NEGATIVE_INFINITY) < againMs) return;
-    this.#reportedMs.set(type, nowMs);
-    warn(message);
-  }
+    if (nowMs - (reportedMs.get(type) ?? Number.NEGATIVE_INFINITY) < againMs) return;
+    reportedMs.set(type, nowMs);
+    warn(problem);
+  };
+}
+
+function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {
+  const { type } = event;
+  if (type === 'waiting') return event.message.replace('waiting: ', '');
+  if (type === 'storageFull') return `${id} has a full disk: free some space`;
+  if (type === 'snapshotFailed') return `${id} cannot compact its log: ${event.reason}`;
+  if (type === 'listenerFailed' || type === 'callbackFailed')
+    return `${id} has a problem with its connections: ${event.reason}`;
+  if (type !== 'refused' && type !== 'refusedByPeer' && type !== 'peerRefused') return undefined;
+  const { code, reason } = event.refusal;
+  const peer = type === 'refused' ? (event.peer ?? event.remote) : event.peer;
+  // Do not warn about an unknown node: some members learn of a joining node slightly later than others.
+  return code === 'UNKNOWN_NODE' ? undefined : `${id} and ${peer} cannot work together (${code}): ${reason}`;
 }

@@ -55,10 +55,9 @@ interface OpenCall extends NumberedCommand {
 /** Maximum total size of the open calls, and the fixed overhead per call, in bytes. */
 const openBytesMax = 128 * 1024 * 1024;
 const callBytes = 512;
-/** Maximum number of calls in one request. */
-const batchCallsMax = 128;
-/** Size in bytes above which a request is split. */
-const batchBytesMax = 128 * 1024;
+/** Maximum number of calls in one request, and their size in bytes. A larger call gets a request of its own. */
+const batchCallsMax = 256;
+const batchBytesMax = 256 * 1024;
 /** Time between two checks of all calls, in milliseconds. */
 const checkMs = 50;
 /** Time after which the request to open a session is sent again, in milliseconds. */
@@ -258,12 +257,17 @@ export class OpenCalls {
     if (this.#session === undefined) return this.#open();
     while (!this.#calls.has(this.#lowest)) this.#lowest++;
     let batch: OpenCall[] = [];
+    let bytes = 0;
     for (let number = Math.max(this.#sent + 1, this.#lowest); number <= this.#last; number++) {
       const call = this.#calls.get(number);
       if (this.#isStalled || call?.input instanceof Promise) break;
-      if (call === undefined || batch.push(call) < batchCallsMax) continue;
-      this.#sendBatch(this.#session, batch);
-      batch = [];
+      if (call === undefined) continue;
+      if (batch.length === batchCallsMax || bytes + call.bytes > batchBytesMax) {
+        this.#sendBatch(this.#session, batch);
+        [batch, bytes] = [[], 0];
+      }
+      batch.push(call);
+      bytes += call.bytes;
     }
     this.#sendBatch(this.#session, batch);
   }
@@ -277,12 +281,6 @@ export class OpenCalls {
     while (after >= this.#lowest && !this.#calls.has(after)) after--;
     if (after < this.#lowest) after = 0;
     const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, calls });
-    if (request.length > batchBytesMax && calls.length > 1) {
-      const half = calls.length >> 1;
-      this.#sendBatch(session, calls.slice(0, half));
-      this.#sendBatch(session, calls.slice(half));
-      return;
-    }
     for (const call of calls) {
       call.attempts++;
       call.batch = calls;

@@ -33,43 +33,43 @@ export function readOnly(value: unknown): unknown {
 
 /** A `for…in` loop over this array lists exactly the keys that were added to the prototypes of arrays and objects. */
 const probe: unknown[] = [];
+const mainMethods = ['constructor', 'hasOwnProperty', 'toString', 'valueOf'] as const;
+
+/** What a handler must not change in the prototypes of arrays and objects. */
+interface Prototypes extends Readonly<Record<(typeof mainMethods)[number], unknown>> {
+  readonly keys: readonly string[] | undefined;
+}
+
+/** Returns the prototypes as they are now. It runs twice for each handler, so it avoids lists and lookups by name. */
+export function savePrototypes(): Prototypes {
+  let keys: string[] | undefined;
+  for (const key in probe) keys = [...(keys ?? []), key];
+  const { constructor: type, hasOwnProperty: hasOwn, toString: toText, valueOf: toValue } = Object.prototype;
+  return { keys, constructor: type, hasOwnProperty: hasOwn, toString: toText, valueOf: toValue };
+}
 
 /**
- * The prototypes of arrays and objects as they were before a handler ran. No proxy can prevent a change that is made
- * through the input, a string or a local variable, so such a change is undone afterwards.
+ * Removes added keys, and restores the main methods of objects. No proxy can prevent a change that is made through the
+ * input, a string or a local variable, so such a change is undone afterwards.
+ *
+ * @throws PlainDataError when there was a change.
  */
-export class Prototypes {
-  readonly #keys = inheritedKeys();
-  readonly #methods = mainMethods();
-
-  /**
-   * Removes added keys, and restores the main methods of objects.
-   *
-   * @throws PlainDataError when there was a change.
-   */
-  restore(): void {
-    const [before, now] = [this.#methods, mainMethods()];
-    const keys = inheritedKeys();
-    if (keys.length <= this.#keys.length && now.every((method, at) => method === before[at])) return;
-    for (const key of keys.filter((each) => !this.#keys.includes(each)))
-      for (const prototype of [Object.prototype, Array.prototype]) Reflect.deleteProperty(prototype, key);
-    for (const [at, name] of ['constructor', 'hasOwnProperty', 'toString', 'valueOf'].entries())
-      Object.defineProperty(Object.prototype, name, {
-        value: before[at],
-        writable: true,
-        configurable: true,
-      });
-    refuse();
-  }
-}
-
-function inheritedKeys(): string[] {
-  const keys: string[] = [];
-  for (const key in probe) keys.push(key);
-  return keys;
-}
-
-function mainMethods(): unknown[] {
-  const { prototype } = Object;
-  return [prototype.constructor, prototype.hasOwnProperty, prototype.toString, prototype.valueOf];
+export function restorePrototypes(before: Prototypes): void {
+  const now = savePrototypes();
+  const added = now.keys?.filter((key) => before.keys?.includes(key) !== true);
+  const hasSameMethods =
+    now.constructor === before.constructor &&
+    now.hasOwnProperty === before.hasOwnProperty &&
+    now.toString === before.toString &&
+    now.valueOf === before.valueOf;
+  if (hasSameMethods && !added?.length) return;
+  for (const key of added ?? [])
+    for (const prototype of [Object.prototype, Array.prototype]) Reflect.deleteProperty(prototype, key);
+  for (const name of mainMethods)
+    Object.defineProperty(Object.prototype, name, {
+      value: before[name],
+      writable: true,
+      configurable: true,
+    });
+  refuse();
 }

@@ -21,7 +21,7 @@ import {
 
 /** The hash of one container, with what is needed to update it. */
 class Summary {
-  sum = 0;
+  sum: number = seeds.object;
   /** The summary of the container that holds this one. */
   parent: Summary | undefined = undefined;
   /** Hash of this container's key in its parent. In an array, its position plus the array's `first`. */
@@ -136,13 +136,15 @@ function summarize(container: Container): Summary {
     summary.sum = adoptAll(summary, 0, container.slice(startOf(container))) | 0;
     return summary;
   }
-  if (container instanceof Map) summary.sum = seeds.map;
-  else summary.sum = container instanceof Set ? seeds.set : seeds.object;
-  for (const key of keysOf(container)) {
+  const add = (value: unknown, key: Key) => {
     const hash = hashScalar(key);
-    const entry = term(hash, adopt(summary, hash, valueAt(container, key)));
+    const entry = term(hash, adopt(summary, hash, value));
     summary.sum = (summary.sum + entry + appendKey(summary, container, key, hash)) | 0;
-  }
+  };
+  if (container instanceof Map || container instanceof Set) {
+    summary.sum = container instanceof Map ? seeds.map : seeds.set;
+    container.forEach(add);
+  } else for (const name of Object.keys(container)) add(container[name], name);
   if (summary.added > orderedKeysMin) summary.order = new KeyOrder(container);
   return summary;
 }
@@ -190,10 +192,11 @@ function update(summary: Summary, sum: number): void {
 
 /** Returns `false` for an integer key of an object: such keys are always listed in ascending order. */
 function isOrdered(container: Keyed, key: Key): boolean {
+  const name = nameOf(container, key);
+  // Most keys do not begin with a digit, and are decided at once.
+  if (typeof name !== 'string' || !(name.charCodeAt(0) >= 48 && name.charCodeAt(0) <= 57)) return true;
   if (container instanceof Map || container instanceof Set) return true;
-  const name = String(key);
-  const first = name.charCodeAt(0);
-  return !(first >= 48 && first <= 57 && String(Number(name) >>> 0) === name && name !== '4294967295');
+  return String(Number(name) >>> 0) !== name || name === '4294967295';
 }
 
 function nameOf(container: Keyed, key: Key): Key {
@@ -272,9 +275,10 @@ const float = new DataView(new ArrayBuffer(8));
 function hashScalar(value: unknown): number {
   if (typeof value === 'string') return hashText(value);
   if (typeof value === 'number') return hashNumber(value);
+  if (value === undefined) return seeds.other;
   if (value instanceof Uint8Array) return term(seeds.bytes + value.length, crc32(value) | 0);
   if (value instanceof Date) return term(seeds.date, hashNumber(value.getTime()));
-  // The text of a bigint is a number, so it differs from that of true, false, null and undefined.
+  // The text of a bigint is a number, so it differs from that of true, false and null.
   return term(seeds.other, hashText(String(value)));
 }
 

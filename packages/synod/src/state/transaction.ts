@@ -3,7 +3,7 @@
  * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
  * leaves no trace, not even in the order of keys.
  */
-import { Prototypes } from './built-ins.js';
+import { restorePrototypes, savePrototypes } from './built-ins.js';
 import type { Container, Key } from './container.js';
 import { type Draft, type DraftOwner, draftKey, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
@@ -37,16 +37,16 @@ export class Transaction implements DraftOwner {
    *
    * @throws PlainDataError when it has changed a global prototype; and whatever it throws.
    */
-  run<Value>(state: Container, use: (view: unknown) => Value): Value {
-    const prototypes = new Prototypes();
+  run<Value>(state: Container, use: (view: never, ...rest: never[]) => Value, ...rest: unknown[]): Value {
+    const prototypes = savePrototypes();
     const clone = globalThis.structuredClone;
     nativeClone = clone === cloneDrafts ? nativeClone : clone;
     globalThis.structuredClone = cloneDrafts;
     try {
-      return use(this.view(state));
+      return use(this.view(state) as never, ...(rest as never[]));
     } finally {
       globalThis.structuredClone = clone;
-      prototypes.restore();
+      restorePrototypes(prototypes);
     }
   }
 
@@ -125,10 +125,10 @@ export class Transaction implements DraftOwner {
   }
 
   #draft(base: Container, depth: number | undefined): Draft {
-    const known = this.#draftsByBase
-      ? this.#draftsByBase.get(base)
-      : this.#drafts.find((each) => each.base === base);
+    const known = this.#draftsByBase?.get(base);
     if (known !== undefined) return known;
+    if (this.#draftsByBase === undefined)
+      for (const each of this.#drafts) if (each.base === base) return each;
     let draft: Draft;
     if (Array.isArray(base)) {
       this.checkReadable(base);
