@@ -10,6 +10,8 @@ export interface Sample {
   readonly writes?: number;
   /** Text of the commands. */
   readonly value?: string;
+  /** Text of a last note of each node. */
+  readonly note?: string;
   readonly clockBehindUs?: number;
   readonly wrongHashFromIndex?: number;
   /** Before this write the engine gets an input that is not recorded, as if it were another build. */
@@ -60,7 +62,7 @@ export function sampleRecording(kind: EngineKind, sample: Sample = {}): Recordin
     run({ type: 'tick' });
   }
   return recorded.map(({ unrecorded, recorder, blocks }) => {
-    recorder.note('the disk is full');
+    recorder.note(sample.note ?? 'the disk is full');
     recorder.end('stopped');
     return { name: `${unrecorded.id}.synodrec`, bytes: Buffer.concat(blocks) };
   });

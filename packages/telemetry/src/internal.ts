@@ -54,9 +54,9 @@ export {
   sendAnswer,
   sendError,
 } from './http/routes.js';
-export { metricsAnswer, serverMetrics } from './metrics/metrics-text.js';
+export { serverMetrics } from './metrics/node-metrics.js';
 export { descriptorLimit } from './metrics/process-meter.js';
-export { backupRoute, operatorRoutes, recordingRoute } from './operator-routes.js';
+export { backupRoute, metricsAnswer, operatorRoutes, recordingRoute } from './operator-routes.js';
 export { NodeRecording, type RecordingEvent, recordBytesMaxDefault } from './recording/node-recording.js';
 export {
   type RecordingFile,

@@ -7,7 +7,7 @@ import { type DownloadLimits, Downloads } from './http/downloads.js';
 import { type HttpRequest, readTimeoutMs } from './http/http-request.js';
 import { RestError } from './http/rest-errors.js';
 import { get, type HttpAnswer, type HttpRoute, json } from './http/routes.js';
-import { metricsAnswer } from './metrics/metrics-text.js';
+import { metricsContentType } from './metrics/format.js';
 import type { NodeObserver } from './node-observer.js';
 import { readFiles } from './recording/recording-files.js';
 
@@ -89,6 +89,12 @@ export function recordingRoute(observer: Pick<NodeObserver, 'recordedFiles'>): H
       return { body: readFiles(await observer.recordedFiles(range, request)) };
     }),
   );
+}
+
+/** Returns a response with metrics. */
+export async function metricsAnswer(text: Promise<string>): Promise<HttpAnswer> {
+  const headers = { 'content-type': metricsContentType, 'cache-control': 'no-store' };
+  return { status: 200, headers, body: await text };
 }
 
 function numberOf({ query }: HttpRequest, name: string): number | undefined {

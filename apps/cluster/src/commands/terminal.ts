@@ -2,8 +2,7 @@
 
 import * as fs from 'node:fs';
 import { isSynodError, SynodError } from '@synod/core';
-import type { EventFeed } from '@synod/telemetry/internal';
-import { noticeOf } from '@synod/telemetry/internal';
+import { type EventFeed, noticeOf } from '@synod/telemetry/internal';
 import { describeError } from '../exit-codes.js';
 
 /** Text styles: for important and less important text, for success and for failure. */

@@ -2,8 +2,7 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/internal';
-import type { EtcdSettings } from '@synod/etcd-server';
-import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
+import { type EtcdSettings, type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import { widestKvLimits } from '@synod/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';

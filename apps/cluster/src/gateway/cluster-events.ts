@@ -4,12 +4,12 @@
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { EventDocument } from '@synod/telemetry';
-import type { HttpRequest } from '@synod/telemetry/internal';
 import {
   EventFeed,
   EventStreamDecoder,
   eventStreamLimits,
   fieldOf,
+  type HttpRequest,
   logLineOf,
   parseJson,
   streamEvents,

@@ -2,11 +2,12 @@
 
 import type { NodeId } from '@synod/core';
 import { isLoopback } from '@synod/node/system';
-import type { EventFeed, HttpRequest } from '@synod/telemetry/internal';
 import {
   checkHost,
   checkOrigin,
+  type EventFeed,
   type HttpAnswer,
+  type HttpRequest,
   type HttpRoute,
   json,
   RestError,

@@ -6,9 +6,7 @@
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
-import type { EventDocument } from '@synod/telemetry';
-import { formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
-import type { HttpRequest, Observation } from '@synod/telemetry/internal';
+import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import {
   checkHost,
   checkOrigin,
@@ -18,9 +16,11 @@ import {
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
+  type HttpRequest,
   type HttpRoute,
   json,
   metricsAnswer,
+  type Observation,
   RestError,
   serverMetrics,
 } from '@synod/telemetry/internal';

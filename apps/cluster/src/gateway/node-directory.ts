@@ -3,6 +3,7 @@
  * node healthy. A node becomes unhealthy after a poll timeout, a failed request, or a silence that is unusually long
  * for this node (phi-accrual failure detector). It stays unhealthy until its next response.
  */
+
 import { PhiAccrualDetector } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
 import { describeThrown } from '@synod/core/internal';
@@ -10,24 +11,18 @@ import type { EventDocument, NodeStatusDocument } from '@synod/telemetry';
 import { isServing, readNodeStatus } from '@synod/telemetry/internal';
 import type { NodeAddress } from '../addresses.js';
 import { NodeClient, type NodeResponse } from '../client/node-client.js';
+import type { NodeViewDocument } from '../rest/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import type { NodeBalancer } from './node-balancer.js';
 
-/** State of one node. `NodeViewDocument` describes the fields. */
-export interface KnownNode {
-  readonly id: NodeId;
-  readonly url: string;
+type NodeView = { -readonly [Field in keyof NodeViewDocument]: NodeViewDocument[Field] };
+
+/** State of one node, and the connections to it. */
+export interface KnownNode extends Omit<NodeView, 'balance' | 'process'> {
   /** Sends the requests of clients. */
   readonly client: NodeClient;
   /** Reads status and events. It has its own connections, so that polls never wait behind the requests of clients. */
   readonly monitor: NodeClient;
-  reachable: boolean;
-  healthy: boolean;
-  reason: string | undefined;
-  lastAnswerMs?: number;
-  status?: NodeStatusDocument | undefined;
-  picks: number;
-  inFlight: number;
 }
 
 /** Options of a {@link NodeDirectory}. */

@@ -8,8 +8,13 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RetryBudget } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
-import type { HttpReply } from '@synod/telemetry/internal';
-import { type HttpRequest, RestError, readErrorDocument, readTimeoutMs } from '@synod/telemetry/internal';
+import {
+  type HttpReply,
+  type HttpRequest,
+  RestError,
+  readErrorDocument,
+  readTimeoutMs,
+} from '@synod/telemetry/internal';
 import { type NodeRequest, type NodeResponse, NodeUnreachableError } from '../client/node-client.js';
 import type { ClusterSamples } from './cluster-samples.js';
 import type { NodeBalancer, NodePick } from './node-balancer.js';

@@ -2,8 +2,13 @@
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { NodeId } from '@synod/core';
-import type { HttpReply } from '@synod/telemetry/internal';
-import { type HttpRequest, RestError, readErrorDocument, readTimeoutMs } from '@synod/telemetry/internal';
+import {
+  type HttpReply,
+  type HttpRequest,
+  RestError,
+  readErrorDocument,
+  readTimeoutMs,
+} from '@synod/telemetry/internal';
 import { bodyOf, type NodeResponse } from '../client/node-client.js';
 import type { KnownNode } from './node-directory.js';
 import { withoutLocal } from './proxy.js';

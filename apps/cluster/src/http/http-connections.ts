@@ -14,7 +14,7 @@ interface OpenConnection {
 /** Limits the number of connections. */
 export class HttpConnections {
   readonly #connectionsMax: number;
-  readonly #onRefused: (reason: 'CONNECTION_CROWDED_OUT' | 'CONNECTIONS_EXHAUSTED') => void;
+  readonly #onRefused: (code: string) => void;
   /**
    * Connections are keyed by remote address and port instead of by socket, because a TLS connection has two socket
    * objects. `#unused` has the connections that have made no request yet, oldest first; `#used` has the others, longest
@@ -24,10 +24,7 @@ export class HttpConnections {
   readonly #used = new Map<string | Socket, OpenConnection>();
 
   /** @param onRefused - Called for each connection that was closed because of the limit. */
-  constructor(
-    connectionsMax: number,
-    onRefused: (reason: 'CONNECTION_CROWDED_OUT' | 'CONNECTIONS_EXHAUSTED') => void,
-  ) {
+  constructor(connectionsMax: number, onRefused: (code: string) => void) {
     this.#connectionsMax = connectionsMax;
     this.#onRefused = onRefused;
   }

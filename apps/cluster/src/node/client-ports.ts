@@ -1,8 +1,13 @@
 /** The client ports of a node. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
-import type { HttpHandler, HttpRoute } from '@synod/telemetry/internal';
-import { ClientAccess, RestError, readTimeoutMs } from '@synod/telemetry/internal';
+import {
+  ClientAccess,
+  type HttpHandler,
+  type HttpRoute,
+  RestError,
+  readTimeoutMs,
+} from '@synod/telemetry/internal';
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import { bodyLimits } from '../http/http-limits.js';

@@ -1,6 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
-import { base64Of, textOf } from '../rest/key-encoding.js';
+import { preview } from '../rest/key-encoding.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {
@@ -61,10 +61,4 @@ function operationSummary(operation: Operation<Uint8Array>): string {
 
 function sessionSummary({ sequence }: TransactionCommand): string {
   return sequence === undefined ? '' : ` (session ${sequence.session}, number ${sequence.sequence})`;
-}
-
-function preview(bytes: Uint8Array): string {
-  const text = textOf(bytes);
-  if (text === undefined) return `base64 ${base64Of(bytes.subarray(0, 24))}${bytes.length > 24 ? '…' : ''}`;
-  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
 }

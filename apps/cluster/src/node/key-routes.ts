@@ -2,6 +2,7 @@
  * The REST routes for keys and sessions. They only translate between HTTP and the store of the etcd server, which
  * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
  */
+import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/internal';
 import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
 import {
@@ -22,7 +23,7 @@ import {
   RestError,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
-import { base64Of, bytesOfBase64, decodeKey, percentDecode, textOf } from '../rest/key-encoding.js';
+import { bytesOfBase64, decodeKey, percentDecode, preview } from '../rest/key-encoding.js';
 import type {
   CompareAndSetDocument,
   DeleteDocument,
@@ -93,7 +94,8 @@ async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise
   const key = decodeKey(request.rest);
   const document = await request.json('{"expectedModRevision": 2, "value": "…"}');
   const value = bytesField(document, 'value');
-  if (value === undefined) throw invalid('the body has no value: set "value" (text) or "valueBase64"');
+  if (value === undefined)
+    throw new InvalidArgumentError('the body has no value: set "value" (text) or "valueBase64"');
   const transaction = {
     compares: [readExpectation(key, document)],
     success: [{ type: 'put', key, value }],
@@ -142,7 +144,8 @@ function range(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
 
 function history(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
   const key = bytesParameter(request, 'key');
-  if (key.length === 0) throw invalid('the key is missing: add it as in /v1/history?key=color');
+  if (key.length === 0)
+    throw new InvalidArgumentError('the key is missing: add it as in /v1/history?key=color');
   const limit = readLimit(request);
   return read(store, request, { key }, (machine) => json(historyOf(machine, key, limit)));
 }
@@ -179,7 +182,9 @@ function readSequence(request: HttpRequest): SessionSequence | undefined {
   const sequence = request.header('synod-sequence');
   if (session === undefined && sequence === undefined) return undefined;
   if (session === undefined || sequence === undefined) {
-    throw invalid('Synod-Session and Synod-Sequence must be sent together: send both or neither');
+    throw new InvalidArgumentError(
+      'Synod-Session and Synod-Sequence must be sent together: send both or neither',
+    );
   }
   return {
     session: parseInteger(Number(session), 'Synod-Session', 1),
@@ -197,7 +202,7 @@ function readExpectation(key: Uint8Array, document: object): Compare<Uint8Array>
   const absent = fieldOf(document, 'absent');
   const given = [modRevision, value, absent].filter((expectation) => expectation !== undefined).length;
   if (given !== 1 || (absent !== undefined && absent !== true)) {
-    throw invalid(
+    throw new InvalidArgumentError(
       'the body needs exactly one of "expectedModRevision", "expectedValue" or "expectedValueBase64", and "absent": true',
     );
   }
@@ -214,13 +219,14 @@ function bytesField(document: object, name: string): Uint8Array | undefined {
   const text = fieldOf(document, name);
   const base64 = fieldOf(document, `${name}Base64`);
   if (text !== undefined && base64 !== undefined)
-    throw invalid(`set only one of "${name}" and "${name}Base64"`);
+    throw new InvalidArgumentError(`set only one of "${name}" and "${name}Base64"`);
   if (text !== undefined) {
-    if (typeof text !== 'string') throw invalid(`"${name}" must be a string`);
+    if (typeof text !== 'string') throw new InvalidArgumentError(`"${name}" must be a string`);
     return Buffer.from(text, 'utf8');
   }
   if (base64 === undefined) return undefined;
-  if (typeof base64 !== 'string') throw invalid(`"${name}Base64" must be a string in base64`);
+  if (typeof base64 !== 'string')
+    throw new InvalidArgumentError(`"${name}Base64" must be a string in base64`);
   return bytesOfBase64(base64, `"${name}Base64"`);
 }
 
@@ -229,13 +235,4 @@ function bytesParameter(request: HttpRequest, name: string): Uint8Array {
   const query = request.target.slice(request.path.length + 1);
   const found = query.split('&').find((parameter) => parameter.startsWith(`${name}=`));
   return percentDecode(found?.slice(name.length + 1).replaceAll('+', '%20') ?? '', name);
-}
-
-function preview(key: Uint8Array): string {
-  const text = textOf(key.subarray(0, 60));
-  return text === undefined ? `base64 ${base64Of(key.subarray(0, 60))}` : JSON.stringify(text);
-}
-
-function invalid(message: string): RestError {
-  return new RestError({ code: 'INVALID_ARGUMENT', message });
 }

@@ -143,6 +143,18 @@ describe("a node's recording", () => {
     expect(events).toMatchObject(pausedOnce(reason));
   });
 
+  it('repeats its heading in each file, so that it survives the deletion of the oldest', async () => {
+    const { recording, write, wait, finish } = await record(40_000);
+    recording.setHeading('a heading');
+    for (let count = 0; count < 100; count++) {
+      write();
+      await wait(100);
+    }
+    const { runs, lines } = await finish();
+    expect(runs[0]?.firstStep).toBeGreaterThan(1);
+    expect(lines.join()).toContain('log: a heading');
+  });
+
   it('has no gap if the log is too large for a checkpoint only until the next snapshot', async () => {
     const { write, wait, finish } = await record(1_000_000, { retainedEntries: 1 });
     for (let count = 0; count < 20; count++) {

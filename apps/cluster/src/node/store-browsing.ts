@@ -14,21 +14,9 @@ import type {
   RangeDocument,
 } from '../rest/rest-documents.js';
 
-/** A range query. */
-export interface RangeQuery {
-  /** Prefix of the keys; empty for all keys. */
+/** Selects up to `limit` keys or changes. An empty prefix stands for all keys. */
+interface Query {
   readonly prefix: Uint8Array;
-  readonly limit: number;
-  /** Whether to omit the values. */
-  readonly keysOnly: boolean;
-}
-
-/** A query for changes. */
-export interface ChangesQuery {
-  /** Prefix of the keys; empty for all keys. */
-  readonly prefix: Uint8Array;
-  /** First revision to include; 0 to start after the current revision. */
-  readonly since: number;
   readonly limit: number;
 }
 
@@ -45,7 +33,10 @@ export function keysWith(prefix: Uint8Array): KeyRange<Uint8Array> {
 }
 
 /** Lists keys. Reads in pages, so that the limit on bytes is enforced without reading everything first. */
-export function rangeOf(machine: KvStateMachine, { prefix, limit, keysOnly }: RangeQuery): RangeDocument {
+export function rangeOf(
+  machine: KvStateMachine,
+  { prefix, limit, keysOnly }: Query & { readonly keysOnly: boolean },
+): RangeDocument {
   const { revision } = machine;
   const keys: RangeDocument['keys'][number][] = [];
   let range = keysWith(prefix);
@@ -81,11 +72,14 @@ export function historyOf(machine: KvStateMachine, key: Uint8Array, limit: numbe
 }
 
 /**
- * Returns the changes from the revision `since` onwards.
+ * Returns the changes from the revision `since` onwards. With 0, it starts after the current revision.
  *
  * @throws CommandRefusedError `COMPACTED` when the first revision is no longer kept.
  */
-export function changesOf(machine: KvStateMachine, { prefix, since, limit }: ChangesQuery): ChangesDocument {
+export function changesOf(
+  machine: KvStateMachine,
+  { prefix, since, limit }: Query & { readonly since: number },
+): ChangesDocument {
   const page = new ChangePage(limit);
   const document = (next: number, truncated = false) => ({
     changes: page.changes,

@@ -33,9 +33,6 @@ export interface HttpRoute {
   readonly handler: HttpHandler;
 }
 
-/** The header that forbids caching. */
-export const noStore = { 'cache-control': 'no-store' };
-
 /** Returns a route for `GET` and `HEAD`. */
 export function get(path: string, handler: HttpHandler): HttpRoute {
   return { method: 'GET', path, handler };

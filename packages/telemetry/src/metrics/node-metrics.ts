@@ -4,9 +4,8 @@ import type { NodeEvent, Platform } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import type { TransportStats } from '@synod/transport-ws';
 import { systemOf } from '../documents/node-status.js';
-import type { NodeStatusDocument } from '../documents/status-documents.js';
+import type { CertificateDocument, NodeStatusDocument } from '../documents/status-documents.js';
 import { Histogram, type MetricValues } from './format.js';
-import { serverMetrics } from './metrics-text.js';
 import { ProcessMeter } from './process-meter.js';
 import { ReplicaMeter } from './replica-meter.js';
 
@@ -95,4 +94,18 @@ export class NodeMetrics {
     this.#links.set(peer, link);
     return link;
   }
+}
+
+/** Returns the metrics of a process that has a client port. */
+export function serverMetrics(
+  refusals: Readonly<Record<string, number>>,
+  certificates: readonly CertificateDocument[],
+): MetricValues {
+  return {
+    synod_client_refusals_total: Object.entries(refusals),
+    synod_certificate_expiry_timestamp_seconds: certificates.map(({ use, expiresAtMs }) => [
+      use,
+      expiresAtMs / 1000,
+    ]),
+  };
 }
