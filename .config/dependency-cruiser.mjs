@@ -16,21 +16,7 @@ const entryPoints = libraries.flatMap(({ directory, manifest }) =>
     .map((source) => path.posix.join(directory, source)),
 );
 /** Folders of `apps/cluster/src`, lowest first: a folder imports only from those before it. */
-const clusterFolders = [
-  'rest',
-  'tracing',
-  'security',
-  'http',
-  'client',
-  'backup',
-  'node',
-  'gateway',
-  'faults',
-  'local',
-  'offline',
-  'etcd',
-  'commands',
-];
+const clusterFolders = ['security', 'api', 'node', 'config', 'gateway', 'local', 'offline', 'commands'];
 const dashboardDocuments = '^apps/dashboard/src/gateway/documents[.]ts$';
 const inGround = `^packages/(${ground.join('|')})/`;
 

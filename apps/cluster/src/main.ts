@@ -4,10 +4,10 @@
  * programs share this file, because `npx @synod/cluster` works only if all `bin` entries name the same file.
  */
 import { isSynodError } from '@synod/core';
+import { startTracing, tracing } from './api/process-tracing.js';
 import { finishOutput, isReaderGone, printError, watchOutput } from './commands/terminal.js';
-import { isFlagOfEtcd } from './etcd/flag-table.js';
+import { isFlagOfEtcd } from './config/flag-table.js';
 import { exitCodeOf, exitOk, exitUsage } from './exit-codes.js';
-import { startTracing, tracing } from './tracing/process-tracing.js';
 
 watchOutput();
 // Exits explicitly, because sockets that are still closing would delay the end of a completed command.

@@ -12,7 +12,7 @@ import {
   temporaryDirectory,
   waitFor,
 } from '@synod/testing/processes';
-import type { ClusterDocument, NodeViewDocument } from '../src/rest/rest-documents.js';
+import type { ClusterDocument, NodeViewDocument } from '../src/api/rest-documents.js';
 
 /** The built program. */
 export const synodFile = fileURLToPath(new URL('../dist/main.js', import.meta.url));

@@ -4,8 +4,8 @@ import { numericIdOf } from '@synod/etcd-server';
 import { KvStateMachine } from '@synod/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readEtcdFlags } from '../src/etcd/etcd-flags.js';
-import { readEtcdOptions } from '../src/etcd/etcd-options.js';
+import { readEtcdFlags } from '../src/config/etcd-flags.js';
+import { readEtcdOptions } from '../src/config/etcd-options.js';
 import { startNode } from '../src/node/node-host.js';
 
 const key = btoa('key');

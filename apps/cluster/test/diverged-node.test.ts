@@ -3,7 +3,7 @@ import * as path from 'node:path';
 import { KvStateMachine } from '@synod/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { readNodeOptions } from '../src/node/node-flags.js';
+import { readNodeOptions } from '../src/config/node-flags.js';
 import { startNode } from '../src/node/node-host.js';
 import { runSynod } from './cluster-process.js';
 

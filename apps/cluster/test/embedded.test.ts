@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, expect, it } from 'vitest';
-import type { ClusterDocument } from '../src/rest/rest-documents.js';
+import type { ClusterDocument } from '../src/api/rest-documents.js';
 import { Program, runSynod } from './cluster-process.js';
 
 const example = fileURLToPath(new URL('../../../docs/examples/monitored-node.js', import.meta.url));

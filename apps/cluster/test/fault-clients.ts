@@ -10,7 +10,7 @@ import type {
   PutDocument,
   RangeDocument,
   ReadDocument,
-} from '../src/rest/rest-documents.js';
+} from '../src/api/rest-documents.js';
 import type { FaultHistory, FoundKey, WriteOutcome } from './fault-history.js';
 import type { AttemptResult, OutgoingRequest, RequestRouter } from './fault-requests.js';
 

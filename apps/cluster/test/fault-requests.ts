@@ -4,7 +4,7 @@
  */
 import type { Random } from '@synod/core';
 import { readErrorDocument } from '@synod/telemetry/internal';
-import { NodeClient, NodeUnreachableError } from '../src/client/node-client.js';
+import { NodeClient, NodeUnreachableError } from '../src/api/node-client.js';
 
 /** A request to a gateway or node. */
 export interface OutgoingRequest {

@@ -4,7 +4,7 @@ import { Random } from '@synod/core';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RangeDocument } from '../src/rest/rest-documents.js';
+import type { RangeDocument } from '../src/api/rest-documents.js';
 import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';
 import {

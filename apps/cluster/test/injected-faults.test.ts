@@ -3,8 +3,8 @@
 import type { LogDocument } from '@synod/telemetry';
 import { cleanUp, isAlive, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { RestClient } from '../src/client/rest-client.js';
-import type { FaultType } from '../src/rest/rest-documents.js';
+import { RestClient } from '../src/api/rest-client.js';
+import type { FaultType } from '../src/api/rest-documents.js';
 import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 
 let cluster: ClusterProcess;

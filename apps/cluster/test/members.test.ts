@@ -4,7 +4,7 @@ import * as path from 'node:path';
 import type { MembersDocument } from '@synod/telemetry';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ClusterDocument } from '../src/rest/rest-documents.js';
+import type { ClusterDocument } from '../src/api/rest-documents.js';
 import { Program, readJson, runSynod } from './cluster-process.js';
 
 const founders = ['n1', 'n2', 'n3'];

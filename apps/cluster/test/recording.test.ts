@@ -6,9 +6,9 @@ import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { HttpRoute } from '@synod/telemetry/internal';
 import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { NodeClient } from '../src/client/node-client.js';
+import { HttpServer } from '../src/api/http-server.js';
+import { NodeClient } from '../src/api/node-client.js';
 import { streamRecordings } from '../src/gateway/recordings.js';
-import { HttpServer } from '../src/http/http-server.js';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 
 const ids = ['n1', 'n2', 'n3'];

@@ -16,11 +16,11 @@ import {
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
-import { restoreCluster, verifyBackupFile } from '../backup/store-backup.js';
+import { parseEngineKind } from '../config/node-flags.js';
+import type { ClusterIdentity } from '../local/cluster-directory.js';
 import { nodesMax } from '../local/local-cluster.js';
-import type { ClusterIdentity } from '../node/cluster-directory.js';
-import { parseEngineKind } from '../node/node-flags.js';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
+import { restoreCluster, verifyBackupFile } from '../offline/store-backup.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 

@@ -5,7 +5,7 @@ import * as path from 'node:path';
 import { InvariantViolation } from '@synod/core';
 import { formatTerm } from '@synod/node';
 import type { Command } from 'commander';
-import { RestClient } from '../client/rest-client.js';
+import { RestClient } from '../api/rest-client.js';
 import type { ClusterFlags, LocalCluster } from '../local/local-cluster.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { paintFor, printLine } from './terminal.js';

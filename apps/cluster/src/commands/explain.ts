@@ -3,7 +3,7 @@
 import type { ExplainDocument, Finding, Question } from '@synod/telemetry';
 import { formatDuration } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
-import type { RestClient } from '../client/rest-client.js';
+import type { RestClient } from '../api/rest-client.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { type Paint, paintFor, printLine } from './terminal.js';
 

@@ -2,9 +2,9 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { Argument, type Command } from 'commander';
-import type { RestClient } from '../client/rest-client.js';
-import { faultTypes, parseFault } from '../rest/fault-kinds.js';
-import type { ActiveFault } from '../rest/rest-documents.js';
+import { faultTypes, parseFault } from '../api/fault-kinds.js';
+import type { RestClient } from '../api/rest-client.js';
+import type { ActiveFault } from '../api/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { printLine } from './terminal.js';
 

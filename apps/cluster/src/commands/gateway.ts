@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
+import { addClientPortFlags } from '../config/shared-flags.js';
 import { startGateway } from '../gateway/gateway.js';
 import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
 import {
@@ -7,7 +8,6 @@ import {
   readClientSecurity,
   type SecurityFlags,
 } from '../security/security-options.js';
-import { addClientPortFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { printLine, printNotices } from './terminal.js';
 

@@ -5,11 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import { parseInteger } from '@synod/core/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import { RestClient } from '../client/rest-client.js';
-import { encodeKey } from '../rest/key-encoding.js';
-import type { DeleteDocument } from '../rest/rest-documents.js';
+import { encodeKey } from '../api/key-encoding.js';
+import { RestClient } from '../api/rest-client.js';
+import type { DeleteDocument } from '../api/rest-documents.js';
+import { addClientSecurityFlags } from '../config/shared-flags.js';
 import { readClientSecurity, type SecurityFlags } from '../security/security-options.js';
-import { addClientSecurityFlags } from './shared-flags.js';
 import { paintFor, printLine, writeOutput } from './terminal.js';
 
 /** Options of every command that connects to a cluster, as parsed from the command line. */

@@ -4,7 +4,7 @@ import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import type { RestClient } from '../client/rest-client.js';
+import type { RestClient } from '../api/rest-client.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { failure, printLine, printTable } from './terminal.js';
 

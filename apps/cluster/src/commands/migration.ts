@@ -12,7 +12,7 @@ import { checkAbsent, writeNewFile } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
-import { createCluster, loadBackup } from '../backup/store-backup.js';
+import { createCluster, loadBackup } from '../offline/store-backup.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
 import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';

@@ -10,12 +10,12 @@ import {
   logLineOf,
 } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
+import { lostDiskError } from '../config/lost-disk.js';
+import { type NodeFlags, readNodeOptions } from '../config/node-flags.js';
+import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from '../config/shared-flags.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeReport } from '../local/node-process.js';
-import { lostDiskError } from '../node/lost-disk.js';
-import { type NodeFlags, readNodeOptions } from '../node/node-flags.js';
 import { runNode } from './run-node.js';
-import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { printLine } from './terminal.js';
 
 /** Adds the command. */

@@ -1,6 +1,6 @@
 /** The command line of the program `synod`. */
 import { Command, CommanderError } from 'commander';
-import { helpText } from '../etcd/flag-table.js';
+import { helpText } from '../config/flag-table.js';
 import { exitOk, exitUsage } from '../exit-codes.js';
 import { version } from '../version.js';
 import { addBackupCommands } from './backup.js';

@@ -4,8 +4,8 @@ import { formatTerm } from '@synod/node';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { RestError } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
-import type { RestClient } from '../client/rest-client.js';
-import type { ClusterDocument, NodeViewDocument } from '../rest/rest-documents.js';
+import type { RestClient } from '../api/rest-client.js';
+import type { ClusterDocument, NodeViewDocument } from '../api/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
 import { paintFor, printLine, printTable } from './terminal.js';
 

@@ -4,7 +4,7 @@ import { parseInteger } from '@synod/core/internal';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
 import { formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
-import type { RestClient } from '../client/rest-client.js';
+import type { RestClient } from '../api/rest-client.js';
 import { describeError } from '../exit-codes.js';
 import { readDiagnosis } from './explain.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
+import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from '../config/shared-flags.js';
 import { exitCodes } from '../exit-codes.js';
 import { strategyNames } from '../gateway/node-balancer.js';
 import {
@@ -11,7 +12,6 @@ import {
   portDefault,
   startLocalCluster,
 } from '../local/local-cluster.js';
-import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from './shared-flags.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paintFor, printLine, printNotices } from './terminal.js';
 

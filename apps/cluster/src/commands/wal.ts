@@ -15,9 +15,9 @@ import {
   type WalInspection,
 } from '@synod/storage-wal';
 import type { Command } from 'commander';
+import { base64Of } from '../api/key-encoding.js';
 import { MemberNames } from '../node/member-names.js';
 import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
-import { base64Of } from '../rest/key-encoding.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 
 interface VerifyFlags {

@@ -14,7 +14,7 @@ import {
   parseJson,
   streamEvents,
 } from '@synod/telemetry/internal';
-import { bodyOf } from '../client/node-client.js';
+import { bodyOf } from '../api/node-client.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 import { withoutLocal } from './proxy.js';
 

@@ -2,7 +2,7 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { NodeId } from '@synod/core';
 import type { TrafficSignals } from '@synod/telemetry';
-import type { SampleDocument } from '../rest/rest-documents.js';
+import type { SampleDocument } from '../api/rest-documents.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 
 const sampleMs = 1_000;

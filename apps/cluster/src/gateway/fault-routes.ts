@@ -12,7 +12,7 @@ import {
   json,
   RestError,
 } from '@synod/telemetry/internal';
-import { parseFault } from '../rest/fault-kinds.js';
+import { parseFault } from '../api/fault-kinds.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 
 type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'processOf'> & {

@@ -2,8 +2,8 @@
 import type { NodeId } from '@synod/core';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
-import type { HttpLimits } from '../http/http-limits.js';
-import type { ActiveFault } from '../rest/rest-documents.js';
+import type { HttpLimits } from '../api/http-limits.js';
+import type { ActiveFault } from '../api/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './node-balancer.js';
 

@@ -3,7 +3,7 @@ import * as http from 'node:http';
 import { type HttpHandler, json, RestError } from '@synod/telemetry/internal';
 import { reservePorts, waitFor } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { HttpServer } from '../http/http-server.js';
+import { HttpServer } from '../api/http-server.js';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

@@ -25,9 +25,9 @@ import {
   serverMetrics,
 } from '@synod/telemetry/internal';
 import { reachableHost, urlOf } from '../addresses.js';
-import { gatewayConnections } from '../http/http-limits.js';
-import { HttpServer } from '../http/http-server.js';
-import type { ClusterDocument } from '../rest/rest-documents.js';
+import { gatewayConnections } from '../api/http-limits.js';
+import { HttpServer } from '../api/http-server.js';
+import type { ClusterDocument } from '../api/rest-documents.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { version } from '../version.js';
 import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { NodeClient } from '../client/node-client.js';
+import { NodeClient } from '../api/node-client.js';
 import { NodeBalancer } from './node-balancer.js';
 import { NodeDirectory } from './node-directory.js';
 

@@ -10,8 +10,8 @@ import { describeThrown } from '@synod/core/internal';
 import type { EventDocument, NodeStatusDocument } from '@synod/telemetry';
 import { isServing, readNodeStatus } from '@synod/telemetry/internal';
 import type { NodeAddress } from '../addresses.js';
-import { NodeClient, type NodeResponse } from '../client/node-client.js';
-import type { NodeViewDocument } from '../rest/rest-documents.js';
+import { NodeClient, type NodeResponse } from '../api/node-client.js';
+import type { NodeViewDocument } from '../api/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import type { NodeBalancer } from './node-balancer.js';
 

@@ -15,7 +15,7 @@ import {
   readErrorDocument,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
-import { type NodeRequest, type NodeResponse, NodeUnreachableError } from '../client/node-client.js';
+import { type NodeRequest, type NodeResponse, NodeUnreachableError } from '../api/node-client.js';
 import type { ClusterSamples } from './cluster-samples.js';
 import type { NodeBalancer, NodePick } from './node-balancer.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';

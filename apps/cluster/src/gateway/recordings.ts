@@ -9,7 +9,7 @@ import {
   readErrorDocument,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
-import { bodyOf, type NodeResponse } from '../client/node-client.js';
+import { bodyOf, type NodeResponse } from '../api/node-client.js';
 import type { KnownNode } from './node-directory.js';
 import { withoutLocal } from './proxy.js';
 

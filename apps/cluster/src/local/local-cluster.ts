@@ -10,13 +10,11 @@ import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
 import { RestError } from '@synod/telemetry/internal';
 import { parseHostPort, type Scheme, urlOf } from '../addresses.js';
-import { faultsOfNode } from '../faults/node-faults.js';
+import type { ActiveFault } from '../api/rest-documents.js';
+import { type EngineFlags, formatFlags, type NodeFlags, readEngineFlags } from '../config/node-flags.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
 import { parseStrategy } from '../gateway/node-balancer.js';
-import { type ClusterIdentity, openClusterDirectory } from '../node/cluster-directory.js';
-import { type EngineFlags, formatFlags, type NodeFlags, readEngineFlags } from '../node/node-flags.js';
-import type { ActiveFault } from '../rest/rest-documents.js';
 import {
   type ClientSecurity,
   readClientPortSecurity,
@@ -24,7 +22,9 @@ import {
   type SecurityFlags,
   securityFileFlags,
 } from '../security/security-options.js';
+import { type ClusterIdentity, openClusterDirectory } from './cluster-directory.js';
 import { choosePorts } from './free-ports.js';
+import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
 
 /** Options that `up` and `demo` share, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */

@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
 import type { ProcessDocument } from '@synod/telemetry';
-import type { NodeFaults } from '../faults/node-faults.js';
+import type { NodeFaults } from './node-faults.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =

@@ -9,11 +9,11 @@ import {
   readTimeoutMs,
 } from '@synod/telemetry/internal';
 import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
+import { bodyLimits } from '../api/http-limits.js';
+import { HttpServer } from '../api/http-server.js';
+import { tracing } from '../api/process-tracing.js';
 import { describeError } from '../exit-codes.js';
-import { bodyLimits } from '../http/http-limits.js';
-import { HttpServer } from '../http/http-server.js';
 import type { TlsMaterial } from '../security/security-files.js';
-import { tracing } from '../tracing/process-tracing.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
 import { keyPaths } from './key-routes.js';
 import type { NodeOptions } from './node-options.js';

@@ -1,6 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
-import { preview } from '../rest/key-encoding.js';
+import { preview } from '../api/key-encoding.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {

@@ -23,13 +23,13 @@ import {
   RestError,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
-import { bytesOfBase64, decodeKey, percentDecode, preview } from '../rest/key-encoding.js';
+import { bytesOfBase64, decodeKey, percentDecode, preview } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,
   DeleteDocument,
   PutDocument,
   ReadDocument,
-} from '../rest/rest-documents.js';
+} from '../api/rest-documents.js';
 import { credentialsOf, type OpenMember, throwAsRestError } from './etcd-member.js';
 import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 

@@ -5,8 +5,8 @@ import { BackupReader } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
 import { backupRoute, type DownloadLimits } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
-import { RestClient } from '../client/rest-client.js';
-import { HttpServer } from '../http/http-server.js';
+import { HttpServer } from '../api/http-server.js';
+import { RestClient } from '../api/rest-client.js';
 import { type LiveStore, liveBackup } from './node-downloads.js';
 
 const servers: HttpServer[] = [];

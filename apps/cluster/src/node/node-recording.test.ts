@@ -18,7 +18,7 @@ import {
   recordingRoute,
 } from '@synod/telemetry/internal';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { HttpServer } from '../http/http-server.js';
+import { HttpServer } from '../api/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { appliedFiles } from './node-downloads.js';
 

@@ -3,7 +3,7 @@
  * of its response.
  */
 import { type KeyRange, type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
-import { base64Of, textOf } from '../rest/key-encoding.js';
+import { base64Of, textOf } from '../api/key-encoding.js';
 import type {
   ChangeDocument,
   ChangesDocument,
@@ -12,7 +12,7 @@ import type {
   KeyValueDocument,
   LeasesDocument,
   RangeDocument,
-} from '../rest/rest-documents.js';
+} from '../api/rest-documents.js';
 
 /** Selects up to `limit` keys or changes. An empty prefix stands for all keys. */
 interface Query {

@@ -17,8 +17,8 @@ import {
   type RecordingFile,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
+import { tracing } from '../api/process-tracing.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
-import { tracing } from '../tracing/process-tracing.js';
 import { version } from '../version.js';
 import type { ClientPorts } from './client-ports.js';
 import { describeCommand } from './command-summary.js';

@@ -24,7 +24,7 @@ import {
 } from '@synod/node/internal';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
-import { readClusterIdentity } from '../node/cluster-directory.js';
+import { readClusterIdentity } from '../local/cluster-directory.js';
 import { isNodeDirectory } from '../node/directory-owner.js';
 import { MemberNames } from '../node/member-names.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';

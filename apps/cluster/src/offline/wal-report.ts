@@ -13,8 +13,8 @@ import type {
   WalInspection,
 } from '@synod/storage-wal';
 import { describeEntry } from '@synod/telemetry/internal';
+import { base64Of } from '../api/key-encoding.js';
 import { describeCommand } from '../node/command-summary.js';
-import { base64Of } from '../rest/key-encoding.js';
 
 /** Selects the records to show. */
 export interface DumpFilter {

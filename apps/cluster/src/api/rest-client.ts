@@ -4,9 +4,8 @@ import { describeThrown } from '@synod/core/internal';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';
-import { encodeKey } from '../rest/key-encoding.js';
-import type { PutDocument, ReadDocument } from '../rest/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
+import { encodeKey } from './key-encoding.js';
 import {
   bodyOf,
   NodeClient,
@@ -14,6 +13,7 @@ import {
   type NodeResponse,
   NodeUnreachableError,
 } from './node-client.js';
+import type { PutDocument, ReadDocument } from './rest-documents.js';
 
 /** A response document and the node that sent it. */
 export interface RestResult<Document> {

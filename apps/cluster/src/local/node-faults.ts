@@ -1,7 +1,7 @@
 /** The faults to inject into one node's process. `synod up` sends them to the fault agent in that process. */
 
 import type { NodeId } from '@synod/core';
-import type { Fault, FaultType } from '../rest/rest-documents.js';
+import type { Fault, FaultType } from '../api/rest-documents.js';
 
 /** All current faults of a process. */
 export interface NodeFaults {

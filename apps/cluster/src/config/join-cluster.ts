@@ -3,11 +3,11 @@ import { type NodeId, SynodError } from '@synod/core';
 import type { MemberList, NodeUrls } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
 import { parseUrl } from '../addresses.js';
-import { RestClient } from '../client/rest-client.js';
+import { RestClient } from '../api/rest-client.js';
 import { describeError } from '../exit-codes.js';
+import type { NodeOptions } from '../node/node-options.js';
 import { transportTls } from '../security/peer-tls.js';
 import { type PeerSecurity, readClientSecurity, type SecurityFlags } from '../security/security-options.js';
-import type { NodeOptions } from './node-options.js';
 
 /**
  * Returns the cluster at the address in `--join`, and the peer address of a member. A node that has already joined with

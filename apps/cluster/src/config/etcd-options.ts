@@ -6,13 +6,13 @@ import { type EtcdSettings, type EtcdUrl, parseEtcdUrl } from '@synod/etcd-serve
 import { widestKvLimits } from '@synod/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';
-import { parseEngineKind, parseSkipCommands, parseStoreKind } from '../node/node-flags.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';
 import { readEtcdTls } from './etcd-tls.js';
 import type { FlagName } from './flag-table.js';
 import { readMemberRecord } from './member-record.js';
+import { parseEngineKind, parseSkipCommands, parseStoreKind } from './node-flags.js';
 
 /**
  * Maximum number of client connections. It is higher than for `synod node`, because each etcd client and each JSON

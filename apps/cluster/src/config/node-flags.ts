@@ -9,13 +9,13 @@ import {
   type Scheme,
   urlOf,
 } from '../addresses.js';
+import type { NodeOptions } from '../node/node-options.js';
 import {
   readClientPortSecurity,
   readPeerSecurity,
   type SecurityFlags,
 } from '../security/security-options.js';
 import { findCluster } from './join-cluster.js';
-import type { NodeOptions } from './node-options.js';
 
 /** Options for timing, snapshots and recordings, as parsed from the command line. */
 export interface EngineFlags {

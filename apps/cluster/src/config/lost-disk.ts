@@ -3,9 +3,9 @@ import * as path from 'node:path';
 import { SynodError } from '@synod/core';
 import { IncarnationLostError } from '@synod/replica';
 import { isWildcard } from '../addresses.js';
+import type { NodeOptions } from '../node/node-options.js';
 import { securityFileFlags } from '../security/security-options.js';
 import { formatFlags, type NodeFlags } from './node-flags.js';
-import type { NodeOptions } from './node-options.js';
 
 const clientFlags = ['cacert', 'cert', 'key', 'tokenFile'] as const;
 const nodeFlags = [

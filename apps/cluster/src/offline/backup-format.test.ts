@@ -17,8 +17,8 @@ import {
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RestClient } from '../client/rest-client.js';
-import { makeOfflineBackup } from '../offline/offline-backup.js';
+import { RestClient } from '../api/rest-client.js';
+import { makeOfflineBackup } from './offline-backup.js';
 import { loadBackup, restoreCluster, verifyBackupFile } from './store-backup.js';
 
 /** A store with three keys and a session, and the backup header for it. */

@@ -7,9 +7,9 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { SynodError } from '@synod/core';
-import { httpLimits } from '../http/http-limits.js';
 import type { ClientSecurity } from '../security/security-options.js';
-import { tracing } from '../tracing/process-tracing.js';
+import { httpLimits } from './http-limits.js';
+import { tracing } from './process-tracing.js';
 
 /** One request to a node. */
 export interface NodeRequest {

@@ -27,10 +27,10 @@ import {
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { ClientPortSecurity } from '../security/security-options.js';
-import { tracing } from '../tracing/process-tracing.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { detectTls, listenOn } from './listeners.js';
+import { tracing } from './process-tracing.js';
 
 /** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
 const drainPollMs = 10;

@@ -18,10 +18,10 @@ import { seedNode } from '@synod/node/internal';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
-import { describePeer } from '../node/join-cluster.js';
-import { parseEngineKind } from '../node/node-flags.js';
 import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
+import { describePeer } from './join-cluster.js';
+import { parseEngineKind } from './node-flags.js';
 
 /** The identity of a member and its cluster, and the names that the flags give to the members. */
 export interface MemberRecord extends SavedMembers {

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { type HttpHandler, json } from '@synod/telemetry/internal';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { HttpServer } from '../http/http-server.js';
+import { HttpServer } from './http-server.js';
 import { bodyOf, NodeClient } from './node-client.js';
 
 const resources: { close(): unknown }[] = [];

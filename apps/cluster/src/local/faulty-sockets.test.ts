@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Fault } from '../rest/rest-documents.js';
+import type { Fault } from '../api/rest-documents.js';
 import { FaultyPath, wrapSockets } from './faulty-sockets.js';
 import { faultsOfNode, type PathFaults } from './node-faults.js';
 

@@ -13,7 +13,7 @@ import {
   storeKind,
 } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
-import { type ClusterIdentity, writeClusterIdentity } from '../node/cluster-directory.js';
+import { type ClusterIdentity, writeClusterIdentity } from '../local/cluster-directory.js';
 
 /** A new cluster, and its initial state. */
 interface RestoredCluster {
