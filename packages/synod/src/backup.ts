@@ -4,7 +4,6 @@ import { describeValue, parseKnown, parseNodeId, parseString } from '@synod/core
 import type { ClusterNode } from '@synod/node';
 import type { ReplicatedMachine } from './machine/replicated-machine.js';
 import { parseEngine } from './options.js';
-import type { Keyed } from './state/container.js';
 import { StateTree } from './state/state-tree.js';
 
 /** Describes a backup. */
@@ -125,25 +124,17 @@ export async function saveBackup(
 }
 
 /** The part of the replicated data that can be interpreted without the machine. */
-interface StoredRoot extends Record<string, unknown> {
-  readonly version: number;
-  readonly index: number;
-  readonly nowMs: number;
-}
+type StoredRoot = Readonly<Record<'version' | 'index' | 'nowMs', number>>;
 
 async function load(file: string) {
   const { applicationKind, readBackup, readBackupFile } = await import('@synod/node/internal');
   const tree = new StateTree();
   let root: StoredRoot = { version: 0, index: 0, nowMs: 0 };
   const reader = tree.restore((read) => {
-    root = parseRoot(read);
+    if (Object.keys(root).some((name) => typeof Reflect.get(read, name) !== 'number'))
+      throw new DecodeError('it is not the state of a machine');
+    root = read as StoredRoot;
   });
   const summary = await readBackup(readBackupFile(parseString(file, 'file')), applicationKind, reader);
   return { ...summary, tree, root };
-}
-
-function parseRoot(root: Keyed): StoredRoot {
-  if (['version', 'index', 'nowMs'].every((name) => typeof Reflect.get(root, name) === 'number'))
-    return root as StoredRoot;
-  throw new DecodeError('it is not the state of a machine');
 }

@@ -161,7 +161,7 @@ export class MachineState {
   /**
    * Advances the time, which never goes back, and runs the timers that are due.
    *
-   * @throws VersionMissingError when the log begins with a version that this node does not have.
+   * @throws SynodError `VERSION_MISSING` when the log begins with a version that this node does not have.
    */
   advance(stamp: Stamp): void {
     const { nowMs, uptimeMs } = this.#root;
@@ -222,7 +222,7 @@ export class MachineState {
   /**
    * Migrates the state to a newer version, whose handlers run from now on.
    *
-   * @throws VersionMissingError when this node does not have that version.
+   * @throws SynodError `VERSION_MISSING` when this node does not have that version.
    */
   upgrade(version: number): void {
     if (version <= this.version) return;

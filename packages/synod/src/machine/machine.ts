@@ -262,12 +262,9 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     throw new InvalidArgumentError(
       `initial is ${describeValue(initial)}: it must be an object, such as { items: [] }`,
     );
-  for (const [name, handler] of Object.entries(parseObject(commands, 'commands')))
-    parseFunction(handler, `the command ${name}`);
-  for (const [name, handler] of Object.entries(parseObject(timers, 'timers')))
-    parseFunction(handler, `the timer ${name}`);
-  for (const [name, view] of Object.entries(parseObject(views, 'views')))
-    parseFunction(view, `the view ${name}`);
+  for (const [type, functions] of Object.entries({ command: commands, timer: timers, view: views }))
+    for (const [name, each] of Object.entries(parseObject(functions, `${type}s`)))
+      parseFunction(each, `the ${type} ${name}`);
   for (const name of parseArray(freeingCommands, 'freeingCommands'))
     parseChoice(name, 'an element of freeingCommands', Object.keys(commands));
   parseSchemas(schemas, 'schemas', commands);

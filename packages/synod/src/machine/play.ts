@@ -52,12 +52,9 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
     failure ??= error;
   });
   state.checks = { run: (data, run) => runChecked(data, run, { isQuiet: false, isStrict: false }) };
-  let nowMs = Date.UTC(2000, 0, 1);
-  let uptimeMs = 0;
   const pass = (ms: number) => {
-    nowMs += ms;
-    uptimeMs += ms;
-    state.advance({ nowMs, uptimeMs, version: machine.version });
+    const uptimeMs = state.uptimeMs + ms;
+    state.advance({ nowMs: Date.UTC(2000, 0, 1) + uptimeMs, uptimeMs, version: machine.version });
     const error = failure;
     failure = undefined;
     if (error !== undefined) throw error;
@@ -77,10 +74,10 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
       return state.read((view) => view) as State;
     },
     advance(ms) {
-      const endMs = uptimeMs + parseInteger(ms, 'ms', 0);
+      const endMs = state.uptimeMs + parseInteger(ms, 'ms', 0);
       for (let next = state.nextTimerMs; next !== undefined && next <= endMs; next = state.nextTimerMs)
-        pass(Math.max(0, next - uptimeMs));
-      pass(endMs - uptimeMs);
+        pass(Math.max(0, next - state.uptimeMs));
+      pass(endMs - state.uptimeMs);
     },
   };
 }

@@ -128,8 +128,14 @@ export class Sessions {
 
   /** Returns the answers of a session; `undefined` if it was replaced by another one. */
   answersOf(id: number): ReadonlyMap<Key, Answer> | undefined {
-    const requests = this.#find(id)?.requests;
-    return requests && new Map([...requests.values()].flatMap(({ answers }) => entriesOf(answers)));
+    const session = this.#find(id);
+    const byCall = new Map<Key, Answer>();
+    for (const { answers } of session?.requests.values() ?? [])
+      for (let at = 0; at < answers.length; at += 2) {
+        const [number, value] = [Number(answers[at]), answers[at + 1]];
+        byCall.set(Math.abs(number), number > 0 ? { result: value } : { code: String(value) });
+      }
+    return session && byCall;
   }
 
   #find(id: number): NodeSession | undefined {
@@ -313,13 +319,6 @@ function release<Stored>(
     tree.delete(answers, number);
   }
   return bytes;
-}
-
-function entriesOf(answers: Answers): [number, Answer][] {
-  return Array.from({ length: answers.length / 2 }, (_, at) => {
-    const [number, value] = [Number(answers[2 * at]), answers[2 * at + 1]];
-    return number > 0 ? [number, { result: value }] : [-number, { code: String(value) }];
-  });
 }
 
 function sizeOf(answer: Answer): number {

@@ -16,17 +16,6 @@ export interface MachineVersion {
   readonly machine: Machine<unknown, unknown>;
 }
 
-/**
- * This node does not have the version of the machine that a command needs, so the node stops. Code `VERSION_MISSING`.
- * Restart the node with a machine that has this version.
- */
-class VersionMissingError extends SynodError {
-  /** @param message - Names the missing version and the available ones. */
-  constructor(message: string) {
-    super({ code: 'VERSION_MISSING', message });
-  }
-}
-
 /** All versions that a node has, oldest first. */
 export class Versions {
   readonly newest: MachineVersion;
@@ -43,16 +32,16 @@ export class Versions {
   /**
    * Returns a version.
    *
-   * @throws {@link VersionMissingError} when this node does not have it.
+   * @throws SynodError `VERSION_MISSING` when this node does not have it. That stops the node.
    */
   get(number: number): MachineVersion {
     const version = this.#versions.find((each) => each.number === number);
     if (version !== undefined) return version;
     const numbers = this.#versions.map((each) => each.number).join(', ');
-    throw new VersionMissingError(
-      `the state was written by version ${number} of the machine, but this node has only ${numbers}: start the node with ` +
-        (number > this.newest.number ? 'the newer code' : `the machine of version ${number} as "previous"`),
-    );
+    const remedy =
+      number > this.newest.number ? 'the newer code' : `the machine of version ${number} as "previous"`;
+    const message = `the state was written by version ${number} of the machine, but this node has only ${numbers}: start the node with ${remedy}`;
+    throw new SynodError({ code: 'VERSION_MISSING', message });
   }
 
   /**

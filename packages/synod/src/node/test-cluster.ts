@@ -113,7 +113,6 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     this.#machine = machine;
     this.#engine = engine;
     this.#ids = Array.from({ length: size }, (_, position) => `n${position + 1}`);
-    for (const id of this.#ids) this.#addDisk(id);
   }
 
   get nodes(): readonly Node<State, Commands>[] {
@@ -125,15 +124,19 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   }
 
   async open(): Promise<void> {
-    await Promise.all(this.#ids.map((id) => this.#start(id).then(({ ready }) => ready())));
+    await Promise.all(this.#ids.map(async (id) => (await this.#start(id, this.#newDisk(id))).opened.ready()));
   }
 
-  node(id: NodeId): Node<State, Commands> {
-    return this.#running(id);
+  node(id: NodeId): MachineNode<State, Commands> {
+    const node = this.#nodes.get(id);
+    if (node !== undefined) return node;
+    throw new InvalidArgumentError(
+      `${id} is not running: the running nodes are ${[...this.#nodes.keys()].join(', ')}`,
+    );
   }
 
   async stop(id: NodeId): Promise<void> {
-    const node = this.#running(id);
+    const node = this.node(id);
     this.#nodes.delete(id);
     await node.stop();
   }
@@ -145,9 +148,10 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     const storage = this.#storages.get(id);
     if (storage === undefined || this.#nodes.has(id))
       throw new InvalidArgumentError(`${id} cannot be started: pass the id of a stopped node`);
-    this.#storages.set(id, storage.reopen());
     // The cast is needed because all nodes are kept in one list, although their machine versions have different types.
-    const started: unknown = (await this.#start(id, machine as Machine<State, Commands> | undefined)).node;
+    const started: unknown = (
+      await this.#start(id, storage.reopen(), machine as Machine<State, Commands> | undefined)
+    ).node;
     return started as Node<NewState, NewCommands>;
   }
 
@@ -155,8 +159,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     if (this.#storages.has(id)) throw new InvalidArgumentError(`node ${id} already exists: use a new id`);
     const [member] = this.nodes;
     if (member === undefined) throw new InvalidArgumentError('no node is running: start one first');
-    this.#addDisk(id);
-    const { node } = await this.#start(id);
+    const { node } = await this.#start(id, this.#newDisk(id));
     await member.members.add(id);
     return node;
   }
@@ -164,7 +167,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   wipe(id: NodeId): void {
     if (!this.#storages.has(id) || this.#nodes.has(id))
       throw new InvalidArgumentError(`${id} cannot be wiped: pass the id of a stopped node`);
-    this.#addDisk(id);
+    this.#storages.set(id, this.#newDisk(id));
   }
 
   isolate(...ids: readonly NodeId[]): void {
@@ -185,9 +188,8 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     return this.close();
   }
 
-  async #start(id: NodeId, machine = this.#machine) {
-    const storage = this.#storages.get(id);
-    if (storage === undefined) throw new InvalidArgumentError(`there is no node ${id}`);
+  async #start(id: NodeId, storage: MemoryNodeStorage, machine = this.#machine) {
+    this.#storages.set(id, storage);
     const node = new MachineNode({
       machine: parseMachine(machine),
       timeOfDay: Date.now,
@@ -204,19 +206,11 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     });
     const opened = await node.open();
     this.#nodes.set(id, node);
-    return { node, ready: () => opened.ready() };
+    return { node, opened };
   }
 
-  #addDisk(id: NodeId): void {
+  #newDisk(id: NodeId): MemoryNodeStorage {
     this.#replays.delete(id);
-    this.#storages.set(id, new MemoryNodeStorage(String(++this.#disks).padStart(32, '0')));
-  }
-
-  #running(id: NodeId): MachineNode<State, Commands> {
-    const node = this.#nodes.get(id);
-    if (node !== undefined) return node;
-    throw new InvalidArgumentError(
-      `${id} is not running: the running nodes are ${[...this.#nodes.keys()].join(', ')}`,
-    );
+    return new MemoryNodeStorage(String(++this.#disks).padStart(32, '0'));
   }
 }
