@@ -74,6 +74,8 @@ interface NodeParts<Result> {
 
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferMs = 1500;
+/** Maximum time to wait until the peers have received the last messages and answers, in milliseconds. */
+const drainMs = 500;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
 const indexWriter = new ByteWriter(16);
 
@@ -295,15 +297,19 @@ export class ClusterNode<Result> {
 
   /** Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops. */
   close({ drain }: CloseOptions = {}): Promise<void> {
-    this.#closed ??= this.#drain(drain).finally(() => this.stop());
+    this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.#hasEnded ? 0 : drainMs));
     return this.#closed;
   }
 
   /** Stops at once, as in a crash, and closes the transport and the storage. Requests in flight fail. */
   stop(): Promise<void> {
+    return this.#stop(0);
+  }
+
+  #stop(drainMs: number): Promise<void> {
     if (this.#stopped !== undefined) return this.#stopped;
     this.#end('closed', this.#failure ?? new ClosedError(`node ${this.id}`));
-    this.#stopped = this.#parts.addresses.close().then(() => this.#parts.host.close());
+    this.#stopped = this.#parts.addresses.close().then(() => this.#parts.host.close({ drainMs }));
     return this.#stopped;
   }
 

@@ -82,6 +82,8 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       clock,
       defer,
       tickMs: settings.timing.tickMs,
+      // Three or more founders admit each other wrongly only if all of them have lost their disks.
+      admissionDelayMs: founders.length < 3 && founders.includes(id) ? (network?.probedWithinMs ?? 0) : 0,
       onEvent: ({ group, event }) => events.emit(group, event),
     });
     opened = host;

@@ -80,7 +80,9 @@ export class PeerCalls {
       start: (handler, incarnation) => transport.start(this.#intercept(handler), incarnation),
       send: (to, group, payload, lane) => transport.send(to, group, payload, lane),
       connected: () => transport.connected(),
-      close: () => transport.close().finally(() => this.#fail(() => `${local} was closed`)),
+      close: async (options?: { readonly drainMs?: number }) => {
+        await transport.close(options).finally(() => this.#fail(() => `${local} was closed`));
+      },
     };
   }
 

@@ -41,6 +41,8 @@ export interface Platform {
 export interface PeerNetwork {
   /** Address on which the transport listens. It is used if this node has no configured address. */
   readonly address: string;
+  /** Time within which the members of a cluster reach a node that starts at this address, in milliseconds. Default 0. */
+  readonly probedWithinMs?: number;
   /** What {@link PeerNetwork.saveMembers} saved before this start, if anything. */
   readonly savedMembers: SavedMembers | undefined;
   /** Replaces the saved members atomically. */

@@ -204,7 +204,7 @@ export class SkipTooLateError extends SynodError {
       message:
         `the command at index ${index} cannot be skipped, because the snapshot of this node already covers all commands ` +
         `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-command). If its state ` +
-        'then differs from that of the other nodes, repair it with "synod resync" or "synod member replace"',
+        'then differs from that of the other nodes, the error STATE_DIVERGED names the repair',
     });
     this.group = group;
     this.index = index;

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { add } from './counter.js';
 import { engineNames, type GroupSettings } from './engines.js';
 import { ids, Nodes, type Started, stop } from './nodes.js';
+import { HeldTransport } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 
 async function startCluster(engine: (typeof engineNames)[number], settings: GroupSettings = {}) {
@@ -64,7 +65,7 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(await read(follower)).toBe('STATE_DIVERGED');
     await pass(1.5);
     expect(await read(follower)).toBe(1);
-    expect(nodes.storages.get(follower)?.incarnations.marks).toEqual(new Map());
+    expect(nodes.storages.get(follower)?.incarnations.marks?.has('diverged-0')).toBe(false);
   });
 
   it('one replica stays in service when no two states are equal, whichever is elected', async () => {
@@ -109,6 +110,50 @@ describe.each(engineNames)('with %s', (engine) => {
     const lost = { code: 'DATA_LOST', message: expect.stringContaining('synod member replace') };
     await expect(node(follower).host.failed).rejects.toMatchObject(lost);
     await expect(restart(follower)).rejects.toMatchObject(lost);
+  });
+
+  it.each(['kept running', 'crashed'])(
+    'an older copy never answers peers that have %s under a new leader',
+    async (how) => {
+      const { nodes, node, restart, pass, leader, write, follower, other } = await startCluster(engine);
+      const { id } = leader();
+      const { incarnation } = node(follower).host.status();
+      await write();
+      await pass(1.5);
+      await node(follower).host.close();
+      if (how === 'kept running') await nodes.ended(leader().replica.transferLeadership(other));
+      else {
+        for (const each of [id, other]) nodes.storages.get(each)?.fail('crash');
+        for (const each of [id, other]) await restart(each);
+        await pass(5);
+      }
+      const older = new MemoryNodeStorage(incarnation);
+      await older.incarnations.admit({ id: follower, founders: ids });
+      nodes.storages.set(follower, older);
+      await restart(follower);
+      await pass(1);
+      expect(node(follower).replica.metrics().messagesReceived).toBe(0);
+      const lost = { code: 'DATA_LOST', message: expect.stringContaining('older copy') };
+      await expect(node(follower).host.failed).rejects.toMatchObject(lost);
+      await expect(restart(follower)).rejects.toMatchObject(lost);
+      expect((await write()).result.total).toBe(3);
+    },
+  );
+
+  it('a founder that is refused during its delay has taken no command, and does not start again', async () => {
+    const nodes = new Nodes(engine);
+    const transport = new HeldTransport('n1');
+    const options = { membershipIds: ['n1'], admissionDelayMs: 100 };
+    const { host, replica } = await nodes.start('n1', { ...options, transport });
+    replica.campaign();
+    await nodes.pass(90);
+    await expect(replica.propose(add(1))).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
+    transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
+    await expect(host.failed).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+    await expect(nodes.start('n1', options)).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+    const fresh = await nodes.start('n2', { ...options, membershipIds: ['n2'] });
+    await nodes.eventually(() => fresh.replica.propose(add(1)));
+    await stop([fresh]);
   });
 
   it('a command that a snapshot covers cannot be skipped any more', async () => {

@@ -515,6 +515,9 @@ function checkingOrder(storage: NodeStorage, report: (message: string) => void):
     incarnations,
     ...(space === undefined ? {} : { space }),
     ...(writeBytesMax === undefined ? {} : { writeBytesMax }),
+    get writeCount() {
+      return storage.writeCount ?? 0;
+    },
     close: () => storage.close(),
     group: (group) => {
       const own = storage.group(group);

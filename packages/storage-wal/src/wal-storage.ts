@@ -50,6 +50,8 @@ export interface WalStorage extends NodeStorage {
   readonly space: StorageSpace;
   /** Maximum length of one write in bytes. */
   readonly writeBytesMax: number;
+  /** Number of batches since the storage was created. */
+  readonly writeCount: number;
   /** Returns the counters since the storage was opened. */
   stats(): WalStats;
 }
@@ -138,6 +140,11 @@ export class NodeWal implements WalStorage {
   /** See {@link NodeStorage.writeBytesMax}. */
   get writeBytesMax(): number {
     return this.#limits.recordBytesMax;
+  }
+
+  /** See {@link NodeStorage.writeCount}. */
+  get writeCount(): number {
+    return this.#chain.nextBatch - 1;
   }
 
   /** See {@link WalStorage.stats}. */

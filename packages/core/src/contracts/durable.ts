@@ -249,6 +249,11 @@ export interface NodeStorage {
    */
   readonly writeBytesMax?: number;
   /**
+   * Number of durable writes to the logs since the storage was created; saves that share a sync may count as one. It
+   * never decreases, even after a crash. Peers use it to recognize an older copy, which goes unnoticed without it.
+   */
+  readonly writeCount?: number;
+  /**
    * Never resolves. Rejects when the storage finds by itself that its data is lost, for example because its directory
    * was deleted. The node must stop then. Absent in a storage that reports failures only to its callers.
    */

@@ -135,4 +135,6 @@ export interface Transport {
   connected(): readonly NodeId[];
   /** Stops listening and closes all connections. Resolves when no callback will be called any more. */
   close(): Promise<void>;
+  /** Closes after waiting up to `drainMs` until the peers have received all payloads. A transport may close at once. */
+  close(options: { readonly drainMs?: number } | undefined): Promise<unknown>;
 }

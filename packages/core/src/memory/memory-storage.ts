@@ -52,6 +52,7 @@ interface Disk {
   readonly peers: Map<NodeId, Incarnation>;
   readonly marks: Map<string, string>;
   readonly groups: Map<GroupId, GroupDisk>;
+  saves: number;
 }
 
 interface GroupDisk {
@@ -109,10 +110,16 @@ export class MemoryNodeStorage implements NodeStorage {
       peers: new Map(),
       marks: new Map(),
       groups: new Map(),
+      saves: 0,
     };
     this.#defer = options.defer ?? deferMicrotask;
     this.writeBytesMax = options.writeBytesMax ?? Number.MAX_SAFE_INTEGER;
     this.incarnations = this.#createRegister();
+  }
+
+  /** See {@link NodeStorage.writeCount}. */
+  get writeCount(): number {
+    return this.#disk.saves;
   }
 
   /** Returns the storage of one group, creating it on first use. */
@@ -200,6 +207,7 @@ export class MemoryNodeStorage implements NodeStorage {
     }
     return this.#submit(() => {
       disk.state.apply(write);
+      this.#disk.saves++;
       this.#stats.saves++;
       this.#stats.entries += write.entries.length;
     });

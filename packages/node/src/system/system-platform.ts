@@ -81,6 +81,8 @@ export class UnprotectedNodeError extends SynodError {
  * until the leader reconnects to it.
  */
 const reconnectMsMax = 500;
+/** Three intervals of the transport's probes. */
+const probedWithinMs = 600;
 const optionNames: readonly (keyof SystemPlatformOptions)[] = [
   'id',
   'cluster',
@@ -147,6 +149,8 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
         options.address ?? transport.address?.url ?? `${tls === undefined ? 'ws' : 'wss'}://127.0.0.1:0`;
       return url.replace('//0.0.0.0', '//127.0.0.1').replace('//[::]', '//[::1]');
     },
+    // No cluster knows a port that the system has just chosen.
+    probedWithinMs: 'port' in listen && listen.port === 0 ? 0 : probedWithinMs,
     savedMembers: await readMemberFile(directory),
     saveMembers: (members) => writeMemberFile(directory, members),
     updatePeers: (updated) => {

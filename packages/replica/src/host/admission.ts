@@ -203,8 +203,7 @@ export class IncarnationCorrections {
    */
   reportRefusal(by: NodeId): void {
     for (const peer of this.#transport.connected())
-      this.#outbox.add(peer, { type: 'incarnationRefused', by });
-    this.#outbox.flush();
+      this.#outbox.send(peer, { type: 'incarnationRefused', by });
   }
 
   /** Processes a reported refusal or a confirmation. */
@@ -212,8 +211,7 @@ export class IncarnationCorrections {
     if (message.type === 'incarnationRefused') {
       const incarnation = this.#incarnations.known(from);
       if (incarnation === undefined || !this.#transport.connected().includes(message.by)) return;
-      this.#outbox.add(message.by, { type: 'incarnationConfirmed', id: from, incarnation });
-      this.#outbox.flush();
+      this.#outbox.send(message.by, { type: 'incarnationConfirmed', id: from, incarnation });
     } else if (this.#incarnations.known(message.id) !== undefined) {
       const confirmations = this.#confirmations.get(message.id) ?? new Map<NodeId, Incarnation>();
       this.#confirmations.set(message.id, confirmations.set(from, message.incarnation));

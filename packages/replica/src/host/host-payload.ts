@@ -1,11 +1,10 @@
 /**
  * Messages that hosts exchange about identities and state comparisons. They are separate from the payloads of the
- * groups. All messages to one peer in one turn share a payload, regardless of the number of groups. Each message starts
- * with a byte for its type.
+ * groups. Each message starts with a byte for its type.
  */
 import {
   type ByteReader,
-  type ByteWriter,
+  ByteWriter,
   DecodeError,
   type GroupId,
   type Incarnation,
@@ -15,7 +14,6 @@ import {
   type Transport,
 } from '@synod/core';
 import { readNodeId, unreachable } from '@synod/core/internal';
-import { PayloadWriters } from '../group/payload.js';
 
 /** Reserved group number that marks messages between hosts. No real group can use it. */
 export const hostGroup = 0xffff_ffff;
@@ -44,6 +42,12 @@ export type IncarnationMessage =
   /** The node `id` is admitted, and is connected to the sender with this incarnation. */
   | { readonly type: 'incarnationConfirmed'; readonly id: NodeId; readonly incarnation: Incarnation };
 
+/** The number of durable writes of a node's storage, and the process that has reported it (see write-counts.ts). */
+export interface WriteCount {
+  readonly process: number;
+  readonly writes: number;
+}
+
 /** A message from one host to another. */
 export type HostMessage =
   | IncarnationMessage
@@ -58,7 +62,10 @@ export type HostMessage =
       /** The current voters as far as the node knows, and the index of the entry that contains them. */
       readonly voters: readonly NodeId[];
       readonly index: LogIndex;
+      /** The highest count that the receiver has reported to the node. */
+      readonly seen?: WriteCount | undefined;
     }
+  | ({ readonly type: 'writes' } & WriteCount)
   /** Lists the sender's open groups that have the given settings. */
   | { readonly type: 'groups'; readonly settings: SharedSettings; readonly groups: readonly GroupId[] }
   /** Asks the peer to send its identity and groups again. */
@@ -79,6 +86,7 @@ const tags = {
   copied: 10,
   incarnationRefused: 11,
   incarnationConfirmed: 12,
+  writes: 13,
 } as const;
 
 /** Maximum number of settings of one group. */
@@ -93,7 +101,10 @@ export function writeHostMessage(writer: ByteWriter, message: HostMessage): void
       writer.varint(message.process);
       writeIds(writer, message.founders);
       writeIds(writer, message.voters);
-      return writer.varint(message.index);
+      writer.varint(message.index);
+      return writeCount(writer, message.seen ?? { process: 0, writes: 0 });
+    case 'writes':
+      return writeCount(writer, message);
     case 'groups':
       return writeGroups(writer, message.settings, message.groups);
     case 'ask':
@@ -117,6 +128,11 @@ function writeStateMessage(writer: ByteWriter, message: StateMessage): void {
   writer.varint(message.type === 'verify' ? 0 : message.index);
   writer.string(message.type === 'digest' ? message.digest : '');
   writer.boolean(message.type === 'digest' && message.isDiverged === true);
+}
+
+function writeCount(writer: ByteWriter, { process, writes }: WriteCount): void {
+  writer.varint(process);
+  writer.varint(writes);
 }
 
 function writeIds(writer: ByteWriter, ids: readonly NodeId[]): void {
@@ -166,7 +182,10 @@ function readHostMessage(reader: ByteReader): HostMessage {
         founders: readIds(reader),
         voters: readIds(reader),
         index: reader.varint(),
+        seen: { process: reader.varint(), writes: reader.varint() },
       };
+    case tags.writes:
+      return { type: 'writes', process: reader.varint(), writes: reader.varint() };
     case tags.groups:
       return readGroups(reader);
     case tags.ask:
@@ -206,41 +225,27 @@ function readGroups(reader: ByteReader): HostMessage {
   return { type: 'groups', settings: Object.fromEntries(settings), groups };
 }
 
-/** Once a payload reaches this size in bytes, it is sent without waiting for more messages. */
-const payloadBytesGoal = 256 * 1024;
-
-/** Sends messages to other hosts. All messages to one peer in one turn share a payload. */
+/** Sends messages to other hosts. */
 export class HostOutbox {
   readonly #transport: Transport;
-  readonly #writers = new PayloadWriters();
+  readonly #writer = new ByteWriter(1024);
 
   constructor(transport: Transport) {
     this.#transport = transport;
   }
 
-  /** Adds a message. {@link flush} sends it. */
-  add(to: NodeId, message: HostMessage): void {
-    const writer = this.#writers.of(to);
-    const start = writer.length;
-    writeHostMessage(writer, message);
-    if (writer.length > this.#transport.payloadBytesMax && start > 0) {
-      const last = writer.view().slice(start);
-      writer.truncate(start);
-      this.#send(to, writer);
-      writer.raw(last);
-    }
-    if (writer.length >= payloadBytesGoal) this.#send(to, writer);
-  }
-
-  /** Sends all pending messages. Messages that the transport does not accept are lost. */
-  flush(): void {
-    for (const [peer, writer] of this.#writers.all()) {
-      if (writer.length > 0) this.#send(peer, writer);
-    }
-  }
-
-  #send(peer: NodeId, writer: ByteWriter): void {
-    this.#transport.send(peer, hostGroup, writer.view(), 'protocol');
+  /** Sends messages in as few payloads as possible. Those that the transport does not accept are lost. */
+  send(to: NodeId, ...messages: readonly HostMessage[]): void {
+    const writer = this.#writer;
     writer.clear();
+    let from = 0;
+    for (const message of messages) {
+      const start = writer.length;
+      writeHostMessage(writer, message);
+      if (writer.length - from <= this.#transport.payloadBytesMax || start === from) continue;
+      this.#transport.send(to, hostGroup, writer.view().subarray(from, start), 'protocol');
+      from = start;
+    }
+    this.#transport.send(to, hostGroup, writer.view().subarray(from), 'protocol');
   }
 }

@@ -45,6 +45,11 @@ export interface HostOptions {
    * duration of one chunk. Default: limited only by the transport and the peers.
    */
   readonly snapshotBytesPerSecond?: number;
+  /**
+   * Minimum time from the first start until this node takes part, in milliseconds. Founders on wiped disks cannot tell
+   * that their cluster exists and has grown, so its members need this time to reach them. Default 0.
+   */
+  readonly admissionDelayMs?: number;
   /** Seed of the engines' random numbers. Must be different on each node. Default: the incarnation of the storage. */
   readonly seed?: number | string;
   /** Receives all events of the host and its groups, from the start. */
@@ -140,6 +145,10 @@ export interface ReplicaHost {
    */
   onEvent(listener: HostEventListener): () => void;
 
-  /** Closes all replicas, then the transport, then the storage. Resolves when everything is closed. */
-  close(): Promise<void>;
+  /**
+   * Closes all replicas, then the transport, then the storage. Resolves when everything is closed.
+   *
+   * @param options - Passed to the transport's `close`.
+   */
+  close(options?: { readonly drainMs?: number }): Promise<void>;
 }

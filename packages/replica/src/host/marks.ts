@@ -6,6 +6,7 @@
  * |---|---|
  * | `lost` | why the disk is known to lack acknowledged data |
  * | `wiped` | the peer that has recorded another incarnation of this node |
+ * | `peer-writes` | the number of durable writes that each peer has reported |
  * | `diverged-GROUP` | the index at which the state differed |
  * | `skipped-GROUP` | the commands that were listed in `skipCommands` before a snapshot covered them |
  */

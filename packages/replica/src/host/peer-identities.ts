@@ -20,7 +20,13 @@ import {
 } from '@synod/core';
 import { entryBytes } from '@synod/core/internal';
 import type { ReplicaSettings } from '../limits.js';
-import { type HostMessage, HostOutbox, type SharedSettings, writeHostMessage } from './host-payload.js';
+import {
+  type HostMessage,
+  HostOutbox,
+  type SharedSettings,
+  type WriteCount,
+  writeHostMessage,
+} from './host-payload.js';
 
 /** Version of the messages between hosts and replicas, other than those of the engines. */
 const hostVersion = 1;
@@ -53,6 +59,8 @@ export interface PeerIdentitiesParts {
   readonly founders: () => readonly NodeId[] | undefined;
   /** Returns the current voters as far as known here, and the index of the entry that contains them. */
   readonly voters: () => { readonly ids: readonly NodeId[]; readonly index: number };
+  /** Returns the highest write count that a peer has reported. */
+  readonly seen?: (peer: NodeId) => WriteCount | undefined;
   /** Called when a peer has introduced itself. */
   readonly introduced: (peer: NodeId, message: HostMessage & { readonly type: 'node' }) => void;
   /** Called when a connected peer belongs to the same cluster. */
@@ -159,10 +167,9 @@ export class PeerIdentities {
     this.#own.set(group, settings);
     for (const [id, peer] of this.#peers) {
       if (!peer.isUp) continue;
-      this.#outbox.add(id, { type: 'groups', settings, groups: [group] });
+      this.#outbox.send(id, { type: 'groups', settings, groups: [group] });
       this.#compareGroup(id, peer, group);
     }
-    this.#outbox.flush();
   }
 
   /** Removes a group that was closed here. */
@@ -179,15 +186,12 @@ export class PeerIdentities {
   /** Advances the time by one tick. */
   tick(): void {
     if (++this.#ticks % askTicks !== 0) return;
-    let isAsking = false;
     for (const [id, peer] of this.#peers) {
       const isComplete = peer.founders !== undefined && peer.problem === undefined && !peer.isMissed;
       if (!peer.isUp || isComplete) continue;
       peer.isMissed = false;
-      this.#outbox.add(id, { type: 'ask' });
-      isAsking = true;
+      this.#outbox.send(id, { type: 'ask' });
     }
-    if (isAsking) this.#outbox.flush();
   }
 
   /** Processes a message from a peer's host. */
@@ -220,7 +224,10 @@ export class PeerIdentities {
     // Omit the current voters if they do not fit. Only a joining node needs them, and it can learn them from another
     // peer or from the log.
     const voters = idsFit(ids, payloadBytesMax) ? ids : [];
-    this.#outbox.add(to, { type: 'node', version: hostVersion, process, founders: own, voters, index });
+    const seen = this.#parts.seen?.(to);
+    const messages: HostMessage[] = [
+      { type: 'node', version: hostVersion, process, founders: own, voters, index, seen },
+    ];
     const groupsOf = new Map<SharedSettings, GroupId[]>();
     for (const [group, settings] of this.#own) {
       const groups = groupsOf.get(settings);
@@ -231,9 +238,9 @@ export class PeerIdentities {
       groups.sort((left, right) => left - right);
       const groupsMax = groupsPerMessage(settings, payloadBytesMax);
       for (let start = 0; start < groups.length; start += groupsMax)
-        this.#outbox.add(to, { type: 'groups', settings, groups: groups.slice(start, start + groupsMax) });
+        messages.push({ type: 'groups', settings, groups: groups.slice(start, start + groupsMax) });
     }
-    this.#outbox.flush();
+    this.#outbox.send(to, ...messages);
   }
 
   #compareNode(id: NodeId, peer: Peer, message: HostMessage & { readonly type: 'node' }): void {
@@ -241,10 +248,7 @@ export class PeerIdentities {
       versionProblem(id, message.version) ??
       this.#foundersProblem(id, message.founders) ??
       (peer.processes.areTwo(message.process) ? twoProcesses(id) : undefined);
-    if (peer.processes.areTwoConfirmed) {
-      this.#outbox.add(id, { type: 'copied' });
-      this.#outbox.flush();
-    }
+    if (peer.processes.areTwoConfirmed) this.#outbox.send(id, { type: 'copied' });
     if (peer.problem === undefined) this.#mismatches.delete(id);
     else this.#refuseAll(id, peer.problem);
     for (const group of peer.settings.keys()) this.#compareGroup(id, peer, group);
@@ -310,7 +314,7 @@ function versionProblem(id: NodeId, version: number): string | undefined {
 function twoProcesses(id: NodeId): string {
   return (
     `two processes run with the id ${id} on copies of one directory: stop both, delete the copy, and start the ` +
-    'one with the original directory'
+    'one with the original directory. If the copy has stored anything, that start fails: then replace the node'
   );
 }
 

@@ -77,6 +77,7 @@ import {
 import { Marks } from './marks.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
 import { ReopenableStorage } from './reopenable-storage.js';
+import { WriteCounts } from './write-counts.js';
 
 /**
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
@@ -133,7 +134,10 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #seed: number | string;
   readonly #events: EventStream;
   readonly #marks: Marks;
+  readonly #writeCounts: WriteCounts;
   readonly #admission: Admission;
+  /** Time until this node may be admitted. It passes in ticks, so time in which the process was blocked does not count. */
+  #admissionDelayMs: number;
   readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
   readonly #groups = new Map<GroupId, HostedReplica>();
@@ -159,6 +163,8 @@ class Host implements ReplicaHost, TransportHandler {
   #state: HostStatus['state'] = 'running';
   readonly #groupStorages = new Map<GroupId, ReopenableStorage>();
   #failure: SynodError | undefined;
+  /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
+  #loss: SynodError | undefined;
   #isAdmitting = false;
   #closing: Promise<void> | undefined;
   #resolveAdmitted: () => void = () => undefined;
@@ -197,13 +203,21 @@ class Host implements ReplicaHost, TransportHandler {
     this.#marks = new Marks(storage.incarnations, (cause) => this.#fail(cause));
     this.#admission = new Admission(this.id, founders, storage.incarnations.admitted);
     this.#corrections = new IncarnationCorrections(storage.incarnations, transport);
+    this.#admissionDelayMs = parseInteger(options.admissionDelayMs ?? 0, 'admissionDelayMs', 0);
+    const process = processNumber(`${this.#seed}/${this.#clock.now()}`);
+    this.#writeCounts = new WriteCounts(storage, this.#marks, this.#outbox, process);
     this.#identities = new PeerIdentities({
       id: this.id,
-      process: processNumber(`${this.#seed}/${this.#clock.now()}`),
+      process,
       transport,
       founders: () => this.#founding?.identity.founders,
       voters: () => this.#voters(),
-      introduced: (_, { founders: theirs, voters, index }) => this.#learn(theirs, voters, index),
+      seen: (peer) => this.#writeCounts.of(peer),
+      introduced: (peer, { founders: theirs, voters, index, seen }) => {
+        const missing = this.#writeCounts.check(peer, seen);
+        if (missing === undefined) this.#learn(theirs, voters, index);
+        else this.#recordLoss('lost', missing);
+      },
       matched: (peer) => this.#acceptedBy(peer),
       refused: ({ peer, group, refusal }) => this.#events.emit(group, { type: 'peerRefused', peer, refusal }),
     });
@@ -293,10 +307,7 @@ class Host implements ReplicaHost, TransportHandler {
       admissionGap: () => this.#admissionGap(),
       stopped: (what, error) => this.#replicaStopped(what, error),
       dataLost: (reason) => this.#recordLoss('lost', reason),
-      sendState: (to, content) => {
-        this.#outbox.add(to, { type: 'state', group, content });
-        this.#outbox.flush();
-      },
+      sendState: (to, content) => this.#outbox.send(to, { type: 'state', group, content }),
       ended: () => this.#ticking.delete(replica),
       closed: () => {
         this.#groups.delete(group);
@@ -327,8 +338,8 @@ class Host implements ReplicaHost, TransportHandler {
     return this.#events.subscribe(listener);
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
+  close(options?: { readonly drainMs?: number }): Promise<void> {
+    this.#closing ??= this.#close(options);
     return this.#closing;
   }
 
@@ -379,6 +390,7 @@ class Host implements ReplicaHost, TransportHandler {
   onPeerDown(peer: NodeId, reason: string): void {
     this.#emit({ type: 'peerDown', peer, reason });
     this.#identities.peerDown(peer);
+    if (this.#state === 'running') this.#writeCounts.save();
     for (const replica of [...this.#ticking]) replica.peerDown(peer);
   }
 
@@ -388,8 +400,9 @@ class Host implements ReplicaHost, TransportHandler {
     // The voters are known only once a group has read its log.
     const voters = this.#groups.size === 0 ? undefined : this.#voters().ids.length;
     if (this.#admission.refusedBy(peer, refusal, voters) === 'lost') {
-      // A node that is not admitted needs no mark: it cannot take part after a restart either.
-      if (this.#admission.admitted) return this.#recordLoss('wiped', peer);
+      // Without a mark, a founder could admit itself at its next start. Other nodes need the peers that refuse them.
+      if (this.#admission.admitted || this.#admissionDelayMs > 0 || this.#isAdmitting)
+        return this.#recordLoss('wiped', peer);
       return this.#fail(new IncarnationLostError(this.id, peer, refusal.reason));
     }
     if (refusal.code === 'INCARNATION_LOST' && this.#admission.admitted)
@@ -406,7 +419,8 @@ class Host implements ReplicaHost, TransportHandler {
     if (group === hostGroup) return this.#receiveHostPayload(from, payload);
     // A node that is not admitted must not process group messages, because it might answer with a vote or an
     // acknowledgement.
-    if (!this.#admission.admitted || !this.#identities.accepts(from, group)) return;
+    if (!this.#admission.admitted || this.#loss !== undefined || !this.#identities.accepts(from, group))
+      return;
     this.#groups.get(group)?.receive(from, payload);
   }
 
@@ -414,7 +428,9 @@ class Host implements ReplicaHost, TransportHandler {
     this.#rate.tick();
     this.#marks.tick();
     this.#diskSpaceWatch.tick();
+    this.#admissionDelayMs -= this.#tickMs;
     this.#admitIfAccepted();
+    this.#writeCounts.tick(this.#tickMs);
     this.#identities.tick();
     for (const replica of this.#ticking) replica.tick();
   }
@@ -432,19 +448,12 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   #receiveHostMessage(from: NodeId, message: HostMessage): void {
-    if (
-      message.type === 'node' ||
-      message.type === 'groups' ||
-      message.type === 'ask' ||
-      message.type === 'copied'
-    )
-      this.#identities.receive(from, message);
+    if (message.type === 'writes') this.#writeCounts.receive(from, message);
     else if (message.type === 'incarnationRefused' || message.type === 'incarnationConfirmed') {
       if (this.#identities.matches(from)) this.#corrections.receive(from, message);
-    } else if (message.type === 'state') {
-      if (this.#identities.accepts(from, message.group))
-        this.#groups.get(message.group)?.receiveState(from, message.content);
-    }
+    } else if (message.type !== 'state') this.#identities.receive(from, message);
+    else if (this.#identities.accepts(from, message.group))
+      this.#groups.get(message.group)?.receiveState(from, message.content);
   }
 
   /**
@@ -516,7 +525,7 @@ class Host implements ReplicaHost, TransportHandler {
 
   #admitIfAccepted(): void {
     if (this.#isAdmitting || this.#admission.admitted || !this.#admission.hasEnoughAcceptances) return;
-    if (this.#founding === undefined) return;
+    if (this.#founding === undefined || this.#admissionDelayMs > 0 || this.#loss !== undefined) return;
     this.#isAdmitting = true;
     this.#storage.incarnations.admit(this.#founding.identity).then(
       () => this.#admittedNow(),
@@ -529,7 +538,7 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   #admittedNow(): void {
-    if (this.#state !== 'running') return;
+    if (this.#state !== 'running' || this.#loss !== undefined) return;
     this.#admission.admit();
     this.#emit({ type: 'admitted' });
     this.#resolveAdmitted();
@@ -540,6 +549,8 @@ class Host implements ReplicaHost, TransportHandler {
     if (this.#founding === undefined)
       return `${this.id} joins a cluster but has not reached any of its nodes yet: start them, or check their addresses`;
     const { acceptances, acceptancesNeeded } = this.#admission;
+    if (acceptances >= acceptancesNeeded && this.#admissionDelayMs > 0)
+      return `${this.id} founds a new cluster in ${this.#admissionDelayMs} ms, unless a member of an existing one reaches it`;
     if (acceptances >= acceptancesNeeded)
       return `${this.id} was accepted by enough voters and is recording its admission`;
     return (
@@ -560,8 +571,9 @@ class Host implements ReplicaHost, TransportHandler {
 
   /** Stops the host for good. The mark is stored first, because the process may end as soon as the host has failed. */
   #recordLoss(name: 'lost' | 'wiped', text: string): void {
-    if (this.#recordedLoss() !== undefined) return;
-    void this.#marks.set(name, text).then(() => this.#fail(this.#recordedLoss()));
+    if (this.#loss !== undefined) return;
+    void this.#marks.set(name, text).then(() => this.#fail(this.#loss));
+    this.#loss = this.#recordedLoss();
   }
 
   #recordedLoss(): SynodError | undefined {
@@ -587,7 +599,7 @@ class Host implements ReplicaHost, TransportHandler {
     for (const replica of this.#groups.values()) replica.failWith(forReplicas);
   }
 
-  async #close(): Promise<void> {
+  async #close(options?: { readonly drainMs?: number }): Promise<void> {
     if (this.#state === 'running') this.#state = 'closed';
     this.#ticker.stop();
     this.#rejectAdmitted(new ClosedError(`host ${this.id}`));
@@ -596,8 +608,10 @@ class Host implements ReplicaHost, TransportHandler {
     // Saves that wait for disk space would keep replicas open forever. Closing the storage rejects these saves.
     await this.#diskSpaceWatch.doneOrFull(closed, this.#clock);
     try {
-      await this.#transport.close();
+      if (this.#state === 'closed') this.#writeCounts.report();
+      await this.#transport.close(options);
     } finally {
+      if (this.#state === 'closed') this.#writeCounts.save();
       await this.#storage.close();
     }
     await closed;
@@ -668,6 +682,7 @@ function checkHostOptions(options: HostOptions): HostOptions {
     'defer',
     'tickMs',
     'snapshotBytesPerSecond',
+    'admissionDelayMs',
     'seed',
     'onEvent',
   ]);

@@ -45,7 +45,7 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
   const fileSystem = new WatchedDirectory(root, lock);
   try {
     const incarnation = randomBytes(16).toString('hex');
-    return new LockedStorage(await openWal({ ...settings, fileSystem, incarnation }), fileSystem, lock);
+    return locked(await openWal({ ...settings, fileSystem, incarnation }), fileSystem, lock);
   } catch (error) {
     fileSystem.stop();
     await lock.release();
@@ -53,57 +53,21 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
   }
 }
 
-/** A storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
-class LockedStorage implements WalStorage {
-  readonly #storage: WalStorage;
-  readonly #directory: WatchedDirectory;
-  readonly #lock: DirectoryLock;
-
-  constructor(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock) {
-    this.#storage = storage;
-    this.#directory = directory;
-    this.#lock = lock;
-  }
-
-  get failed(): Promise<never> {
-    return this.#directory.lost;
-  }
-
-  get recovery(): WalStorage['recovery'] {
-    return this.#storage.recovery;
-  }
-
-  get incarnations(): WalStorage['incarnations'] {
-    return this.#storage.incarnations;
-  }
-
-  get space(): WalStorage['space'] {
-    return this.#storage.space;
-  }
-
-  get writeBytesMax(): number {
-    return this.#storage.writeBytesMax;
-  }
-
-  group(group: number): ReturnType<WalStorage['group']> {
-    return this.#storage.group(group);
-  }
-
-  stats(): ReturnType<WalStorage['stats']> {
-    return this.#storage.stats();
-  }
-
-  async close(): Promise<void> {
-    this.#directory.stop();
-    const isReported = this.#directory.isLost;
+/** Returns a storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
+function locked(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock): WalStorage {
+  const closeFiles = storage.close.bind(storage);
+  const close = async () => {
+    directory.stop();
+    const isReported = directory.isLost;
     try {
-      await this.#storage.close();
+      await closeFiles();
     } catch (error) {
       if (!isReported) throw error;
     } finally {
-      await this.#lock.release();
+      await lock.release();
     }
-  }
+  };
+  return Object.assign(storage, { failed: directory.lost, close });
 }
 
 /**

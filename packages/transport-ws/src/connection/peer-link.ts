@@ -32,7 +32,7 @@ interface WaitingHello {
 }
 
 /** Time between two probes to a peer that is not connected, in milliseconds. */
-const probeEveryMs = 1000;
+const probeEveryMs = 200;
 
 /** One configured peer. */
 export class PeerLink {
