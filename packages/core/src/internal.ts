@@ -30,4 +30,5 @@ export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
+export { type Deferred, deferred } from './promises.js';
 export { naturalLogarithm } from './random.js';

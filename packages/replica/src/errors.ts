@@ -298,60 +298,6 @@ export class IdentityMismatchError extends SynodError {
   }
 }
 
-/** Steps of a gradual membership change, in order. */
-export type ChangeStep =
-  /** The new nodes are added as learners. */
-  | 'addLearners'
-  /** The learners receive the log. */
-  | 'catchUp'
-  /** The target membership is put into effect. */
-  | 'changeVoters';
-
-const stepWords: Readonly<Record<ChangeStep, string>> = {
-  addLearners: 'while adding learners',
-  catchUp: 'while waiting for learners to catch up',
-  changeVoters: 'while changing the voters',
-};
-
-/**
- * A gradual membership change stopped before it was complete. If `effect` is `unknown`, the step that was interrupted
- * may still be committed. If `effect` is `none`, the members are as the earlier steps left them. Call the function
- * again with the same target to continue.
- */
-export class GradualChangeError extends SynodError {
-  /** The step at which the change stopped. */
-  readonly step: ChangeStep;
-  /** Nodes that were added. They are learners now and stay so until the members are changed again. */
-  readonly added: readonly NodeId[];
-  /** Log index of the membership that was in effect before this step, if known. */
-  readonly membershipIndex: LogIndex | undefined;
-
-  /**
-   * @param step - The step at which the change stopped.
-   * @param added - Learners that were added.
-   * @param membershipIndex - Index of the entry with the current members.
-   * @param cause - Reason why the change stopped.
-   */
-  constructor(
-    step: ChangeStep,
-    added: readonly NodeId[],
-    membershipIndex: LogIndex | undefined,
-    cause: SynodError,
-  ) {
-    const progress = added.length === 0 ? 'no node was added' : `learners now: ${added.join(', ')}`;
-    super({
-      code: 'CHANGE_INCOMPLETE',
-      message: `the membership change stopped ${stepWords[step]}: ${cause.message} (${progress})`,
-      effect: cause.effect,
-      retryable: cause.retryable,
-      cause,
-    });
-    this.step = step;
-    this.added = added;
-    this.membershipIndex = membershipIndex;
-  }
-}
-
 /**
  * Creates the error for a refusal.
  *

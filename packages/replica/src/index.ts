@@ -4,14 +4,14 @@
  *
  * @packageDocumentation
  */
+
+export { changeMembershipWhenCaughtUp, type GradualChangeOptions } from './calls/gradual-change.js';
 export {
   AbortedError,
-  type ChangeStep,
   ClosedError,
   CommandTooLargeError,
   ConflictError,
   DataLostError,
-  GradualChangeError,
   IdentityMismatchError,
   type IdentityOption,
   IncarnationLostError,
@@ -46,7 +46,4 @@ export type { AdmissionStatus, HostOptions, HostStatus, ReplicaHost } from './ho
 export type { PeerMismatch } from './host/peer-identities.js';
 export { openReplicaHost } from './host/replica-host.js';
 export type { ReplicaLimits } from './limits.js';
-export { changeMembershipWhenCaughtUp, type GradualChangeOptions } from './members/gradual-change.js';
-export { changeMembers, type MemberChangeOptions } from './members/member-change.js';
-export { type MemberPlan, type MemberUpdate, planMember, planRemoval } from './members/member-plan.js';
 export { systemClock, systemDefer } from './scheduling.js';

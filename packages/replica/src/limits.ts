@@ -54,11 +54,6 @@ export interface ReplicaLimits {
   /** Maximum time to apply entries before yielding to the event loop, in milliseconds. Default 5. */
   readonly applySliceMs?: number;
   /**
-   * Maximum size of a snapshot that is accepted from a peer, in bytes. A node that needs a larger one cannot catch up,
-   * and its status says so. Default: limited only by the disk space.
-   */
-  readonly snapshotBytesMax?: number;
-  /**
    * Size of the chunks in which a snapshot is sent to a peer, in bytes: 1 to 2 MiB. Default 256 KiB, or less if the
    * transport requires it.
    */
@@ -139,7 +134,6 @@ export function resolveLimits(
     payloadBytesGoal: resolve('payloadBytesGoal', mebibyte, 1),
     applyEntriesMax: resolve('applyEntriesMax', 1000, 1),
     applySliceMs: resolve('applySliceMs', 5, 1),
-    snapshotBytesMax: resolve('snapshotBytesMax', Number.MAX_SAFE_INTEGER, 1),
     snapshotChunkBytes,
     snapshotWindowChunks: resolve('snapshotWindowChunks', 4, 1, 256),
     snapshotRetryTicks: resolve('snapshotRetryTicks', 20, 1),

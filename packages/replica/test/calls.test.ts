@@ -1,10 +1,4 @@
-import {
-  createMembership,
-  encodeUtf8,
-  InvalidArgumentError,
-  type Refusal,
-  type RefusalCode,
-} from '@synod/core';
+import { createMembership, encodeUtf8, type Refusal, type RefusalCode } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { add } from './counter.js';
 import { settled } from './scripted-engine.js';
@@ -386,18 +380,5 @@ describe('requestSnapshot()', () => {
     const { replica, engine } = await openSilent();
     replica.requestSnapshot();
     expect(engine.inputsOf('requestSnapshot')).toHaveLength(1);
-  });
-});
-
-describe('retime()', () => {
-  it('changes the timing of the engine, and throws for invalid timing without stopping the replica', async () => {
-    const { replica, engine } = await openSilent();
-    replica.retime({ electionTicks: 20 });
-    expect(engine.inputsOf('retime')).toEqual([{ type: 'retime', timing: { electionTicks: 20 } }]);
-    engine.onStep = (input) => {
-      if (input.type === 'retime') throw new InvalidArgumentError('electionTicks is 0');
-    };
-    expect(() => replica.retime({ electionTicks: 0 })).toThrow(/electionTicks is 0/);
-    expect(replica.status().state).toBe('running');
   });
 });

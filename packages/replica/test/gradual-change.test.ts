@@ -1,13 +1,6 @@
 import type { Member, Membership } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
-import {
-  AbortedError,
-  ConflictError,
-  changeMembershipWhenCaughtUp,
-  GradualChangeError,
-  NotLeaderError,
-  TimedOutError,
-} from '../src/index.js';
+import { ConflictError, changeMembershipWhenCaughtUp, NotLeaderError, TimedOutError } from '../src/index.js';
 import { add } from './counter.js';
 import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
 
@@ -34,13 +27,13 @@ function membersOf({ replica }: TestNode): readonly string[] {
 }
 
 /** Returns the error of a change that is expected to fail. */
-async function stopped(change: Promise<unknown>): Promise<GradualChangeError> {
+async function stopped(change: Promise<unknown>): Promise<Error> {
   const error = await change.then(
     () => undefined,
     (reason: unknown) => reason,
   );
-  if (error instanceof GradualChangeError) return error;
-  throw new Error(`a GradualChangeError was expected, not ${String(error)}`);
+  if (error instanceof Error) return error;
+  throw new Error(`an error was expected, not ${String(error)}`);
 }
 
 /** Learners must have the whole log to be promoted. */
@@ -76,36 +69,17 @@ describe('changeMembershipWhenCaughtUp', () => {
     expect(membersOf(leader)).toContain('n4 voter');
   });
 
-  it('stops when its signal is aborted: the learner remains, and a second call continues', async () => {
+  it('times out with the reason for which it waited: the learner remains, and a second call continues', async () => {
     const leader = await startThree(strict);
-    const controller = new AbortController();
     const target = voters('n1', 'n2', 'n3', 'n4');
-    const change = changeMembershipWhenCaughtUp(leader.replica, target, { signal: controller.signal });
-    await eventually(() => membersOf(leader).includes('n4 learner'));
-    const { membershipIndex } = leader.replica.status().engine;
-    await new Promise((resolve) => setTimeout(resolve, 60));
-    controller.abort('cancelled by the operator');
-    const error = await stopped(change);
-    expect(error).toMatchObject({ step: 'catchUp', added: ['n4'], membershipIndex, effect: 'none' });
-    expect(error.cause).toBeInstanceOf(AbortedError);
-    expect(error.message).toMatch(/stopped while waiting for learners to catch up: .*learners now: n4/);
+    const error = await stopped(changeMembershipWhenCaughtUp(leader.replica, target, { timeoutMs: 150 }));
+    expect(error).toBeInstanceOf(TimedOutError);
+    expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
     expect(membersOf(leader)).toContain('n4 learner');
     await cluster.start('n4');
     const index = await changeMembershipWhenCaughtUp(leader.replica, target);
     expect(membersOf(leader)).toContain('n4 voter');
     expect(await changeMembershipWhenCaughtUp(leader.replica, target)).toBe(index);
-  });
-
-  it('times out with the reason for which it waited', async () => {
-    const leader = await startThree(strict);
-    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2', 'n3', 'n4'), {
-      timeoutMs: 150,
-      retryMs: 10,
-    });
-    const error = await stopped(change);
-    expect(error).toMatchObject({ step: 'catchUp', added: ['n4'], retryable: true });
-    expect(error.cause).toBeInstanceOf(TimedOutError);
-    expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
   });
 
   it('stops if the members are changed concurrently', async () => {
@@ -115,7 +89,7 @@ describe('changeMembershipWhenCaughtUp', () => {
     await eventually(() => leader.replica.status().pendingProposals === 0);
     await leader.replica.changeMembership(voters('n1', 'n2', 'n3'));
     const error = await change;
-    expect(error.cause).toBeInstanceOf(ConflictError);
+    expect(error).toBeInstanceOf(ConflictError);
     expect(membersOf(leader)).toEqual(['n1 voter', 'n2 voter', 'n3 voter']);
   });
 
@@ -124,26 +98,24 @@ describe('changeMembershipWhenCaughtUp', () => {
     const follower = cluster.ids.find((id) => id !== leader.id) ?? '';
     for (const target of [voters('n1', 'n2', 'n3', 'n4'), voters('n1', 'n2', 'n3')]) {
       const error = await stopped(changeMembershipWhenCaughtUp(cluster.node(follower).replica, target));
-      expect(error).toMatchObject({ added: [], effect: 'none', cause: { leader: leader.id } });
-      expect(error.cause).toBeInstanceOf(NotLeaderError);
+      expect(error).toMatchObject({ effect: 'none', leader: leader.id });
+      expect(error).toBeInstanceOf(NotLeaderError);
     }
     expect(membersOf(leader).length).toBe(3);
   });
 
-  it('rejects an invalid target and an invalid interval before it changes anything', async () => {
+  it('rejects an invalid target before it changes anything', async () => {
     const leader = await startThree();
     await expect(changeMembershipWhenCaughtUp(leader.replica, voters())).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
-    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1'), { retryMs: 0 });
-    await expect(change).rejects.toThrow(/retryMs is 0/);
     expect(membersOf(leader).length).toBe(3);
   });
 
   it('accepts the membership index that the caller read as a condition', async () => {
     const leader = await startThree();
     const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2'), { ifMembershipIndex: 7 });
-    expect(await stopped(change)).toMatchObject({ step: 'changeVoters', cause: { code: 'CONFLICT' } });
+    expect(await stopped(change)).toMatchObject({ code: 'CONFLICT' });
     expect(membersOf(leader).length).toBe(3);
   });
 });

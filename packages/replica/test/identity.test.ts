@@ -108,14 +108,15 @@ describe.each(engineNames)('nodes of %s with different founders at their first s
 });
 
 describe('a joining node', () => {
-  it('gets the founding members from its peers', async () => {
+  it('needs the founding members, and is admitted by the voters', async () => {
     const nodes = new Nodes('raft');
     const founders = await Promise.all(ids.map((id) => nodes.start(id)));
     await nodes.ended(Promise.all(founders.map(({ replica }) => replica.waitForLeader())));
     const storage = new MemoryNodeStorage('8'.repeat(32));
     const transport = nodes.network.transport('n4');
-    const host = await openReplicaHost({ id: 'n4', storage, transport, clock: nodes.clock });
-    expect(await nodes.ended(host.founders)).toEqual(ids);
+    const options = { id: 'n4', storage, transport, clock: nodes.clock };
+    await expect(openReplicaHost(options)).rejects.toThrow('membershipIds is missing');
+    const host = await openReplicaHost({ ...options, membershipIds: ids });
     await nodes.ended(host.admitted);
     expect(storage.incarnations.identity).toEqual({ id: 'n4', founders: ids });
     await stop(founders);

@@ -28,7 +28,7 @@ type GroupSettings = Pick<
 export interface TestClusterOptions extends GroupSettings {
   readonly raft?: RaftLimits;
   readonly padding?: number;
-  readonly snapshotBytesPerSecond?: number;
+  readonly network?: ConstructorParameters<typeof MemoryNetwork>[0];
   /** Creates the state machine of a node. Default: a counter. */
   readonly createCounter?: (id: NodeId) => Counter;
 }
@@ -36,7 +36,7 @@ export interface TestClusterOptions extends GroupSettings {
 /** Nodes of one cluster, by id. */
 export class TestCluster {
   readonly ids: readonly NodeId[];
-  readonly network = new MemoryNetwork();
+  readonly network: MemoryNetwork;
   readonly events: HostEvent[] = [];
   readonly #options: TestClusterOptions;
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
@@ -46,6 +46,7 @@ export class TestCluster {
   constructor(size: number, options: TestClusterOptions = {}) {
     this.ids = Array.from({ length: size }, (_, position) => `n${position + 1}`);
     this.#options = options;
+    this.network = new MemoryNetwork(options.network);
   }
 
   /**
@@ -56,14 +57,12 @@ export class TestCluster {
   async start(id: NodeId, settings: GroupSettings = {}): Promise<TestNode> {
     const storage = this.#storages.get(id)?.reopen() ?? this.#blankStorage();
     this.#storages.set(id, storage);
-    const { snapshotBytesPerSecond } = this.#options;
     const host = await openReplicaHost({
       id,
       membershipIds: this.ids,
       storage,
       transport: this.network.transport(id),
       tickMs: 5,
-      ...(snapshotBytesPerSecond === undefined ? {} : { snapshotBytesPerSecond }),
       onEvent: (event) => this.events.push(event),
     });
     const counter = this.#options.createCounter?.(id) ?? new Counter(this.#options.padding);

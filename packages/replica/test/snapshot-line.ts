@@ -4,18 +4,10 @@
  */
 import { ByteReader, createMembership, type Lane, type SnapshotMeta, type Transport } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import {
-  payloadKinds,
-  readSnapshotBegin,
-  readSnapshotChunk,
-  readSnapshotProgress,
-  readSnapshotRestart,
-  readSnapshotResume,
-  readSnapshotSeal,
-} from '../src/group/payload.js';
 import { type ReplicaSettings, resolveLimits } from '../src/limits.js';
+import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';
-import { SendRate, SnapshotSender } from '../src/snapshots/snapshot-sender.js';
+import { SnapshotSender } from '../src/snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../src/snapshots/snapshot-store.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
 
@@ -60,8 +52,8 @@ class Line {
         if (fate === 'refuse') return false;
         this.sent.push(lane);
         const copy = new Uint8Array(payload);
-        const reader = new ByteReader(copy);
-        if (reader.u8() === payloadKinds.snapshotChunk) this.pieces.push(readSnapshotChunk(reader).offset);
+        const message = readSnapshotMessage(new ByteReader(copy));
+        if (message.type === 'snapshotChunk') this.pieces.push(message.offset);
         for (let time = 0; time < fate; time++) {
           this.underWay++;
           this.underWayMost = Math.max(this.underWayMost, this.underWay);
@@ -80,13 +72,11 @@ export async function openTransfer(
   bytes: Uint8Array | undefined,
   index = 10,
   changed: Partial<ReplicaSettings> = {},
-  bytesPerTick = Number.POSITIVE_INFINITY,
 ) {
   const line = new Line();
   const from = await storeWith(bytes, index);
   const to = await storeWith(undefined, 0);
   const limits = { ...settings, ...changed };
-  const rate = new SendRate(bytesPerTick);
   const ended: boolean[] = [];
   const durable: Note[] = [];
   const events: string[] = [];
@@ -94,49 +84,45 @@ export async function openTransfer(
   const emit = (event: { readonly type: string; readonly reason?: string; readonly offset?: number }) =>
     events.push(`${event.type} ${event.reason ?? event.offset ?? ''}`.trim());
   const senderOf = (store: SnapshotStore): SnapshotSender<Note> =>
-    new SnapshotSender(
-      0,
-      noteCodec,
-      line.transport('a', (payload) => {
+    new SnapshotSender({
+      group: 0,
+      codec: noteCodec,
+      transport: line.transport('a', (payload) => {
         const reader = new ByteReader(payload);
-        const kind = reader.u8();
-        if (kind === payloadKinds.snapshotChunk) return receiver.chunk('a', readSnapshotChunk(reader));
-        if (kind === payloadKinds.snapshotSeal) return receiver.seal('a', readSnapshotSeal(reader));
-        if (kind === payloadKinds.snapshotRestart) return receiver.restart('a', readSnapshotRestart(reader));
-        const begin = readSnapshotBegin(reader);
+        const sent = readSnapshotMessage(reader);
+        if (sent.type === 'snapshotChunk') receiver.chunk('a', sent);
+        if (sent.type === 'snapshotSeal') receiver.seal('a', sent);
+        if (sent.type === 'snapshotRestart') receiver.restart('a', sent.transfer);
+        if (sent.type !== 'snapshotBegin') return;
         const message = noteCodec.decode(reader, 'a', 'b');
-        if (message.snapshot !== undefined) receiver.begin('a', begin, message.snapshot, message);
+        if (message.snapshot !== undefined) receiver.begin('a', sent, message.snapshot, message);
       }),
-      store,
-      limits,
-      rate,
-      { emit, ended: (_peer, delivered) => ended.push(delivered) },
-    );
-  let sender = senderOf(from.store);
-  const receiver: SnapshotReceiver<Note> = new SnapshotReceiver(
-    0,
-    line.transport('b', (payload) => {
-      const reader = new ByteReader(payload);
-      const kind = reader.u8();
-      if (kind === payloadKinds.snapshotResume) sender.resume('b', readSnapshotResume(reader));
-      else sender.progress('b', readSnapshotProgress(reader));
-    }),
-    to.store,
-    limits,
-    {
+      snapshots: store,
+      settings: limits,
       emit,
-      durable: (message) => durable.push(message),
-      failed: (cause) => events.push(`failed ${cause}`),
-      appliedIndex: () => applied.index,
-    },
-  );
+      ended: (_peer, delivered) => ended.push(delivered),
+    });
+  let sender = senderOf(from.store);
+  const receiver: SnapshotReceiver<Note> = new SnapshotReceiver<Note>({
+    group: 0,
+    transport: line.transport('b', (payload) => {
+      const sent = readSnapshotMessage(new ByteReader(payload));
+      if (sent.type === 'snapshotResume') sender.resume('b', sent);
+      if (sent.type === 'snapshotProgress') sender.progress('b', sent);
+    }),
+    snapshots: to.store,
+    settings: limits,
+    emit,
+    durable: (message) => durable.push(message),
+    failed: (cause) => events.push(`failed ${cause}`),
+    appliedIndex: () => applied.index,
+  });
   const offer = (least: number) => {
     const message: Note = { from: 'a', to: 'b', text: 'install', snapshot: meta(least) };
     sender.send({ type: 'send', to: 'b', meta: meta(least), message });
   };
   const tick = async (count: number) => {
     for (let round = 0; round < count && ended.length === 0; round++) {
-      rate.tick();
       sender.tick();
       receiver.tick();
       await settled(6);

@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { SendRate } from '../src/snapshots/snapshot-sender.js';
 import { add } from './counter.js';
 import { eventually, TestCluster } from './raft-cluster.js';
 import { settled } from './scripted-engine.js';
@@ -106,35 +105,6 @@ describe('a snapshot whose transfer was interrupted', () => {
   });
 });
 
-describe('snapshotBytesPerSecond', () => {
-  it('is respected in every tick, and slow transfers are not abandoned', async () => {
-    const { line, offer, ended, tick, to } = await openTransfer(bytesOf(3000), 10, {}, 10);
-    offer(10);
-    await settled(10);
-    expect(line.pieces.length).toBeLessThanOrEqual(1);
-    await tick(100);
-    expect(line.pieces.length).toBeGreaterThanOrEqual(8);
-    expect(line.pieces.length).toBeLessThanOrEqual(11);
-    await tick(400);
-    expect(ended).toEqual([true]);
-    expect(await stored(to.storage)).toEqual(bytesOf(3000));
-  });
-
-  it('is shared fairly between waiting transfers', () => {
-    const rate = new SendRate(10);
-    const pieces: string[] = [];
-    const transfer = (name: string) => {
-      const send = () => {
-        while (rate.take(10, send)) pieces.push(name);
-      };
-      return send;
-    };
-    for (const name of ['a', 'b', 'c']) transfer(name)();
-    for (let tick = 0; tick < 8; tick++) rate.tick();
-    expect(pieces.join('')).toBe('aabcabcab');
-  });
-});
-
 describe('a follower that is partitioned while it receives a snapshot', () => {
   let cluster: TestCluster;
   afterEach(() => cluster.stopAll());
@@ -145,7 +115,8 @@ describe('a follower that is partitioned while it receives a snapshot', () => {
       padding: 400_000,
       raft: { retainedEntries: 5 },
       limits: { snapshotChunkBytes: 4096 },
-      snapshotBytesPerSecond: 400_000,
+      // One window of chunks in each turn of the event loop, so that the test can interrupt the transfer.
+      network: { defer: setImmediate },
     });
     await cluster.startAll();
     const leader = await cluster.leader();
@@ -154,9 +125,8 @@ describe('a follower that is partitioned while it receives a snapshot', () => {
     for (let count = 0; count < 60; count++) await leader.replica.propose(add(1));
     await eventually(() => leader.replica.metrics().snapshotsSaved === 3);
     const { replica, counter } = await cluster.start(absent);
-    await eventually(() => replica.status().receivingSnapshotFrom);
     const delivered = cluster.network.stats().bytesDelivered;
-    await eventually(() => cluster.network.stats().bytesDelivered > delivered + 150_000);
+    while (cluster.network.stats().bytesDelivered < delivered + 150_000) await settled(1);
     cluster.network.partition([absent]);
     await eventually(() => replica.status().receivingSnapshotFrom === undefined);
     expect(replica.metrics().snapshotsReceived).toBe(0);

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readSnapshotProgress } from '../src/group/payload.js';
+import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { settled } from './scripted-engine.js';
 import { bytesOf, meta, openTransfer, settings, stored, storeWith } from './snapshot-line.js';
 
@@ -141,11 +141,7 @@ describe('a snapshot transfer', () => {
     expect(durable).toEqual([]);
   });
 
-  it('is refused if the snapshot is too large, or its chunks exceed the announced size', async () => {
-    const tooLarge = await openTransfer(bytesOf(500), 10, { snapshotBytesMax: 400 });
-    tooLarge.offer(10);
-    await settled(6);
-    expect(tooLarge.ended).toEqual([false]);
+  it('is refused if its chunks exceed the announced size', async () => {
     const { receiver, events } = await openTransfer(undefined);
     receiver.begin('a', { transfer: 1, bytesTotal: 3 }, meta(3), { from: 'a', to: 'b', text: '' });
     await settled(2);
@@ -191,8 +187,8 @@ describe('the stored snapshot', () => {
 
 it('an invalid transfer outcome causes a DecodeError', () => {
   const writer = new ByteWriter();
-  for (const value of [1, 2, 9]) writer.u8(value);
-  expect(() => readSnapshotProgress(new ByteReader(writer.view()))).toThrow(
+  for (const value of [4, 1, 2, 9]) writer.u8(value);
+  expect(() => readSnapshotMessage(new ByteReader(writer.view()))).toThrow(
     /9 is not a known transfer outcome/,
   );
 });

@@ -3,7 +3,7 @@
  * start.
  */
 import type { NodeId, Random } from '@synod/core';
-import type { GroupOptions, HostOptions } from '@synod/replica';
+import type { GroupOptions } from '@synod/replica';
 import { pick } from '@synod/testing/simulation';
 import type { MachinePace } from './machine.js';
 import type { ClusterTiming } from './runtime-subject.js';
@@ -93,11 +93,6 @@ export function drawMachinePace(random: Random, clockDrift: number): MachinePace
     turnUs: pick(random, [10, 50, 200]),
     clockRate: 1 + clockDrift * (2 * random.float() - 1),
   };
-}
-
-/** Draws the options of a host for one start. */
-export function drawHostOptions(random: Random): Pick<HostOptions, 'snapshotBytesPerSecond'> {
-  return random.chance(0.2) ? { snapshotBytesPerSecond: 20_000 } : {};
 }
 
 /**

@@ -27,12 +27,7 @@ import {
   type ThrowingCommands,
   WatchedStateMachine,
 } from './applied-commands.js';
-import {
-  type ClusterOptions,
-  drawGroupOptions,
-  drawHostOptions,
-  drawMachinePace,
-} from './cluster-options.js';
+import { type ClusterOptions, drawGroupOptions, drawMachinePace } from './cluster-options.js';
 import { type Disk, Machine } from './machine.js';
 import {
   type ClusterTiming,
@@ -351,7 +346,6 @@ export class RuntimeNode {
     });
     const openHost = subject.openHost ?? openReplicaHost;
     const host = await openHost({
-      ...drawHostOptions(random),
       id: this.id,
       membershipIds: membershipIds ?? options.founders,
       storage: checkingOrder(storage, (message) => world.fail('saves in order', `${this.id}: ${message}`)),

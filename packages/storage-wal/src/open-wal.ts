@@ -6,17 +6,19 @@
 
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
-import { isOutOfSpace, StorageCorruptError } from './errors.js';
+import { isOutOfSpace, StorageCorruptError, StorageRetiredError } from './errors.js';
 import {
   listIfExists,
   readWhole,
   replaceFile,
   rootDirectory,
   temporarySuffix,
+  withFile,
 } from './files/file-operations.js';
-import { decodeIdentity, encodeIdentity, type Identity, identityPath } from './files/identity-file.js';
-import { checkNotRetired, readMarks } from './files/marks.js';
+import { decodeIdentity, encodeIdentity, identityPath } from './files/identity-file.js';
+import { readMarks, readRetired } from './files/marks.js';
 import { Reserve, reservePath } from './files/reserve.js';
+import type { InspectedIdentity } from './inspect/inspection.js';
 import { closedMarkPath } from './log/closed-mark.js';
 import { listSegments, type RecoveredLog, recoverLog } from './log/recovery.js';
 import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './log/segment.js';
@@ -71,7 +73,8 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   await fileSystem.makeDirectory(walDirectory);
   await fileSystem.makeDirectory(snapshotsDirectory);
   const names = await fileSystem.list(rootDirectory);
-  await checkNotRetired(fileSystem, names);
+  const retired = await readRetired(fileSystem, names);
+  if (retired !== undefined) throw new StorageRetiredError(retired);
   const identity = (await readIdentity(fileSystem, names)) ?? (await createIdentity(fileSystem, first));
   const marks = await readMarks(fileSystem, names);
   const log = await recoverLog(fileSystem, identity.own, limits.sectorBytes);
@@ -109,7 +112,7 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
 export async function readIdentity(
   fileSystem: FileSystem,
   names: readonly string[],
-): Promise<Identity | undefined> {
+): Promise<InspectedIdentity | undefined> {
   if (!names.includes(identityPath)) return undefined;
   const identity = decodeIdentity(await readWhole(fileSystem, identityPath));
   if ((await listSegments(fileSystem)).length > 0) return identity;
@@ -121,14 +124,14 @@ export async function readIdentity(
   });
 }
 
-async function createIdentity(fileSystem: FileSystem, incarnation: Incarnation): Promise<Identity> {
+async function createIdentity(fileSystem: FileSystem, incarnation: Incarnation): Promise<InspectedIdentity> {
   const own = (await readInterruptedCreation(fileSystem)) ?? incarnation;
   if (own === incarnation && (await listSegments(fileSystem)).length === 0) {
     await prepareSegment(fileSystem, { incarnation, sequence: 1, firstBatch: 1 });
     await publishSegment(fileSystem, 1);
   }
   await fileSystem.syncDirectory(walDirectory);
-  const identity: Identity = { own, admitted: false, peers: new Map(), node: undefined };
+  const identity: InspectedIdentity = { own, admitted: false, peers: new Map(), node: undefined };
   await replaceFile(fileSystem, identityPath, encodeIdentity(identity));
   return identity;
 }
@@ -189,8 +192,7 @@ async function resyncLastBatch(
   lastSegment: number,
 ): Promise<void> {
   const { lastBatch, fileBytes, unpublishedSegment } = log;
-  const file = await fileSystem.open(segmentPath(lastBatch?.sequence ?? lastSegment), 'existing');
-  try {
+  await withFile(fileSystem, segmentPath(lastBatch?.sequence ?? lastSegment), 'existing', async (file) => {
     // If the next segment already exists, this segment's file must end right after its last batch. The file length is
     // set even if it looks right, because a failed sync may have lost an earlier truncation.
     const end = unpublishedSegment === undefined ? fileBytes : lastBatch?.end;
@@ -202,7 +204,5 @@ async function resyncLastBatch(
       );
     }
     await file.dataSync();
-  } finally {
-    await file.close();
-  }
+  });
 }

@@ -84,23 +84,7 @@ export type WalEvent =
   | { readonly type: 'failed'; readonly error: Error };
 
 /** Settings with all defaults applied. */
-export interface WalLimits {
-  /** See {@link WalSettings.segmentBytesMax}. */
-  readonly segmentBytesMax: number;
-  /** See {@link WalSettings.batchBytesMax}. */
-  readonly batchBytesMax: number;
-  /** See {@link WalSettings.recordBytesMax}. */
-  readonly recordBytesMax: number;
-  /** See {@link WalSettings.segmentsBeforeMove}. */
-  readonly segmentsBeforeMove: number;
-  /** See {@link WalSettings.preallocateBytes}. */
-  readonly preallocateBytes: number;
-  /** See {@link WalSettings.reserveBytes}. */
-  readonly reserveBytes: number;
-  /** See {@link WalSettings.sectorBytes}. */
-  readonly sectorBytes: number;
-  /** See {@link WalSettings.snapshotChunkBytes}. */
-  readonly snapshotChunkBytes: number;
+export interface WalLimits extends Required<Omit<WalSettings, 'onEvent'>> {
   /** Calls the event listener, if there is one; never throws. */
   readonly emit: (event: WalEvent) => void;
 }
@@ -122,40 +106,21 @@ export function walLimits(options: WalOptions): WalLimits {
     );
   }
   const { onEvent } = options;
+  const resolve = (
+    name: Exclude<keyof WalLimits, 'emit'>,
+    defaultValue: number,
+    least: number,
+    most: number,
+  ) => parseInteger(options[name] ?? defaultValue, name, least, most);
   return {
-    segmentBytesMax: parseInteger(
-      options.segmentBytesMax ?? 64 * mebibyte,
-      'segmentBytesMax',
-      4 * kibibyte,
-      gibibyte,
-    ),
-    batchBytesMax: parseInteger(
-      options.batchBytesMax ?? 4 * mebibyte,
-      'batchBytesMax',
-      kibibyte,
-      256 * mebibyte,
-    ),
-    recordBytesMax: parseInteger(
-      options.recordBytesMax ?? 64 * mebibyte,
-      'recordBytesMax',
-      kibibyte,
-      gibibyte,
-    ),
-    segmentsBeforeMove: parseInteger(options.segmentsBeforeMove ?? 4, 'segmentsBeforeMove', 1, 1000),
-    preallocateBytes: parseInteger(
-      options.preallocateBytes ?? mebibyte,
-      'preallocateBytes',
-      0,
-      64 * mebibyte,
-    ),
-    reserveBytes: parseInteger(options.reserveBytes ?? 4 * mebibyte, 'reserveBytes', 0, gibibyte),
-    sectorBytes: parseInteger(options.sectorBytes ?? 512, 'sectorBytes', 1, 4096),
-    snapshotChunkBytes: parseInteger(
-      options.snapshotChunkBytes ?? 256 * kibibyte,
-      'snapshotChunkBytes',
-      512,
-      16 * mebibyte,
-    ),
+    segmentBytesMax: resolve('segmentBytesMax', 64 * mebibyte, 4 * kibibyte, gibibyte),
+    batchBytesMax: resolve('batchBytesMax', 4 * mebibyte, kibibyte, 256 * mebibyte),
+    recordBytesMax: resolve('recordBytesMax', 64 * mebibyte, kibibyte, gibibyte),
+    segmentsBeforeMove: resolve('segmentsBeforeMove', 4, 1, 1000),
+    preallocateBytes: resolve('preallocateBytes', mebibyte, 0, 64 * mebibyte),
+    reserveBytes: resolve('reserveBytes', 4 * mebibyte, 0, gibibyte),
+    sectorBytes: resolve('sectorBytes', 512, 1, 4096),
+    snapshotChunkBytes: resolve('snapshotChunkBytes', 256 * kibibyte, 512, 16 * mebibyte),
     emit: (event) => {
       try {
         describeAsyncValue(onEvent?.(event));

@@ -1,23 +1,19 @@
 /** An open storage of one node: one log for all its groups, their snapshots, and the incarnation register. */
 import {
-  type DurableWrite,
   type FileSystem,
   type GroupId,
   type GroupStorage,
-  type IncarnationRegister,
   InvalidArgumentError,
   type NodeStorage,
-  type RecoveredState,
   type SnapshotMeta,
-  type SnapshotReader,
-  type SnapshotWriter,
   type StorageSpace,
 } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { replaceFile } from './files/file-operations.js';
-import { type Identity, IncarnationFile } from './files/identity-file.js';
+import { IncarnationFile } from './files/identity-file.js';
 import type { Reserve } from './files/reserve.js';
+import type { InspectedIdentity } from './inspect/inspection.js';
 import { closedMarkPath, encodeClosedMark } from './log/closed-mark.js';
 import { GroupCommit, type WalStats } from './log/group-commit.js';
 import { GroupLog } from './log/group-log.js';
@@ -63,7 +59,7 @@ export interface NodeWalInit {
   /** Limits and event listener. */
   readonly limits: WalLimits;
   /** Content of the identity file. */
-  readonly identity: Identity;
+  readonly identity: InspectedIdentity;
   /** Content of the marks, by name. */
   readonly marks: Map<string, string>;
   /** The recovered log. */
@@ -82,13 +78,15 @@ const groupMax = 0xffff_ffff;
 export class NodeWal implements WalStorage {
   /** See {@link WalStorage.recovery}. */
   readonly recovery: RecoveryReport;
+  /** See {@link NodeStorage.incarnations}. */
+  readonly incarnations: IncarnationFile;
   readonly #fileSystem: FileSystem;
   readonly #limits: WalLimits;
-  readonly #incarnations: IncarnationFile;
   readonly #chain: SegmentChain;
   readonly #commit: GroupCommit;
   readonly #logs = new Map<GroupId, GroupLog>();
-  readonly #groups = new Map<GroupId, GroupWal>();
+  readonly #groups = new Map<GroupId, GroupStorage>();
+  readonly #snapshots: GroupSnapshots[] = [];
   #closing: Promise<void> | undefined;
 
   /** @param init - The recovered state. */
@@ -105,7 +103,7 @@ export class NodeWal implements WalStorage {
       limits,
     });
     this.#commit = new GroupCommit(chain, compactor, limits, init.reserve);
-    this.#incarnations = new IncarnationFile(fileSystem, identity, init.marks, this.#commit);
+    this.incarnations = new IncarnationFile(fileSystem, identity, init.marks, this.#commit);
     const groups = [...new Set([...log.groups.keys(), ...init.snapshots.keys()])].sort(
       (left, right) => left - right,
     );
@@ -120,11 +118,6 @@ export class NodeWal implements WalStorage {
       batches: log.batches,
       groups,
     };
-  }
-
-  /** See {@link NodeStorage.incarnations}. */
-  get incarnations(): IncarnationRegister {
-    return this.#incarnations;
   }
 
   /** See {@link WalStorage.space}. */
@@ -158,21 +151,47 @@ export class NodeWal implements WalStorage {
     return this.#closing;
   }
 
-  #addGroup(log: GroupLog, recovered?: RecoveredEntries, newest?: SnapshotMeta): GroupWal {
+  #addGroup(log: GroupLog, recovered?: RecoveredEntries, newest?: SnapshotMeta): GroupStorage {
     this.#logs.set(log.group, log);
     const snapshots = new GroupSnapshots(this.#fileSystem, log.group, this.#limits, newest, () =>
       this.#commit.releaseReserve('snapshot'),
     );
-    const isClosed = () => this.#closing !== undefined;
-    const storage = new GroupWal({ log, commit: this.#commit, snapshots, recovered, isClosed });
-    this.#groups.set(log.group, storage);
+    this.#snapshots.push(snapshots);
+    const { group } = log;
+    // Dropped at the first use, so that only the engine keeps the entries.
+    let unread: { readonly entries: RecoveredEntries | undefined } | undefined = { entries: recovered };
+    const storage: GroupStorage = {
+      group,
+      recover: () => {
+        if (unread === undefined)
+          throw new InvalidArgumentError(
+            `group ${group} was already recovered or written: call recover() only once, before the first save()`,
+          );
+        const state = unread.entries?.take() ?? { discarded: log.discarded, entries: [] };
+        unread = undefined;
+        return snapshots.newest === undefined ? state : { ...state, snapshot: snapshots.newest };
+      },
+      save: (write) => {
+        unread = undefined;
+        return this.#commit.save(log, write);
+      },
+      beginSnapshot: (meta) => this.#ifOpen(`a snapshot of group ${group}`, () => snapshots.begin(meta)),
+      openSnapshot: () => this.#ifOpen(`the stored snapshot of group ${group}`, () => snapshots.open()),
+    };
+    this.#groups.set(group, storage);
     return storage;
+  }
+
+  async #ifOpen<Value>(what: string, work: () => Promise<Value>): Promise<Value> {
+    if (this.#closing !== undefined) throw new StorageClosedError(what);
+    if (this.#commit.failure !== undefined) throw this.#commit.failure;
+    return await work();
   }
 
   async #close(): Promise<void> {
     await this.#commit.close();
-    await this.#incarnations.close();
-    for (const group of this.#groups.values()) await group.closeSnapshots();
+    await this.incarnations.close();
+    for (const snapshots of this.#snapshots) await snapshots.close();
     if (this.#commit.failure !== undefined) {
       await this.#chain.close().catch(() => undefined);
       return;
@@ -194,71 +213,5 @@ export class NodeWal implements WalStorage {
     const { last, lastBytes, nextBatch } = this.#chain;
     const mark = encodeClosedMark({ segment: last, lengthBytes: lastBytes, nextBatch });
     await replaceFile(this.#fileSystem, closedMarkPath, mark);
-  }
-}
-
-interface GroupWalInit {
-  readonly log: GroupLog;
-  readonly commit: GroupCommit;
-  readonly snapshots: GroupSnapshots;
-  readonly recovered: RecoveredEntries | undefined;
-  readonly isClosed: () => boolean;
-}
-
-/** The storage of one group. */
-class GroupWal implements GroupStorage {
-  readonly group: GroupId;
-  readonly #log: GroupLog;
-  readonly #commit: GroupCommit;
-  readonly #snapshots: GroupSnapshots;
-  readonly #isClosed: () => boolean;
-  #recovered: RecoveredEntries | undefined;
-  #recoverable = true;
-
-  constructor(init: GroupWalInit) {
-    this.group = init.log.group;
-    this.#log = init.log;
-    this.#commit = init.commit;
-    this.#snapshots = init.snapshots;
-    this.#recovered = init.recovered;
-    this.#isClosed = init.isClosed;
-  }
-
-  recover(): RecoveredState {
-    if (!this.#recoverable) {
-      throw new InvalidArgumentError(
-        `group ${this.group} was already recovered or written: call recover() only once, before the first save()`,
-      );
-    }
-    const state = this.#recovered?.take() ?? { discarded: this.#log.discarded, entries: [] };
-    const snapshot = this.#snapshots.newest;
-    this.#recoverable = false;
-    this.#recovered = undefined;
-    return snapshot === undefined ? state : { ...state, snapshot };
-  }
-
-  save(write: DurableWrite): Promise<void> {
-    this.#recoverable = false;
-    this.#recovered = undefined;
-    return this.#commit.save(this.#log, write);
-  }
-
-  async beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
-    this.#checkOpen('a snapshot');
-    return this.#snapshots.begin(meta);
-  }
-
-  async openSnapshot(): Promise<SnapshotReader | undefined> {
-    this.#checkOpen('the stored snapshot');
-    return this.#snapshots.open();
-  }
-
-  closeSnapshots(): Promise<void> {
-    return this.#snapshots.close();
-  }
-
-  #checkOpen(what: string): void {
-    if (this.#isClosed()) throw new StorageClosedError(`${what} of group ${this.group}`);
-    if (this.#commit.failure !== undefined) throw this.#commit.failure;
   }
 }

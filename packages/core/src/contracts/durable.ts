@@ -174,10 +174,7 @@ export interface IncarnationRegister {
   readonly own: Incarnation;
   /** Whether this node was ever admitted to vote. Durable. */
   readonly admitted: boolean;
-  /**
-   * Identity of the node that owns this storage; `undefined` until the node is admitted, and in storages created before
-   * this record existed. Durable.
-   */
+  /** Identity of the node that owns this storage; `undefined` until the node is admitted. Durable. */
   readonly identity: NodeIdentity | undefined;
   /** Returns the recorded incarnation of a peer, if any. */
   known(peer: NodeId): Incarnation | undefined;

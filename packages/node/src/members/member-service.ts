@@ -14,21 +14,14 @@ import {
   SynodError,
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/internal';
-import {
-  ConflictError,
-  changeMembers,
-  type MemberPlan,
-  NotLeaderError,
-  planMember,
-  planRemoval,
-  type Replica,
-  type ReplicaHost,
-} from '@synod/replica';
+import { ConflictError, NotLeaderError, type Replica, type ReplicaHost } from '@synod/replica';
 import type { PeerCalls } from '../peer-calls.js';
 import type { Platform } from '../platform.js';
 import type { Retries } from '../retries.js';
 import type { AddressBook } from './address-book.js';
 import { memberFields, type NodeUrls, parseUrls, readAddress, writeAddress } from './addresses.js';
+import { changeMembers } from './member-change.js';
+import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
 import {
   type ClusterMember,
   type Fields,
@@ -147,7 +140,7 @@ export class MemberService {
     return {
       cluster,
       engine,
-      founders: host.status().founders ?? [],
+      founders: host.status().founders,
       ...(leader === undefined ? {} : { leader }),
       index: membershipIndex,
       members: membership.members.map(({ id, role }) => ({ id, role, ...memberFields(this.#urlsOf(id)) })),
@@ -226,12 +219,11 @@ export class MemberService {
 
   /** Executes a request on the leader. */
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const { replica, host, platform } = this.#parts;
+    const { replica, platform } = this.#parts;
     if (!replica.isLeader) throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);
     if (request.type === 'list') return this.known();
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
-    const { clock, storage } = platform;
-    const endMs = clock.now() + timeoutMs;
+    const endMs = platform.clock.now() + timeoutMs;
     const { membership, membershipIndex = 0 } = replica.status().engine;
     const { ifIndex = membershipIndex } = request;
     if (ifIndex !== membershipIndex)
@@ -240,14 +232,8 @@ export class MemberService {
       );
     const current = await this.#withAddresses(membership);
     const plan = request.type === 'remove' ? planRemoval(current, request.id) : this.#plan(current, request);
-    const waitsFor = await changeMembers(replica, plan, {
-      host,
-      incarnations: storage.incarnations,
-      record: (to, peers) => this.#record(to, peers),
-      membershipIndex,
-      timeoutMs: endMs - clock.now(),
-      clock,
-    });
+    const record = this.#record.bind(this);
+    const waitsFor = await changeMembers(plan, { replica, platform, record, membershipIndex, endMs });
     return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
   }
 

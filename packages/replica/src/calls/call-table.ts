@@ -101,16 +101,9 @@ export class CallTable<Call extends PendingCall> {
     return call;
   }
 
-  /** Removes all calls and returns them in the order in which they were added. */
-  takeAll(): Call[] {
-    const calls = [...this.#calls.values()];
-    for (const stop of this.#listening.values()) stop();
-    this.#listening.clear();
-    this.#calls.clear();
-    this.#dueAt.clear();
-    this.#later.clear();
-    for (const call of calls) this.#ends.left?.(call);
-    return calls;
+  /** Removes all calls, or those that match, and returns them in the order in which they were added. */
+  takeAll(matches: (call: Call) => boolean = () => true): Call[] {
+    return [...this.#calls].flatMap(([id, call]) => (matches(call) ? (this.take(id) ?? []) : []));
   }
 
   /** Advances the time by one tick and rejects the calls whose deadline has passed. */

@@ -17,7 +17,6 @@ interface LeaderCall {
 export class LeaderWatch {
   readonly #id: NodeId;
   readonly #calls: CallTable<LeaderCall>;
-  readonly #waiting = new Set<number>();
   #leader: NodeId | undefined;
 
   constructor(id: NodeId, settings: ReplicaSettings, tickMs: number) {
@@ -42,18 +41,13 @@ export class LeaderWatch {
   changed(leader: NodeId | undefined): void {
     this.#leader = leader;
     if (leader === undefined) return;
-    this.#settle((call) => {
-      if (call.isTransfer && leader === this.#id) return false;
+    for (const call of this.#calls.takeAll(({ isTransfer }) => !isTransfer || leader !== this.#id))
       call.resolve(leader);
-      return true;
-    });
   }
 
   transferRefused(refusal: Refusal): void {
-    this.#settle((call) => {
-      if (call.isTransfer) call.reject(refusalError(refusal));
-      return call.isTransfer;
-    });
+    for (const call of this.#calls.takeAll(({ isTransfer }) => isTransfer))
+      call.reject(refusalError(refusal));
   }
 
   tick(): void {
@@ -61,26 +55,13 @@ export class LeaderWatch {
   }
 
   endAll(error: SynodError): void {
-    this.#waiting.clear();
     for (const { reject } of this.#calls.takeAll()) reject(error);
   }
 
   #wait(what: string, isTransfer: boolean, options: CallOptions, begin: () => void): Promise<NodeId> {
     return new Promise((resolve, reject) => {
-      const id = this.#calls.add({ what, isTransfer, resolve, reject }, options);
-      if (id === undefined) return;
-      this.#waiting.add(id);
-      begin();
+      if (this.#calls.add({ what, isTransfer, resolve, reject }, options) !== undefined) begin();
     });
-  }
-
-  #settle(settled: (call: LeaderCall) => boolean): void {
-    for (const id of this.#waiting) {
-      const call = this.#calls.get(id);
-      if (call !== undefined && !settled(call)) continue;
-      this.#waiting.delete(id);
-      this.#calls.take(id);
-    }
   }
 }
 

@@ -34,7 +34,6 @@ import {
 import type { Applied, CallOptions, ChangeOptions, ProposeOptions } from '../group/replica.js';
 import { hasSpaceFor } from '../host/disk-space-watch.js';
 import type { ReplicaSettings } from '../limits.js';
-import { copyMembership } from '../members/member-plan.js';
 import { type CallEnd, CallTable } from './call-table.js';
 
 /** Once a batch has this many commands, further commands are copied into a shared buffer. */
@@ -292,4 +291,10 @@ function membershipError(target: Membership): SynodError | undefined {
     if (isSynodError(error)) return error;
     throw error;
   }
+}
+
+/** Returns a deep copy, so that a caller cannot change the group by modifying a membership that it passed or received. */
+export function copyMembership(membership: Membership): Membership {
+  const members = membership.members.map((member) => ({ ...member }));
+  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters] };
 }

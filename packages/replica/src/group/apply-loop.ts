@@ -16,20 +16,13 @@ import {
   type Term,
 } from '@synod/core';
 import { type CheckedStateMachine, invariant } from '@synod/core/internal';
-import type { Proposals } from '../calls/proposals.js';
-import type { ReplicaSettings, SnapshotInterval } from '../limits.js';
-import { copyMembership } from '../members/member-plan.js';
+import { copyMembership, type Proposals } from '../calls/proposals.js';
+import type { ReplicaSettings } from '../limits.js';
 import type { ReplicaStatus } from './replica.js';
 
 type ApplyItem =
   | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
   | { readonly type: 'install'; readonly meta: SnapshotMeta };
-
-/** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
-const cheapSnapshotBytes = 8 * 1024 * 1024;
-
-/** Estimated memory of a log entry without its command, in bytes. */
-const entryOverheadBytes = 256;
 
 /** Callbacks from the apply loop into the replica. */
 export interface ApplyHooks {
@@ -38,8 +31,6 @@ export interface ApplyHooks {
    * metadata.
    */
   readonly restore: (meta: SnapshotMeta) => Promise<SnapshotMeta>;
-  /** Returns the size in bytes of the last snapshot that was taken or restored. */
-  readonly snapshotBytes: () => number;
   /** Called before each command is applied. */
   readonly beforeCommand: (index: LogIndex, command: Uint8Array) => void;
   /** Called after the entries `from` to `to` have been applied. */
@@ -82,13 +73,8 @@ export class ApplyLoop<Result> {
   #membership: Membership;
   /** Number of processed entries, including those without a command. */
   entries = 0;
-  /** Number of entries applied since the last snapshot. */
-  #entriesSinceSnapshot = 0;
-  /** Bytes of commands since the last snapshot. */
-  #bytesSinceSnapshot = 0;
-  /** Values of `#entriesSinceSnapshot` and `#bytesSinceSnapshot` when the current snapshot was started. */
-  #entriesInSnapshot = 0;
-  #bytesInSnapshot = 0;
+  /** Number of entries that were applied or skipped here, and the bytes of their data. */
+  readonly total = { entries: 0, bytes: 0 };
 
   constructor(
     machine: CheckedStateMachine<Result>,
@@ -130,52 +116,6 @@ export class ApplyLoop<Result> {
   /** Whether the state machine is being restored from a snapshot. */
   get isRestoring(): boolean {
     return this.#restoring !== undefined;
-  }
-
-  /**
-   * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
-   *
-   * @param interval - Number of entries and bytes between two snapshots.
-   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
-   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
-   */
-  isSnapshotDue(
-    { snapshotEveryEntries: entries, snapshotEveryBytes: bytes }: Required<SnapshotInterval>,
-    times = 1,
-  ): boolean {
-    // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
-    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
-    const logBytes = this.#bytesSinceSnapshot + this.#entriesSinceSnapshot * entryOverheadBytes;
-    if (2 * logBytes < Math.min(times, 2) * (this.#hooks.snapshotBytes() - cheapSnapshotBytes)) return false;
-    return this.#entriesSinceSnapshot >= times * entries || this.#bytesSinceSnapshot >= times * bytes;
-  }
-
-  /**
-   * Returns the bytes of the commands that the stored snapshot does not cover.
-   *
-   * @param isTaking - Whether the most recently started snapshot is still being written.
-   */
-  uncoveredBytes(isTaking: boolean): number {
-    return this.#bytesSinceSnapshot + (isTaking ? this.#bytesInSnapshot : 0);
-  }
-
-  /** Records that a snapshot of the current state has been started. */
-  snapshotBegun(): void {
-    this.#entriesInSnapshot = this.#entriesSinceSnapshot;
-    this.#bytesInSnapshot = this.#bytesSinceSnapshot;
-    this.#entriesSinceSnapshot = 0;
-    this.#bytesSinceSnapshot = 0;
-  }
-
-  /**
-   * Records that the most recently started snapshot was not stored. The entries that it would have covered count
-   * towards the next snapshot.
-   */
-  snapshotNotStored(): void {
-    this.#entriesSinceSnapshot += this.#entriesInSnapshot;
-    this.#bytesSinceSnapshot += this.#bytesInSnapshot;
-    this.#entriesInSnapshot = 0;
-    this.#bytesInSnapshot = 0;
   }
 
   /** Returns whether the entry at an index was applied here individually, and not as part of a restored snapshot. */
@@ -263,8 +203,8 @@ export class ApplyLoop<Result> {
       this.#proposals.coveredBySnapshot(entry);
       return;
     }
-    this.#entriesSinceSnapshot++;
-    this.#bytesSinceSnapshot += entry.data.length;
+    this.total.entries++;
+    this.total.bytes += entry.data.length;
     if (this.#skip?.index === entry.index) {
       this.#skip = undefined;
       this.#proposals.commandSkipped(entry);
@@ -310,8 +250,6 @@ export class ApplyLoop<Result> {
         this.#restoredIndex = restored.index;
         this.#term = restored.term;
         this.#membership = restored.membership;
-        this.#entriesSinceSnapshot = 0;
-        this.#bytesSinceSnapshot = 0;
         this.#hooks.applied(from, meta.index);
         this.#hooks.resumed();
       },

@@ -8,7 +8,6 @@ import {
   type Defer,
   type Effects,
   type EngineMessage,
-  type EngineTiming,
   type GroupId,
   type GroupIdentity,
   type GroupStorage,
@@ -23,9 +22,9 @@ import {
   type Transport,
   votersOf,
 } from '@synod/core';
-import { type CheckedStateMachine, describeValue } from '@synod/core/internal';
+import { type CheckedStateMachine, deferred, describeValue } from '@synod/core/internal';
 import { LeaderWatch } from '../calls/leader-watch.js';
-import { Proposals } from '../calls/proposals.js';
+import { copyMembership, Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';
 import {
   ClosedError,
@@ -38,9 +37,8 @@ import type { EventStream, HostEventListener, RuntimeEvent } from '../events.js'
 import type { StateMessage } from '../host/host-payload.js';
 import type { Marks } from '../host/marks.js';
 import type { ReplicaSettings } from '../limits.js';
-import { copyMembership } from '../members/member-plan.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
-import { type SendRate, SnapshotSender } from '../snapshots/snapshot-sender.js';
+import { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import type { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import { type ApplyHooks, ApplyLoop } from './apply-loop.js';
@@ -88,7 +86,6 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly snapshotEveryBytes: number;
   readonly clock: Clock;
   readonly writers: PayloadWriters;
-  readonly rate: SendRate;
   readonly defer: Defer;
   readonly tickMs: number;
   /**
@@ -105,14 +102,12 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly dataLost: (reason: string) => void;
   /** Sends a state comparison message to the replica on another node. */
   readonly sendState: (to: NodeId, message: StateMessage) => void;
-  /** Called when the replica stops taking part. */
-  readonly ended: () => void;
   /** Called when the replica is closed. */
   readonly closed: () => void;
 }
 
 /** The current members, and the index of the entry that contains them. */
-export interface CurrentMembership {
+interface CurrentMembership {
   readonly membership: Membership;
   readonly index: LogIndex;
 }
@@ -123,9 +118,6 @@ export interface CurrentMembership {
  */
 const overdueFactorMax = 10;
 
-/** Factor on the estimated size of the next snapshot, for commands that were accepted but are not applied yet. */
-const snapshotMargin = 9 / 8;
-
 /** Interval in ticks at which a diverged leader retries transferring its leadership. */
 const transferRetryTicks = 20;
 
@@ -133,7 +125,8 @@ const transferRetryTicks = 20;
 export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result> {
   readonly id: NodeId;
   readonly group: GroupId;
-  readonly failed: Promise<never>;
+  readonly #failed = deferred<never>();
+  readonly failed = this.#failed.promise;
   readonly #parts: GroupParts<Message, Result>;
   readonly #driver: EngineDriver<Message>;
   readonly #outbox: PeerOutbox<Message>;
@@ -157,18 +150,15 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #isAdmitted = false;
   #ticksToWait: number;
   #failure: ReplicaFailedError | undefined;
-  #rejectFailed: (error: ReplicaFailedError) => void = () => undefined;
   #closing: Promise<void> | undefined;
 
   constructor(parts: GroupParts<Message, Result>) {
-    const { id, group, engine, codec, settings, tickMs, transport, snapshots, stateMachine, clock } = parts;
+    const { id, group, engine, settings, tickMs, snapshots, stateMachine, clock } = parts;
     this.#parts = parts;
     this.#ticksToWait = parts.ticksToWait;
     this.#recoveredIndex = snapshots.newestIndex;
     this.id = id;
     this.group = group;
-    this.failed = new Promise((_, reject) => (this.#rejectFailed = reject));
-    this.failed.catch(() => undefined);
     const emit = (event: RuntimeEvent) => parts.events.emit(group, event);
     const failed = (cause: unknown) => this.#fail('replica', cause);
     this.#proposals = new Proposals(settings, tickMs, parts.space);
@@ -177,9 +167,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     const status = engine.status();
     this.#currentMembership = { membership: status.membership, index: status.membershipIndex ?? 0 };
     this.#leader.changed(status.leader);
-    this.#outbox = new PeerOutbox(group, codec, transport, settings.payloadBytesGoal, parts.writers, (peer) =>
-      this.#driver.unreachable(peer),
-    );
+    this.#outbox = new PeerOutbox({ dropped: (peer) => this.#driver.unreachable(peer), ...parts });
     this.#driver = new EngineDriver({ outbox: this.#outbox, hooks: this.#turnHooks(), ...parts });
     this.#check = new StateCheck({
       id,
@@ -205,19 +193,16 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       hasDigest: parts.digest !== undefined,
       failed,
     });
-    this.#taker = new SnapshotTaker(stateMachine, snapshots, clock, {
-      emit,
-      begun: () => this.#applyLoop.snapshotBegun(),
-      notStored: () => this.#applyLoop.snapshotNotStored(),
-      saved: (meta) => this.#snapshotSaved(meta),
-      failed,
-    });
-    this.#sender = new SnapshotSender(group, codec, transport, snapshots, settings, parts.rate, {
+    const saved = (meta: SnapshotMeta) => this.#snapshotSaved(meta);
+    this.#taker = new SnapshotTaker({ applyLoop: this.#applyLoop, emit, saved, failed, ...parts });
+    this.#sender = new SnapshotSender({
       emit,
       ended: (peer, delivered) => this.#driver.step({ type: 'snapshotSent', peer, delivered }),
+      ...parts,
     });
-    this.#receiver = new SnapshotReceiver(group, transport, snapshots, settings, {
+    this.#receiver = new SnapshotReceiver({
       emit,
+      ...parts,
       durable: (message) => this.#driver.step({ type: 'receive', message }),
       failed,
       appliedIndex: () => this.#applyLoop.index,
@@ -248,7 +233,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
 
   propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
     const { failure } = this.#taker;
-    const isDue = failure !== undefined && this.#applyLoop.isSnapshotDue(this.#parts, overdueFactorMax);
+    const isDue = failure !== undefined && this.#taker.isDue(overdueFactorMax);
     // On a full disk, snapshots may keep failing until the state shrinks. Commands that free space are therefore still
     // accepted. The storage's reserved disk space limits how many of them can be written.
     if (isDue && !(options?.freesSpace === true && this.#parts.space?.isFull === true)) {
@@ -308,27 +293,11 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     await this.#taker.idle();
   }
 
-  retime(timing: EngineTiming): void {
-    // The engine is called directly and not through the driver, because an invalid value is an error of the caller and
-    // not a failure of the engine.
-    this.#parts.engine.step({ type: 'retime', timing });
-  }
-
   status(): ReplicaStatus {
     const engine = this.#parts.engine.status();
     return {
       state: this.#state,
-      explanation: explain(engine.explanation, {
-        space: this.#parts.space,
-        admissionGap: () => this.#gap(),
-        state: this.#state,
-        failure: this.#failure,
-        diverged: this.#diverged,
-        isRestoring: this.#applyLoop.isRestoring,
-        tooLarge: this.#receiver.tooLarge,
-        skipWaitsFor: this.#skips.waitsFor,
-        snapshotFailure: this.#taker.failure,
-      }),
+      explanation: this.#explain(engine.explanation),
       engine: { ...engine, membership: copyMembership(engine.membership) },
       ...this.#applyLoop.progress,
       diverged: this.#diverged !== undefined,
@@ -387,6 +356,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
 
   /** Advances the time by one tick. */
   tick(): void {
+    if (this.#state === 'failed' || this.#state === 'closed') return;
     this.#proposals.tick();
     this.#reads.tick();
     this.#leader.tick();
@@ -402,12 +372,9 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#driver.tick();
   }
 
-  /** Assumes that the state has grown by the size of all commands since the last snapshot. */
+  /** Estimated disk space that the next snapshot still needs, in bytes. */
   get snapshotBytesNeeded(): number {
-    const { lastBytes, writtenBytes } = this.#taker;
-    const bytes = lastBytes + this.#applyLoop.uncoveredBytes(writtenBytes !== undefined);
-    // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
-    return snapshotMargin * bytes - (this.#parts.space?.isFull === true ? 0 : (writtenBytes ?? 0));
+    return this.#taker.bytesNeeded(this.#parts.space?.isFull === true);
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
@@ -415,7 +382,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (this.#state !== 'running' || this.#diverged !== undefined) return;
     const { state } = this.#applyLoop;
     const { snapshot, firstIndex } = this.#parts.engine.status();
-    if (snapshot.index !== state.index) this.#taker.takeNewest(this.#applyLoop);
+    if (snapshot.index !== state.index) this.#taker.take();
     else if (firstIndex <= state.index) this.#snapshotSaved(state);
   }
 
@@ -424,7 +391,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
    * failed snapshot was only an attempt to free space. It is not retried, so its failure would stay in the status.
    */
   spaceAvailable(): void {
-    if (!this.#applyLoop.isSnapshotDue(this.#parts)) this.#taker.failure = undefined;
+    if (!this.#taker.isDue()) this.#taker.failure = undefined;
     // A snapshot that was started on the full disk may still fail.
     this.#taker.afterCurrent(() => this.spaceAvailable());
   }
@@ -446,15 +413,9 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     if (this.#state === 'failed' || this.#state === 'closed') return;
     this.#state = 'failed';
     this.#failure = error;
-    this.#driver.stop();
-    this.#applyLoop.stop();
-    this.#endCalls(error);
-    this.#sender.stop();
-    void this.#receiver.stop();
-    void this.#taker.abandon('the replica stopped');
+    void this.#stop(error, 'the replica stopped');
     this.#parts.events.emit(this.group, { type: 'failed', reason: error.reason, cause: error.cause });
-    this.#parts.ended();
-    this.#rejectFailed(error);
+    this.#failed.reject(error);
   }
 
   /** Accepts a call, or rejects it if this replica is not running or has diverged. */
@@ -468,7 +429,6 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   #applyHooks(): ApplyHooks {
     return {
       restore: (meta) => this.#restore(meta),
-      snapshotBytes: () => this.#taker.lastBytes,
       beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
       applied: (from, to) => this.#applied(from, to),
       skipAt: (index) => this.#skips.termAt(index),
@@ -520,8 +480,12 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       else if (event.type === 'membershipChanged') this.#currentMembership = event;
       else if (event.type === 'dataLossFound' && event.isMisconfigured !== true)
         this.#parts.dataLost(event.reason);
-      else if (event.type === 'snapshotWanted' && this.#diverged === undefined)
-        this.#taker.takeThrough(event.index, this.#applyLoop);
+      else if (
+        event.type === 'snapshotWanted' &&
+        this.#diverged === undefined &&
+        this.#applyLoop.index >= event.index
+      )
+        this.#taker.take();
       this.#parts.events.emit(this.group, event);
     }
     for (const refusal of refused) {
@@ -618,8 +582,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   }
 
   #snapshotIfDue(): void {
-    if (this.#diverged === undefined && this.#applyLoop.isSnapshotDue(this.#parts))
-      this.#taker.takeNewest(this.#applyLoop);
+    if (this.#diverged === undefined && this.#taker.isDue()) this.#taker.take();
   }
 
   #refusal() {
@@ -646,57 +609,35 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#parts.stopped(what, error);
   }
 
-  #endCalls(error: ClosedError | ReplicaFailedError): void {
+  /** Stops all components and ends all calls. Resolves when the snapshots in progress have left the storage. */
+  #stop(error: ClosedError | ReplicaFailedError, reason: string): Promise<unknown> {
+    this.#driver.stop();
+    this.#applyLoop.stop();
     for (const calls of [this.#proposals, this.#reads, this.#leader]) calls.endAll(error);
+    this.#sender.stop();
+    return Promise.all([this.#receiver.stop(), this.#taker.abandon(reason)]);
   }
 
   async #close(): Promise<void> {
     const wasFailed = this.#state === 'failed';
     this.#state = 'closed';
-    this.#parts.ended();
-    this.#driver.stop();
-    this.#applyLoop.stop();
-    this.#endCalls(new ClosedError(`replica of group ${this.group}`));
-    this.#sender.stop();
-    await Promise.all([
-      this.#receiver.stop(),
-      this.#taker.abandon('the replica is closed'),
-      this.#driver.idle(),
-    ]);
+    await this.#stop(new ClosedError(`replica of group ${this.group}`), 'the replica is closed');
+    await this.#driver.idle();
     if (!wasFailed) this.#parts.events.emit(this.group, { type: 'closed' });
     this.#parts.closed();
   }
-}
 
-/** The replica state that the explanation uses, in addition to the engine's status. */
-interface ReplicaSituation {
-  readonly state: ReplicaState;
-  readonly failure: Error | undefined;
-  readonly diverged: Error | undefined;
-  readonly admissionGap: () => string;
-  readonly space: StorageSpace | undefined;
-  readonly isRestoring: boolean;
-  /** Why this node refused a snapshot that it needs. */
-  readonly tooLarge: string | undefined;
-  /** Reason why a command is not skipped yet. */
-  readonly skipWaitsFor: string | undefined;
-  /** Reason why the latest snapshot failed. */
-  readonly snapshotFailure: string | undefined;
-}
-
-/** Explains what a replica is doing or waiting for. `ofEngine` is the engine's own explanation. */
-function explain(ofEngine: string, situation: ReplicaSituation): string {
-  const { state, failure, diverged, admissionGap, space, isRestoring, tooLarge } = situation;
-  const { snapshotFailure, skipWaitsFor } = situation;
-  if (failure !== undefined) return failure.message;
-  if (state === 'closed') return 'the replica is closed';
-  if (state === 'waitingForAdmission') return admissionGap();
-  if (diverged !== undefined) return diverged.message;
-  if (space?.isFull === true)
-    return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
-  if (isRestoring) return 'the state machine is being restored from a snapshot';
-  if (skipWaitsFor !== undefined) return skipWaitsFor;
-  if (snapshotFailure !== undefined)
-    return `the log grows because the last snapshot failed: ${snapshotFailure}; ${ofEngine}`;
-  return tooLarge === undefined ? ofEngine : `${tooLarge}; ${ofEngine}`;
+  /** Explains what this replica is doing or waiting for. `ofEngine` is the engine's own explanation. */
+  #explain(ofEngine: string): string {
+    if (this.#failure !== undefined) return this.#failure.message;
+    if (this.#state === 'closed') return 'the replica is closed';
+    if (this.#state === 'waitingForAdmission') return this.#gap();
+    if (this.#diverged !== undefined) return this.#diverged.message;
+    if (this.#parts.space?.isFull === true)
+      return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
+    if (this.#applyLoop.isRestoring) return 'the state machine is being restored from a snapshot';
+    const { failure } = this.#taker;
+    const grows = failure === undefined ? '' : `the log grows because the last snapshot failed: ${failure}; `;
+    return this.#skips.waitsFor ?? grows + ofEngine;
+  }
 }

@@ -10,18 +10,11 @@ import {
   type StorageSpace,
 } from '@synod/core';
 import { hasSpaceFor } from '../host/disk-space-watch.js';
+import { readSnapshotMessage, type SnapshotFields } from '../snapshots/snapshot-messages.js';
 import type { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
 import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import type { EngineDriver } from './engine-driver.js';
-import {
-  payloadKinds,
-  readSnapshotBegin,
-  readSnapshotChunk,
-  readSnapshotProgress,
-  readSnapshotRestart,
-  readSnapshotResume,
-  readSnapshotSeal,
-} from './payload.js';
+import { payloadKinds } from './payload.js';
 import type { SkipAgreement } from './skip-agreement.js';
 
 /** Components to which an intake passes payloads. */
@@ -68,20 +61,12 @@ export class PayloadIntake<Message extends EngineMessage> {
   }
 
   #decode(from: NodeId, payload: Uint8Array): void {
-    const { receiver, sender, skips } = this.#parts;
+    const { skips } = this.#parts;
     const kind = payload[0];
     if (kind === payloadKinds.messages) return this.#decodeMessages(from, payload);
-    if (kind === payloadKinds.snapshotBegin) return this.#decodeOffer(from, payload);
-    const reader = new ByteReader(payload);
-    reader.u8();
-    if (kind === payloadKinds.snapshotChunk) return receiver.chunk(from, readSnapshotChunk(reader));
-    if (kind === payloadKinds.snapshotProgress) return sender.progress(from, readSnapshotProgress(reader));
-    if (kind === payloadKinds.snapshotResume) return sender.resume(from, readSnapshotResume(reader));
-    if (kind === payloadKinds.snapshotRestart) return receiver.restart(from, readSnapshotRestart(reader));
-    if (kind === payloadKinds.snapshotSeal) return receiver.seal(from, readSnapshotSeal(reader));
-    if (kind === payloadKinds.skipQuestion) return skips.question(from, reader);
-    if (kind === payloadKinds.skipAnswer) return skips.answer(from, reader);
-    this.#drop(from, `payload of unknown kind ${kind}`);
+    if (kind === payloadKinds.skipQuestion) return skips.question(from, new ByteReader(payload.subarray(1)));
+    if (kind === payloadKinds.skipAnswer) return skips.answer(from, new ByteReader(payload.subarray(1)));
+    this.#decodeTransfer(from, new ByteReader(payload));
   }
 
   #decodeMessages(from: NodeId, payload: Uint8Array): void {
@@ -105,11 +90,22 @@ export class PayloadIntake<Message extends EngineMessage> {
     }
   }
 
-  #decodeOffer(from: NodeId, payload: Uint8Array): void {
+  #decodeTransfer(from: NodeId, reader: ByteReader): void {
+    const { receiver, sender } = this.#parts;
+    const message = readSnapshotMessage(reader);
+    if (message.type === 'snapshotBegin')
+      return this.#decodeOffer(from, message, reader.raw(reader.remaining));
+    reader.end();
+    if (message.type === 'snapshotChunk') receiver.chunk(from, message);
+    else if (message.type === 'snapshotSeal') receiver.seal(from, message);
+    else if (message.type === 'snapshotRestart') receiver.restart(from, message.transfer);
+    else if (message.type === 'snapshotResume') sender.resume(from, message);
+    else sender.progress(from, message);
+  }
+
+  #decodeOffer(from: NodeId, begin: SnapshotFields<'snapshotBegin'>, offer: Uint8Array): void {
     const { codec, id, receiver } = this.#parts;
-    const reader = new ByteReader(new Uint8Array(payload));
-    reader.u8();
-    const begin = readSnapshotBegin(reader);
+    const reader = new ByteReader(new Uint8Array(offer));
     const message = codec.decode(reader, from, id);
     reader.end();
     const meta = codec.offeredSnapshot(message);

@@ -4,7 +4,6 @@ import type {
   EngineMessage,
   EngineStart,
   EngineStatus,
-  EngineTiming,
   GroupId,
   LogIndex,
   LogPosition,
@@ -362,16 +361,6 @@ export interface Replica<Result> {
    */
   takeSnapshot(): Promise<void>;
 
-  /**
-   * Changes the timing of the protocol until the replica is closed. Make the same change on all nodes. The length of a
-   * tick is not affected.
-   *
-   * @param timing - New values, in ticks.
-   * @throws InvalidArgumentError for values that are out of range or that leases do not allow. Nothing has changed
-   * then.
-   */
-  retime(timing: EngineTiming): void;
-
   /** Returns the state of this replica and its engine. */
   status(): ReplicaStatus;
 
@@ -389,7 +378,7 @@ export interface Replica<Result> {
   /**
    * Stops the replica: refuses calls that were not passed to the engine, waits for the saves in flight, and ends all
    * other calls with {@link OutcomeUnknownError} or {@link ClosedError}. The host and its other groups continue.
-   * Afterwards `openGroup` can open the group again, so the host keeps its log in memory.
+   * A write-ahead log recovers each group only once, so opening the group again needs a new host.
    */
   close(): Promise<void>;
 }

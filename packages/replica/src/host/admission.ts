@@ -69,20 +69,20 @@ export class Admission {
   readonly #id: NodeId;
   #others: ReadonlySet<NodeId> = new Set();
   #acceptancesNeeded = 0;
-  /** Index of the membership entry from which the voters were taken; negative while the voters are unknown. */
+  /** Index of the membership entry from which the voters were taken. */
   #votersIndex = -1;
   readonly #acceptances = new Set<NodeId>();
   readonly #refusals = new Map<NodeId, HelloRefusal>();
   #admitted: boolean;
 
   /**
-   * @param voters - The founding voters of the cluster; `undefined` while this node has not learned them.
+   * @param voters - The founding voters of the cluster.
    * @param admitted - Whether this node's storage records that it was admitted before.
    */
-  constructor(id: NodeId, voters: readonly NodeId[] | undefined, admitted: boolean) {
+  constructor(id: NodeId, voters: readonly NodeId[], admitted: boolean) {
     this.#id = id;
     this.#admitted = admitted;
-    if (voters !== undefined) this.votersAre(voters, 0);
+    this.votersAre(voters, 0);
   }
 
   /** Number of other voters that must accept this node before it takes part for the first time. */
@@ -112,7 +112,7 @@ export class Admission {
 
   /** Whether enough peers have accepted this node for it to be admitted. */
   get hasEnoughAcceptances(): boolean {
-    return this.#votersIndex >= 0 && this.acceptances >= this.acceptancesNeeded;
+    return this.acceptances >= this.acceptancesNeeded;
   }
 
   /** Number of voters that are known to have recorded this node's incarnation. */

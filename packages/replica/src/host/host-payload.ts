@@ -57,7 +57,7 @@ export type HostMessage =
       readonly version: number;
       /** Number that identifies the process, to detect two processes of one node. */
       readonly process: number;
-      /** The founding voters of its cluster; empty while the node has not learned them. */
+      /** The founding voters of its cluster. */
       readonly founders: readonly NodeId[];
       /** The current voters as far as the node knows, and the index of the entry that contains them. */
       readonly voters: readonly NodeId[];

@@ -22,8 +22,7 @@ export interface HostOptions {
   /**
    * The founding voters of the cluster. They must always be the same on every node, including nodes that join later;
    * their order does not matter. They are recorded when the node is admitted and compared at each later start, so this
-   * option cannot change the members. Use {@link Replica.changeMembership} for that. Omit this option for nodes that
-   * join a cluster. The recorded voters are then used, and a new node learns them from the first peer that it reaches.
+   * option cannot change the members. Use {@link Replica.changeMembership} for that. Default: the recorded voters.
    */
   readonly membershipIds?: readonly NodeId[];
   /** Durable storage. Closing the host also closes the storage. */
@@ -39,12 +38,6 @@ export interface HostOptions {
   readonly defer?: Defer;
   /** Length of a tick in milliseconds. Must be the same on all nodes if leases are enabled. Default 50. */
   readonly tickMs?: number;
-  /**
-   * Maximum rate at which this node sends snapshots, in bytes per second, for all groups and peers together. The limit
-   * keeps a lagging peer from slowing down the others. Chunks are sent whole, so the rate can be exceeded for the
-   * duration of one chunk. Default: limited only by the transport and the peers.
-   */
-  readonly snapshotBytesPerSecond?: number;
   /**
    * Minimum time from the first start until this node takes part, in milliseconds. Founders on wiped disks cannot tell
    * that their cluster exists and has grown, so its members need this time to reach them. Default 0.
@@ -81,8 +74,8 @@ export interface HostStatus {
   readonly state: 'running' | 'failed' | 'closed';
   /** Admission state. */
   readonly admission: AdmissionStatus;
-  /** The founding voters of the cluster; `undefined` while a joining node has not learned them. */
-  readonly founders: readonly NodeId[] | undefined;
+  /** The founding voters of the cluster. */
+  readonly founders: readonly NodeId[];
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];
   /** Peers with an open connection. */
@@ -95,11 +88,6 @@ export interface HostStatus {
 export interface ReplicaHost {
   /** This node. */
   readonly id: NodeId;
-  /**
-   * Resolves to the founding voters of the cluster. It resolves immediately, unless the node must first learn them from
-   * a peer. Groups can be opened once it has resolved.
-   */
-  readonly founders: Promise<readonly NodeId[]>;
   /**
    * Resolves when this node is admitted to take part in consensus. Rejects with the reason if the node can never be
    * admitted.
@@ -119,7 +107,6 @@ export interface ReplicaHost {
    * @throws InvalidArgumentError when the group is open already or an option is out of range.
    * @throws {@link IdentityMismatchError} when another engine wrote the group's log.
    * @throws {@link SkipTooLateError} when the stored snapshot already covers a command that was added to `skipCommands`.
-   * @throws {@link NotAdmittedError} before {@link ReplicaHost.founders} has resolved.
    * @throws {@link ClosedError} or {@link ReplicaFailedError} when the host is closed or failed.
    */
   openGroup<Message extends EngineMessage, Result>(options: GroupOptions<Message, Result>): Replica<Result>;

@@ -13,7 +13,7 @@ function identitiesOver(transport: Transport) {
     id: 'n1',
     process: 1,
     transport,
-    founders: () => founders,
+    founders,
     voters: () => ({ ids: founders, index: 0 }),
     introduced: () => undefined,
     matched: (peer) => matched.push(peer),

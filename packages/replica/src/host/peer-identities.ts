@@ -55,8 +55,8 @@ export interface PeerIdentitiesParts {
   /** Number that identifies this process among the processes of the node. */
   readonly process: number;
   readonly transport: Transport;
-  /** Returns the founding voters of the cluster; `undefined` while this node has not learned them. */
-  readonly founders: () => readonly NodeId[] | undefined;
+  /** The founding voters of the cluster. */
+  readonly founders: readonly NodeId[];
   /** Returns the current voters as far as known here, and the index of the entry that contains them. */
   readonly voters: () => { readonly ids: readonly NodeId[]; readonly index: number };
   /** Returns the highest write count that a peer has reported. */
@@ -178,11 +178,6 @@ export class PeerIdentities {
     for (const peer of this.#peers.values()) peer.agreed.delete(group);
   }
 
-  /** Sends the introduction again, because the founding members have become known or the voters have changed. */
-  sendIdentityAgain(): void {
-    for (const [id, peer] of this.#peers) if (peer.isUp) this.#sendIdentity(id);
-  }
-
   /** Advances the time by one tick. */
   tick(): void {
     if (++this.#ticks % askTicks !== 0) return;
@@ -216,17 +211,16 @@ export class PeerIdentities {
   #sendIdentity(to: NodeId): void {
     const { process, founders, voters: currentVoters, transport } = this.#parts;
     const { payloadBytesMax } = transport;
-    const own = founders() ?? [];
     // A list of founding members that is too long for this message does not fit into a log entry either, so `openGroup`
     // fails and reports the reason.
-    if (!idsFit(own, payloadBytesMax)) return;
+    if (!idsFit(founders, payloadBytesMax)) return;
     const { ids, index } = currentVoters();
     // Omit the current voters if they do not fit. Only a joining node needs them, and it can learn them from another
     // peer or from the log.
     const voters = idsFit(ids, payloadBytesMax) ? ids : [];
     const seen = this.#parts.seen?.(to);
     const messages: HostMessage[] = [
-      { type: 'node', version: hostVersion, process, founders: own, voters, index, seen },
+      { type: 'node', version: hostVersion, process, founders, voters, index, seen },
     ];
     const groupsOf = new Map<SharedSettings, GroupId[]>();
     for (const [group, settings] of this.#own) {
@@ -255,9 +249,8 @@ export class PeerIdentities {
   }
 
   #foundersProblem(id: NodeId, theirs: readonly NodeId[]): string | undefined {
-    const own = this.#parts.founders();
-    // A joining node does not know the founding members yet: it adopts the list that the first peer sends.
-    if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;
+    const own = this.#parts.founders;
+    if (own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#parts.id} are ` +
       `${own.join(', ')}: they belong to two clusters, even if both have the same name. Restart ` +

@@ -17,7 +17,6 @@ import {
   isSynodError,
   type LogIndex,
   type LogPosition,
-  type Membership,
   type NodeId,
   type NodeIdentity,
   type NodeStorage,
@@ -29,6 +28,7 @@ import {
 } from '@synod/core';
 import {
   CheckedStateMachine,
+  deferred,
   parseArray,
   parseFunction,
   parseFunctions,
@@ -42,17 +42,15 @@ import {
   DataLostError,
   IdentityMismatchError,
   IncarnationLostError,
-  NotAdmittedError,
   ReplicaFailedError,
 } from '../errors.js';
 import { EventStream, type HostEventListener, type RuntimeEvent } from '../events.js';
-import { type CurrentMembership, GroupReplica } from '../group/group-replica.js';
-import { PayloadWriters } from '../group/payload.js';
+import { GroupReplica } from '../group/group-replica.js';
+import type { PayloadWriters } from '../group/payload.js';
 import type { GroupOptions, Replica } from '../group/replica.js';
 import { recordSkips } from '../group/skip-agreement.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from '../limits.js';
 import { sharedTurns, systemClock, systemDefer, Ticker } from '../scheduling.js';
-import { SendRate } from '../snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
 import { type DiskSpaceUser, DiskSpaceWatch } from './disk-space-watch.js';
@@ -72,11 +70,9 @@ import {
   hostGroup,
   readHostMessages,
   type SharedSettings,
-  type StateMessage,
 } from './host-payload.js';
 import { Marks } from './marks.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
-import { ReopenableStorage } from './reopenable-storage.js';
 import { WriteCounts } from './write-counts.js';
 
 /**
@@ -103,17 +99,11 @@ export async function openReplicaHost(options: HostOptions): Promise<ReplicaHost
 }
 
 /** Methods that the host calls on a replica, independent of its engine and state machine. */
-interface HostedReplica extends DiskSpaceUser {
-  /** The current members, and the index of the entry that contains them. */
-  readonly currentMembership: CurrentMembership;
-  start(): void;
-  tick(): void;
-  receive(from: NodeId, payload: Uint8Array): void;
-  receiveState(from: NodeId, message: StateMessage): void;
-  peerDown(peer: NodeId): void;
-  failWith(error: ReplicaFailedError): void;
-  close(): Promise<void>;
-}
+type HostedReplica = DiskSpaceUser &
+  Pick<
+    GroupReplica<EngineMessage, unknown>,
+    'currentMembership' | 'start' | 'tick' | 'receive' | 'receiveState' | 'peerDown' | 'failWith' | 'close'
+  >;
 
 /** Voters, and the index of the entry that contains them. */
 interface Voters {
@@ -123,13 +113,13 @@ interface Voters {
 
 class Host implements ReplicaHost, TransportHandler {
   readonly id: NodeId;
-  readonly admitted: Promise<void>;
-  readonly failed: Promise<never>;
-  readonly founders: Promise<readonly NodeId[]>;
+  readonly #admitted = deferred();
+  readonly admitted = this.#admitted.promise;
+  readonly #failed = deferred<never>();
+  readonly failed = this.#failed.promise;
   readonly #storage: NodeStorage;
   readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #defer: Defer;
   readonly #tickMs: number;
   readonly #seed: number | string;
   readonly #events: EventStream;
@@ -141,15 +131,12 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
   readonly #groups = new Map<GroupId, HostedReplica>();
-  /** Groups that get ticks: those that have neither failed nor begun to close. */
-  readonly #ticking = new Set<HostedReplica>();
-  readonly #writers = new PayloadWriters();
+  readonly #writers: PayloadWriters = new Map();
   readonly #outbox: HostOutbox;
-  readonly #rate: SendRate;
   readonly #diskSpaceWatch: DiskSpaceWatch;
+  readonly #defer: Defer;
   readonly #turns: Defer;
-  /** Identity and founding members; `undefined` while a joining node has not learned them. */
-  #founding: { readonly identity: NodeIdentity; readonly membership: Membership } | undefined;
+  readonly #identity: NodeIdentity;
   readonly #identities: PeerIdentities;
   /** Settings of open groups. Groups with equal settings share one object. */
   readonly #settings = new Map<string, SharedSettings>();
@@ -161,17 +148,11 @@ class Host implements ReplicaHost, TransportHandler {
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
   #reportedVoters: Voters = { ids: [], index: 0 };
   #state: HostStatus['state'] = 'running';
-  readonly #groupStorages = new Map<GroupId, ReopenableStorage>();
   #failure: SynodError | undefined;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
   #loss: SynodError | undefined;
   #isAdmitting = false;
   #closing: Promise<void> | undefined;
-  #resolveAdmitted: () => void = () => undefined;
-  #rejectAdmitted: (error: SynodError) => void = () => undefined;
-  #rejectFailed: (error: SynodError) => void = () => undefined;
-  #resolveFounders: (founders: readonly NodeId[]) => void = () => undefined;
-  #rejectFounders: (error: SynodError) => void = () => undefined;
 
   constructor(options: HostOptions) {
     const { storage, transport } = checkHostOptions(options);
@@ -182,13 +163,13 @@ class Host implements ReplicaHost, TransportHandler {
       );
     }
     const founders = foundersOf(options);
+    const { clusterId } = transport;
+    this.#identity = { id: this.id, founders, ...(clusterId === undefined ? {} : { clusterId }) };
     this.#storage = storage;
     this.#transport = transport;
     this.#outbox = new HostOutbox(transport);
     this.#clock = options.clock ?? systemClock;
-    this.#defer = options.defer ?? systemDefer;
     this.#tickMs = parseInteger(options.tickMs ?? 50, 'tickMs', 1, 60_000);
-    this.#rate = new SendRate((bytesPerSecond(options) * this.#tickMs) / 1000);
     this.#diskSpaceWatch = new DiskSpaceWatch(
       storage,
       this.#groups,
@@ -196,6 +177,7 @@ class Host implements ReplicaHost, TransportHandler {
       (event) => this.#emit(event),
       (cause) => this.#fail(cause),
     );
+    this.#defer = options.defer ?? systemDefer;
     this.#turns = sharedTurns(this.#defer);
     this.#seed = options.seed ?? storage.incarnations.own;
     this.#events = new EventStream(this.id, this.#clock);
@@ -210,7 +192,7 @@ class Host implements ReplicaHost, TransportHandler {
       id: this.id,
       process,
       transport,
-      founders: () => this.#founding?.identity.founders,
+      founders,
       voters: () => this.#voters(),
       seen: (peer) => this.#writeCounts.of(peer),
       introduced: (peer, { founders: theirs, voters, index, seen }) => {
@@ -222,31 +204,15 @@ class Host implements ReplicaHost, TransportHandler {
       refused: ({ peer, group, refusal }) => this.#events.emit(group, { type: 'peerRefused', peer, refusal }),
     });
     this.#ticker = new Ticker(this.#clock, this.#tickMs, () => this.#tick());
-    this.admitted = new Promise((resolve, reject) => {
-      this.#resolveAdmitted = resolve;
-      this.#rejectAdmitted = reject;
-    });
-    this.failed = new Promise((_, reject) => {
-      this.#rejectFailed = reject;
-    });
-    this.founders = new Promise((resolve, reject) => {
-      this.#resolveFounders = resolve;
-      this.#rejectFounders = reject;
-    });
-    this.admitted.catch(() => undefined);
-    this.failed.catch(() => undefined);
-    this.founders.catch(() => undefined);
-    if (founders !== undefined) this.#found(founders);
   }
 
   async open(): Promise<void> {
     const loss = this.#recordedLoss();
     if (loss !== undefined) throw loss;
-    await this.#adoptStorage();
     await this.#transport.start(this, this.#storage.incarnations.own);
     this.#storage.failed?.catch((cause: unknown) => this.#fail(cause));
     this.#ticker.start();
-    if (this.#admission.admitted) this.#resolveAdmitted();
+    if (this.#admission.admitted) this.#admitted.resolve();
     else this.#admitIfAccepted();
   }
 
@@ -256,8 +222,7 @@ class Host implements ReplicaHost, TransportHandler {
     checkGroupOptions(options);
     const group = parseInteger(options.group ?? 0, 'group', 0, hostGroup - 1);
     if (this.#groups.has(group)) throw new InvalidArgumentError(`group ${group} is already open`);
-    if (this.#founding === undefined) throw new NotAdmittedError(this.#admissionGap());
-    const { membership } = this.#founding;
+    const membership = createMembership(this.#identity.founders);
     const externalLimits = {
       payloadBytesMax: Math.min(this.#transport.payloadBytesMax, Number.MAX_SAFE_INTEGER),
       writeBytesMax: this.#storage.writeBytesMax ?? Number.MAX_SAFE_INTEGER,
@@ -265,8 +230,7 @@ class Host implements ReplicaHost, TransportHandler {
     const settings = resolveLimits(options.limits ?? {}, externalLimits);
     const limits = engineLimits(settings, externalLimits);
     const stateMachine = new CheckedStateMachine(options.stateMachine);
-    const storage = this.#groupStorages.get(group) ?? new ReopenableStorage(this.#storage.group(group));
-    this.#groupStorages.set(group, storage);
+    const storage = this.#storage.group(group);
     const recovered = storage.recover();
     checkEngine(recovered.identity, options.codec.kind);
     const longestRecovered = checkRecoveredEntries(limits, recovered, membership);
@@ -280,7 +244,7 @@ class Host implements ReplicaHost, TransportHandler {
     checkSettingsFit(shared, externalLimits.payloadBytesMax);
     const listed = checkSkips(options.skipCommands ?? []);
     const { skips, recorded } = recordSkips(this.#marks, group, listed, recovered.snapshot?.index ?? 0);
-    const replica: GroupReplica<Message, Result> = new GroupReplica({
+    const replica = new GroupReplica({
       id: this.id,
       group,
       engine,
@@ -300,7 +264,6 @@ class Host implements ReplicaHost, TransportHandler {
       skips,
       clock: this.#clock,
       writers: this.#writers,
-      rate: this.#rate,
       defer: this.#turns,
       tickMs: this.#tickMs,
       events: this.#events,
@@ -308,14 +271,12 @@ class Host implements ReplicaHost, TransportHandler {
       stopped: (what, error) => this.#replicaStopped(what, error),
       dataLost: (reason) => this.#recordLoss('lost', reason),
       sendState: (to, content) => this.#outbox.send(to, { type: 'state', group, content }),
-      ended: () => this.#ticking.delete(replica),
       closed: () => {
         this.#groups.delete(group);
         this.#identities.closed(group);
       },
     });
     this.#groups.set(group, replica);
-    this.#ticking.add(replica);
     this.#identities.opened(group, shared);
     if (this.#admission.admitted) replica.start();
     return replica;
@@ -326,7 +287,7 @@ class Host implements ReplicaHost, TransportHandler {
       id: this.id,
       incarnation: this.#storage.incarnations.own,
       state: this.#state,
-      founders: this.#founding?.identity.founders,
+      founders: this.#identity.founders,
       admission: this.#admission.status(),
       mismatches: this.#identities.mismatches,
       connected: this.#transport.connected(),
@@ -391,7 +352,7 @@ class Host implements ReplicaHost, TransportHandler {
     this.#emit({ type: 'peerDown', peer, reason });
     this.#identities.peerDown(peer);
     if (this.#state === 'running') this.#writeCounts.save();
-    for (const replica of [...this.#ticking]) replica.peerDown(peer);
+    for (const replica of [...this.#groups.values()]) replica.peerDown(peer);
   }
 
   onRefused(peer: NodeId, refusal: HelloRefusal): void {
@@ -425,14 +386,13 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   #tick(): void {
-    this.#rate.tick();
     this.#marks.tick();
     this.#diskSpaceWatch.tick();
     this.#admissionDelayMs -= this.#tickMs;
     this.#admitIfAccepted();
     this.#writeCounts.tick(this.#tickMs);
     this.#identities.tick();
-    for (const replica of this.#ticking) replica.tick();
+    for (const replica of this.#groups.values()) replica.tick();
   }
 
   #receiveHostPayload(from: NodeId, payload: Uint8Array): void {
@@ -456,43 +416,17 @@ class Host implements ReplicaHost, TransportHandler {
       this.#groups.get(message.group)?.receiveState(from, message.content);
   }
 
-  /**
-   * Adds this node's identity to a storage that was written in an older format without identities. The first node that
-   * starts on such a storage becomes its owner.
-   */
-  async #adoptStorage(): Promise<void> {
-    const { incarnations } = this.#storage;
-    const identity = this.#founding?.identity;
-    if (!incarnations.admitted || identity === undefined) return;
-    const recorded = incarnations.identity;
-    if (recorded !== undefined && (recorded.clusterId !== undefined || identity.clusterId === undefined))
-      return;
-    await incarnations.admit(identity);
-  }
-
-  #found(founders: readonly NodeId[]): void {
-    const { clusterId = this.#storage.incarnations.identity?.clusterId } = this.#transport;
-    const identity = { id: this.id, founders, ...(clusterId === undefined ? {} : { clusterId }) };
-    this.#founding = { identity, membership: createMembership(founders) };
-    this.#resolveFounders(founders);
-  }
-
-  /** Processes the founding members and the current voters that a peer reports. */
+  /** Processes the current voters that a peer reports. */
   #learn(founders: readonly NodeId[], voters: readonly NodeId[], index: LogIndex): void {
-    if (this.#founding === undefined && founders.length > 0) {
-      this.#found(founders);
-      this.#admission.votersAre(founders, 0);
-      this.#identities.sendIdentityAgain();
-    }
     // A peer with other founding members belongs to another cluster.
-    if (voters.length === 0 || founders.join() !== this.#founding?.identity.founders.join()) return;
+    if (voters.length === 0 || founders.join() !== this.#identity.founders.join()) return;
     if (index > this.#reportedVoters.index) this.#reportedVoters = { ids: voters, index };
     if (!this.#admission.admitted) this.#admission.votersAre(voters, index);
   }
 
   /** Returns the voters of the group with the latest membership change. */
   #voters(): Voters {
-    let latest = { ids: this.#founding?.identity.founders ?? [], index: 0 };
+    let latest = { ids: this.#identity.founders, index: 0 };
     for (const group of this.#groups.values()) {
       const { membership, index } = group.currentMembership;
       if (index > latest.index) latest = { ids: votersOf(membership), index };
@@ -525,9 +459,9 @@ class Host implements ReplicaHost, TransportHandler {
 
   #admitIfAccepted(): void {
     if (this.#isAdmitting || this.#admission.admitted || !this.#admission.hasEnoughAcceptances) return;
-    if (this.#founding === undefined || this.#admissionDelayMs > 0 || this.#loss !== undefined) return;
+    if (this.#admissionDelayMs > 0 || this.#loss !== undefined) return;
     this.#isAdmitting = true;
-    this.#storage.incarnations.admit(this.#founding.identity).then(
+    this.#storage.incarnations.admit(this.#identity).then(
       () => this.#admittedNow(),
       (cause: unknown) => {
         // Recording the admission is retried at the next tick.
@@ -541,13 +475,11 @@ class Host implements ReplicaHost, TransportHandler {
     if (this.#state !== 'running' || this.#loss !== undefined) return;
     this.#admission.admit();
     this.#emit({ type: 'admitted' });
-    this.#resolveAdmitted();
+    this.#admitted.resolve();
     for (const replica of this.#groups.values()) replica.start();
   }
 
   #admissionGap(): string {
-    if (this.#founding === undefined)
-      return `${this.id} joins a cluster but has not reached any of its nodes yet: start them, or check their addresses`;
     const { acceptances, acceptancesNeeded } = this.#admission;
     if (acceptances >= acceptancesNeeded && this.#admissionDelayMs > 0)
       return `${this.id} founds a new cluster in ${this.#admissionDelayMs} ms, unless a member of an existing one reaches it`;
@@ -560,7 +492,7 @@ class Host implements ReplicaHost, TransportHandler {
   }
 
   #replicaStopped(what: 'storage' | 'replica', error: ReplicaFailedError): void {
-    this.#rejectFailed(error);
+    this.#failed.reject(error);
     // Writing or reading a snapshot can also reveal that the storage, which all groups share, has failed.
     if (
       what === 'storage' ||
@@ -591,9 +523,8 @@ class Host implements ReplicaHost, TransportHandler {
     this.#failure = error;
     this.#ticker.stop();
     this.#emit({ type: 'failed', reason: error.message, cause: error });
-    this.#rejectAdmitted(error);
-    this.#rejectFounders(error);
-    this.#rejectFailed(error);
+    this.#admitted.reject(error);
+    this.#failed.reject(error);
     const forReplicas =
       error instanceof ReplicaFailedError ? error : new ReplicaFailedError(error.message, 'none', error);
     for (const replica of this.#groups.values()) replica.failWith(forReplicas);
@@ -602,8 +533,7 @@ class Host implements ReplicaHost, TransportHandler {
   async #close(options?: { readonly drainMs?: number }): Promise<void> {
     if (this.#state === 'running') this.#state = 'closed';
     this.#ticker.stop();
-    this.#rejectAdmitted(new ClosedError(`host ${this.id}`));
-    this.#rejectFounders(new ClosedError(`host ${this.id}`));
+    this.#admitted.reject(new ClosedError(`host ${this.id}`));
     const closed = Promise.all([...this.#groups.values()].map((replica) => replica.close()));
     // Saves that wait for disk space would keep replicas open forever. Closing the storage rejects these saves.
     await this.#diskSpaceWatch.doneOrFull(closed, this.#clock);
@@ -632,20 +562,27 @@ function isStorageFull(cause: unknown): boolean {
  *
  * @throws IdentityMismatchError when the storage belongs to another node or cluster.
  */
-function foundersOf({ id, membershipIds, storage, transport }: HostOptions): readonly NodeId[] | undefined {
+function foundersOf({ id, membershipIds, storage, transport }: HostOptions): readonly NodeId[] {
   const recorded = storage.incarnations.identity;
   // A string is iterable too, so it would be parsed as a list of one-letter node ids.
-  const given =
-    membershipIds === undefined ? undefined : [...parseArray(membershipIds, 'membershipIds')].sort();
-  if (given !== undefined) createMembership(given);
+  const given = [
+    ...parseArray(membershipIds ?? recorded?.founders ?? missingFounders(), 'membershipIds'),
+  ].sort();
+  createMembership(given);
   if (recorded === undefined) return given;
   const { clusterId = recorded.clusterId } = transport;
   if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);
   if (recorded.clusterId !== undefined && clusterId !== undefined && clusterId !== recorded.clusterId)
     throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
-  if (given !== undefined && given.join() !== recorded.founders.join())
+  if (given.join() !== recorded.founders.join())
     throw new IdentityMismatchError('membershipIds', recorded.founders.join(', '), given.join(', '));
   return recorded.founders;
+}
+
+function missingFounders(): never {
+  throw new InvalidArgumentError(
+    'membershipIds is missing: a new storage needs the founding voters of the cluster',
+  );
 }
 
 function processNumber(text: string): number {
@@ -659,11 +596,6 @@ function checkSkips(skips: readonly LogPosition[]): readonly LogPosition[] {
     parseInteger(term, 'term in skipCommands', 0);
   }
   return skips;
-}
-
-function bytesPerSecond({ snapshotBytesPerSecond }: HostOptions): number {
-  if (snapshotBytesPerSecond === undefined) return Number.POSITIVE_INFINITY;
-  return parseInteger(snapshotBytesPerSecond, 'snapshotBytesPerSecond', 1);
 }
 
 /**
@@ -681,7 +613,6 @@ function checkHostOptions(options: HostOptions): HostOptions {
     'clock',
     'defer',
     'tickMs',
-    'snapshotBytesPerSecond',
     'admissionDelayMs',
     'seed',
     'onEvent',

@@ -8,7 +8,6 @@
  * snapshot also matches.
  */
 import {
-  ByteWriter,
   type EngineMessage,
   type GroupId,
   isSynodError,
@@ -20,15 +19,13 @@ import {
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
 import type { RuntimeEvent } from '../events.js';
-import {
-  type SnapshotBegin,
-  type SnapshotChunk,
-  type SnapshotOutcome,
-  type SnapshotSeal,
-  writeSnapshotProgress,
-  writeSnapshotResume,
-} from '../group/payload.js';
 import type { ReplicaSettings } from '../limits.js';
+import {
+  type SnapshotFields,
+  type SnapshotMessage,
+  type SnapshotOutcome,
+  writeSnapshotMessage,
+} from './snapshot-messages.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 /**
@@ -50,8 +47,12 @@ const keptRetriesMax = 100;
  */
 const resumeOffersMax = 3;
 
-/** Callbacks from the snapshot receiver into the replica. */
-export interface ReceiverHooks<Message extends EngineMessage> {
+/** Components that a receiver needs. */
+interface ReceiverParts<Message extends EngineMessage> {
+  readonly group: GroupId;
+  readonly transport: Transport;
+  readonly snapshots: SnapshotStore;
+  readonly settings: ReplicaSettings;
   readonly emit: (event: RuntimeEvent) => void;
   /**
    * Called when the offered snapshot or a newer one is durable here. The engine message can then be passed to the
@@ -94,22 +95,14 @@ interface Incoming<Message extends EngineMessage> {
 }
 
 /** Received part of a transfer that ended early. */
-interface KeptPart {
-  readonly meta: SnapshotMeta;
-  readonly bytesTotal: number;
+interface KeptPart extends Pick<Incoming<EngineMessage>, 'meta' | 'bytesTotal' | 'written' | 'checksum'> {
   readonly writer: SnapshotWriter;
-  readonly written: number;
-  readonly checksum: number;
   ticks: number;
 }
 
 /** Receives the snapshots of one replica. */
 export class SnapshotReceiver<Message extends EngineMessage> {
-  readonly #group: GroupId;
-  readonly #transport: Transport;
-  readonly #store: SnapshotStore;
-  readonly #settings: ReplicaSettings;
-  readonly #hooks: ReceiverHooks<Message>;
+  readonly #parts: ReceiverParts<Message>;
   #incoming: Incoming<Message> | undefined;
   /**
    * The last completed transfer. It is remembered so that late chunks are answered with `complete` and not with
@@ -122,21 +115,9 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   #clearing: Promise<void> = Promise.resolve();
   /** Number of snapshots that became durable. */
   received = 0;
-  /** Reason why the latest offered snapshot was refused, if it was too large. */
-  tooLarge: string | undefined;
 
-  constructor(
-    group: GroupId,
-    transport: Transport,
-    store: SnapshotStore,
-    settings: ReplicaSettings,
-    hooks: ReceiverHooks<Message>,
-  ) {
-    this.#group = group;
-    this.#transport = transport;
-    this.#store = store;
-    this.#settings = settings;
-    this.#hooks = hooks;
+  constructor(parts: ReceiverParts<Message>) {
+    this.#parts = parts;
   }
 
   /** Peer from which a snapshot is being received. */
@@ -150,7 +131,12 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   /** Processes the offer of a snapshot. */
-  begin(peer: NodeId, { transfer, bytesTotal }: SnapshotBegin, meta: SnapshotMeta, message: Message): void {
+  begin(
+    peer: NodeId,
+    { transfer, bytesTotal }: SnapshotFields<'snapshotBegin'>,
+    meta: SnapshotMeta,
+    message: Message,
+  ): void {
     const present = this.#incoming;
     const isSame =
       present?.peer === peer && present.transfer === transfer && present.meta.index === meta.index;
@@ -159,24 +145,15 @@ export class SnapshotReceiver<Message extends EngineMessage> {
       this.#offeredAgain(present);
       return;
     }
-    const { snapshotBytesMax } = this.#settings;
-    this.tooLarge = undefined;
-    if (bytesTotal > snapshotBytesMax) {
-      const reason = `it has ${bytesTotal} bytes: at most ${snapshotBytesMax} are accepted`;
-      this.tooLarge = `it cannot catch up: the snapshot of ${peer} has ${bytesTotal} bytes, but snapshotBytesMax is ${snapshotBytesMax}: raise that limit`;
-      this.#emitEnd(peer, reason);
-      this.#sendReceipt(peer, transfer, 0, 'refused');
-      return;
-    }
-    if (this.#store.newestIndex >= meta.index) {
-      this.#hooks.durable(message);
+    if (this.#parts.snapshots.newestIndex >= meta.index) {
+      this.#parts.durable(message);
       this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
       return;
     }
     if (
       present !== undefined &&
       present.peer !== peer &&
-      present.silentTicks < this.#settings.snapshotRetryTicks
+      present.silentTicks < this.#parts.settings.snapshotRetryTicks
     ) {
       this.#sendReceipt(peer, transfer, 0, 'refused');
       return;
@@ -202,7 +179,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   /** Processes a chunk of a snapshot. Its bytes are copied. */
-  chunk(peer: NodeId, { transfer, offset, bytes }: SnapshotChunk): void {
+  chunk(peer: NodeId, { transfer, offset, bytes }: SnapshotFields<'snapshotChunk'>): void {
     const incoming = this.#incoming;
     if (incoming === undefined || incoming.peer !== peer || incoming.transfer !== transfer) {
       const completed = this.#completed;
@@ -230,7 +207,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   /** Processes the checksum of the whole snapshot. */
-  seal(peer: NodeId, { transfer, checksum }: SnapshotSeal): void {
+  seal(peer: NodeId, { transfer, checksum }: SnapshotFields<'snapshotSeal'>): void {
     const incoming = this.#incoming;
     if (incoming === undefined || incoming.peer !== peer || incoming.transfer !== transfer) return;
     incoming.seal = checksum;
@@ -257,7 +234,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     const incoming = this.#incoming;
     if (incoming === undefined) return;
     incoming.silentTicks++;
-    if (incoming.silentTicks >= silentRetriesMax * this.#settings.snapshotRetryTicks) {
+    if (incoming.silentTicks >= silentRetriesMax * this.#parts.settings.snapshotRetryTicks) {
       this.#giveUp('the peer stopped sending', true);
     }
   }
@@ -274,12 +251,12 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     this.#incoming = incoming;
     const { peer, bytesTotal, meta } = incoming;
     const at = { index: meta.index, term: meta.term };
-    this.#hooks.emit({ type: 'snapshotReceiveStarted', peer, at, bytes: bytesTotal });
+    this.#parts.emit({ type: 'snapshotReceiveStarted', peer, at, bytes: bytesTotal });
     this.#then(incoming, async () => {
       const part = this.#takeKept(meta, bytesTotal);
       if (part === undefined) {
         await this.#dropKept();
-        incoming.writer = await this.#store.begin(meta);
+        incoming.writer = await this.#parts.snapshots.begin(meta);
         await this.#advanced(incoming);
         return;
       }
@@ -311,7 +288,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
       incoming.written = 0;
       incoming.checksum = 0;
       incoming.seal = undefined;
-      incoming.writer = await this.#store.begin(incoming.meta);
+      incoming.writer = await this.#parts.snapshots.begin(incoming.meta);
       this.#sendProgress(incoming);
     });
   }
@@ -345,9 +322,10 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     if (part === undefined) return;
     part.ticks++;
     // Entries up to the snapshot's index have been applied in the meantime, so no peer will offer this snapshot again.
-    const isObsolete = Math.max(this.#store.newestIndex, this.#hooks.appliedIndex()) >= part.meta.index;
-    if (!isObsolete && part.ticks < keptRetriesMax * this.#settings.snapshotRetryTicks) return;
-    this.#dropKept().catch((cause: unknown) => this.#hooks.failed(cause));
+    const isObsolete =
+      Math.max(this.#parts.snapshots.newestIndex, this.#parts.appliedIndex()) >= part.meta.index;
+    if (!isObsolete && part.ticks < keptRetriesMax * this.#parts.settings.snapshotRetryTicks) return;
+    this.#dropKept().catch((cause: unknown) => this.#parts.failed(cause));
   }
 
   async #complete(incoming: Incoming<Message>): Promise<void> {
@@ -355,13 +333,13 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     if (writer === undefined || this.#incoming !== incoming) return;
     // From here on the storage owns the snapshot, and the writer must not be aborted any more.
     incoming.writer = undefined;
-    const isStored = await this.#store.commit(writer, meta);
+    const isStored = await this.#parts.snapshots.commit(writer, meta);
     if (this.#incoming === incoming) this.#incoming = undefined;
     this.#completed = { peer, transfer, bytesTotal };
     if (isStored) this.received++;
     const reason = isStored ? 'it is durable' : 'a newer one is already stored';
-    this.#hooks.emit({ type: 'snapshotReceiveEnded', peer, complete: true, reason });
-    this.#hooks.durable(message);
+    this.#parts.emit({ type: 'snapshotReceiveEnded', peer, complete: true, reason });
+    this.#parts.durable(message);
     this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
   }
 
@@ -377,7 +355,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
    * continue after the last acknowledged byte, although nothing of the snapshot is left here.
    */
   #notStored(incoming: Incoming<Message>, cause: unknown): void {
-    if (!isSynodError(cause) || cause.code !== 'SNAPSHOT_FAILED') return this.#hooks.failed(cause);
+    if (!isSynodError(cause) || cause.code !== 'SNAPSHOT_FAILED') return this.#parts.failed(cause);
     if (this.#incoming !== incoming) return;
     this.#incoming = undefined;
     this.#emitEnd(incoming.peer, cause.message);
@@ -391,7 +369,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
     this.#emitEnd(incoming.peer, reason);
     this.#clearing = incoming.work
       .then(() => (keepsPart ? this.#keep(incoming) : incoming.writer?.abort()))
-      .catch((cause: unknown) => this.#hooks.failed(cause));
+      .catch((cause: unknown) => this.#parts.failed(cause));
   }
 
   /** Keeps the written part, in case the same snapshot is offered again. */
@@ -403,7 +381,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   #emitEnd(peer: NodeId, reason: string): void {
-    this.#hooks.emit({ type: 'snapshotReceiveEnded', peer, complete: false, reason });
+    this.#parts.emit({ type: 'snapshotReceiveEnded', peer, complete: false, reason });
   }
 
   #sendProgress({ peer, transfer, written }: Incoming<Message>): void {
@@ -411,16 +389,15 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   #sendReceipt(peer: NodeId, transfer: number, offset: number, outcome: SnapshotOutcome): void {
-    if (this.#isStopped) return;
-    const writer = new ByteWriter(32);
-    writeSnapshotProgress(writer, { transfer, offset, outcome });
-    this.#transport.send(peer, this.#group, writer.view(), 'protocol');
+    this.#send(peer, { type: 'snapshotProgress', transfer, offset, outcome });
   }
 
   #sendResumeOffer({ peer, transfer, written, checksum }: Incoming<Message>): void {
-    if (this.#isStopped) return;
-    const writer = new ByteWriter(32);
-    writeSnapshotResume(writer, { transfer, offset: written, checksum });
-    this.#transport.send(peer, this.#group, writer.view(), 'protocol');
+    this.#send(peer, { type: 'snapshotResume', transfer, offset: written, checksum });
+  }
+
+  #send(peer: NodeId, message: SnapshotMessage): void {
+    const { transport, group } = this.#parts;
+    if (!this.#isStopped) transport.send(peer, group, writeSnapshotMessage(message).view(), 'protocol');
   }
 }

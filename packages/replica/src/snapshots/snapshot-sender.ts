@@ -1,6 +1,6 @@
 /**
  * Sends the stored snapshot to peers whose log is too far behind. The snapshot is sent in chunks, with a limited window
- * of unacknowledged chunks and within the node's rate limit. Chunks without an acknowledgement are sent again. If the
+ * of unacknowledged chunks. Chunks without an acknowledgement are sent again. If the
  * peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
  *
  * A peer that has the first part from an earlier transfer, possibly from another node, sends the checksum of that part.
@@ -19,19 +19,17 @@ import {
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
 import type { RuntimeEvent } from '../events.js';
-import {
-  type SnapshotProgress,
-  type SnapshotResume,
-  writeSnapshotBegin,
-  writeSnapshotChunk,
-  writeSnapshotRestart,
-  writeSnapshotSeal,
-} from '../group/payload.js';
 import type { ReplicaSettings } from '../limits.js';
+import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-/** Callbacks from the snapshot sender into the replica. */
-export interface SenderHooks {
+/** Components that a sender needs. */
+interface SenderParts<Message extends EngineMessage> {
+  readonly group: GroupId;
+  readonly codec: MessageCodec<Message>;
+  readonly transport: Transport;
+  readonly snapshots: SnapshotStore;
+  readonly settings: ReplicaSettings;
   readonly emit: (event: RuntimeEvent) => void;
   /** Called when a transfer has ended. */
   readonly ended: (peer: NodeId, delivered: boolean) => void;
@@ -58,20 +56,11 @@ interface Transfer<Message extends EngineMessage> {
   isPumping: boolean;
   /** Whether the peer's partial snapshot is being compared with the local snapshot. */
   isComparing: boolean;
-  /** Number of ticks for which the next chunk has waited for the rate limit. */
-  heldTicks: number;
-  readonly goOn: () => void;
 }
 
 /** Snapshot transfers of one replica to its peers. */
 export class SnapshotSender<Message extends EngineMessage> {
-  readonly #group: GroupId;
-  readonly #codec: MessageCodec<Message>;
-  readonly #transport: Transport;
-  readonly #store: SnapshotStore;
-  readonly #settings: ReplicaSettings;
-  readonly #rate: SendRate;
-  readonly #hooks: SenderHooks;
+  readonly #parts: SenderParts<Message>;
   readonly #transfers = new Map<NodeId, Transfer<Message>>();
   /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<Message>>();
@@ -79,22 +68,8 @@ export class SnapshotSender<Message extends EngineMessage> {
   /** Number of snapshots that became durable at a peer. */
   sent = 0;
 
-  constructor(
-    group: GroupId,
-    codec: MessageCodec<Message>,
-    transport: Transport,
-    store: SnapshotStore,
-    settings: ReplicaSettings,
-    rate: SendRate,
-    hooks: SenderHooks,
-  ) {
-    this.#group = group;
-    this.#codec = codec;
-    this.#transport = transport;
-    this.#store = store;
-    this.#settings = settings;
-    this.#rate = rate;
-    this.#hooks = hooks;
+  constructor(parts: SenderParts<Message>) {
+    this.#parts = parts;
   }
 
   /** Peers to which a snapshot is being sent. */
@@ -113,7 +88,7 @@ export class SnapshotSender<Message extends EngineMessage> {
   }
 
   /** Processes the progress that a receiver reports. */
-  progress(peer: NodeId, { transfer: number, offset, outcome }: SnapshotProgress): void {
+  progress(peer: NodeId, { transfer: number, offset, outcome }: SnapshotFields<'snapshotProgress'>): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined || transfer.number !== number) return;
     if (outcome === 'refused') return this.#end(peer, false, 'the peer refused it');
@@ -141,15 +116,13 @@ export class SnapshotSender<Message extends EngineMessage> {
    * Processes a receiver's request to resume. The part that the receiver has may belong to this snapshot or to another
    * one.
    */
-  resume(peer: NodeId, held: SnapshotResume): void {
+  resume(peer: NodeId, held: SnapshotFields<'snapshotResume'>): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined || transfer.number !== held.transfer) return;
     if (transfer.isWanted || transfer.isComparing) return;
     transfer.isComparing = true;
     this.#compare(transfer, held)
-      .catch((cause: unknown) => {
-        if (this.#isLive(transfer)) this.#end(peer, false, `cannot read the snapshot: ${String(cause)}`);
-      })
+      .catch((cause: unknown) => this.#readFailed(transfer, cause))
       .finally(() => {
         transfer.isComparing = false;
       });
@@ -162,9 +135,10 @@ export class SnapshotSender<Message extends EngineMessage> {
 
   tick(): void {
     for (const transfer of this.#transfers.values()) {
-      if (transfer.isComparing || this.#isHeldBack(transfer)) continue;
+      if (transfer.isComparing) continue;
       transfer.ticksWithoutProgress++;
-      if (transfer.ticksWithoutProgress % this.#settings.snapshotRetryTicks === 0) this.#retry(transfer);
+      if (transfer.ticksWithoutProgress % this.#parts.settings.snapshotRetryTicks === 0)
+        this.#retry(transfer);
       else if (transfer.isWanted) this.#pump(transfer);
     }
   }
@@ -176,7 +150,7 @@ export class SnapshotSender<Message extends EngineMessage> {
 
   async #open(offer: SnapshotOffer<Message>): Promise<void> {
     const { to: peer, meta } = offer;
-    const reader = await this.#store.open();
+    const reader = await this.#parts.snapshots.open();
     const isLatest = this.#offers.get(peer) === offer;
     if (reader === undefined || reader.meta.index < meta.index || !isLatest) {
       await reader?.close();
@@ -188,7 +162,7 @@ export class SnapshotSender<Message extends EngineMessage> {
       number: ++this.#lastNumber,
       peer,
       reader,
-      message: isAsAsked ? offer.message : this.#codec.withSnapshot(offer.message, reader.meta),
+      message: isAsAsked ? offer.message : this.#parts.codec.withSnapshot(offer.message, reader.meta),
       isWanted: false,
       sent: 0,
       acknowledged: 0,
@@ -198,20 +172,21 @@ export class SnapshotSender<Message extends EngineMessage> {
       retries: 0,
       isPumping: false,
       isComparing: false,
-      heldTicks: 0,
-      goOn: () => this.#pump(transfer),
     };
     this.#transfers.set(peer, transfer);
     const { index, term } = reader.meta;
-    this.#hooks.emit({ type: 'snapshotSendStarted', peer, at: { index, term }, bytes: reader.bytesTotal });
+    this.#parts.emit({ type: 'snapshotSendStarted', peer, at: { index, term }, bytes: reader.bytesTotal });
     this.#begin(transfer);
   }
 
   #begin({ number, peer, reader, message }: Transfer<Message>): void {
-    const writer = new ByteWriter();
-    writeSnapshotBegin(writer, { transfer: number, bytesTotal: reader.bytesTotal });
-    this.#codec.encode(message, writer);
-    this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+    const writer = writeSnapshotMessage({
+      type: 'snapshotBegin',
+      transfer: number,
+      bytesTotal: reader.bytesTotal,
+    });
+    this.#parts.codec.encode(message, writer);
+    this.#send(peer, writer);
   }
 
   #retry(transfer: Transfer<Message>): void {
@@ -231,57 +206,49 @@ export class SnapshotSender<Message extends EngineMessage> {
     if (transfer.isPumping || !this.#isLive(transfer)) return;
     transfer.isPumping = true;
     this.#sendWindow(transfer)
-      .catch((cause: unknown) => {
-        if (this.#isLive(transfer))
-          this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
-      })
+      .catch((cause: unknown) => this.#readFailed(transfer, cause))
       .finally(() => {
         transfer.isPumping = false;
       });
   }
 
   async #sendWindow(transfer: Transfer<Message>): Promise<void> {
-    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#settings;
+    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#parts.settings;
     const { reader, number } = transfer;
     const writer = new ByteWriter(Math.min(chunkBytes, reader.bytesTotal - transfer.sent) + 32);
     while (transfer.sent < reader.bytesTotal) {
       if (transfer.sent - transfer.acknowledged >= chunkBytes * snapshotWindowChunks) return;
       const offset = transfer.sent;
-      const allowed = Math.min(chunkBytes, reader.bytesTotal - offset);
-      if (!this.#rate.take(allowed, transfer.goOn)) return;
-      transfer.heldTicks = 0;
       const bytes = await reader.read(offset, chunkBytes);
       if (!this.#isLive(transfer)) return;
       // A retry may have moved `sent` back while the chunk was read.
-      const isCurrentOffset = transfer.sent === offset;
-      if (isCurrentOffset) note(transfer, offset, bytes);
+      if (transfer.sent !== offset) continue;
+      note(transfer, offset, bytes);
       writer.clear();
-      writeSnapshotChunk(writer, { transfer: number, offset, bytes });
-      if (!isCurrentOffset || !this.#sendPiece(transfer, offset + bytes.length, writer)) {
-        this.#rate.giveBack(allowed);
-        // If the transport does not accept a chunk, the chunk is sent again at the next tick or acknowledgement.
-        if (isCurrentOffset) return;
-      } else transfer.sent += bytes.length;
+      writeSnapshotMessage({ type: 'snapshotChunk', transfer: number, offset, bytes }, writer);
+      // If the transport does not accept a payload, it is sent again at the next tick or acknowledgement.
+      if (offset + bytes.length === reader.bytesTotal && !this.#seal(transfer)) return;
+      if (!this.#send(transfer.peer, writer)) return;
+      transfer.sent += bytes.length;
     }
   }
 
-  /** Sends a chunk. Before the last chunk, sends the checksum of the whole snapshot. */
-  #sendPiece(transfer: Transfer<Message>, end: number, writer: ByteWriter): boolean {
-    if (end === transfer.reader.bytesTotal && !this.#seal(transfer)) return false;
-    return this.#transport.send(transfer.peer, this.#group, writer.view(), 'snapshot');
-  }
-
   #seal({ number, peer, checksum }: Transfer<Message>): boolean {
-    const writer = new ByteWriter(16);
-    writeSnapshotSeal(writer, { transfer: number, checksum });
-    return this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+    return this.#send(peer, writeSnapshotMessage({ type: 'snapshotSeal', transfer: number, checksum }));
   }
 
-  async #compare(transfer: Transfer<Message>, { offset, checksum }: SnapshotResume): Promise<void> {
+  #send(peer: NodeId, writer: ByteWriter): boolean {
+    return this.#parts.transport.send(peer, this.#parts.group, writer.view(), 'snapshot');
+  }
+
+  async #compare(
+    transfer: Transfer<Message>,
+    { offset, checksum }: SnapshotFields<'snapshotResume'>,
+  ): Promise<void> {
     const { reader, peer, number } = transfer;
     if (offset <= reader.bytesTotal) {
       while (transfer.read < offset) {
-        const length = Math.min(this.#settings.snapshotChunkBytes, offset - transfer.read);
+        const length = Math.min(this.#parts.settings.snapshotChunkBytes, offset - transfer.read);
         const bytes = await reader.read(transfer.read, length);
         if (!this.#isLive(transfer)) return;
         note(transfer, transfer.read, bytes);
@@ -291,31 +258,19 @@ export class SnapshotSender<Message extends EngineMessage> {
     if (transfer.read !== offset || transfer.checksum !== checksum) {
       transfer.read = 0;
       transfer.checksum = 0;
-      const writer = new ByteWriter(16);
-      writeSnapshotRestart(writer, number);
-      this.#transport.send(peer, this.#group, writer.view(), 'snapshot');
+      this.#send(peer, writeSnapshotMessage({ type: 'snapshotRestart', transfer: number }));
       return;
     }
     transfer.sent = offset;
     transfer.acknowledged = offset;
     transfer.isWanted = true;
-    this.#hooks.emit({ type: 'snapshotSendResumed', peer, offset });
+    this.#parts.emit({ type: 'snapshotSendResumed', peer, offset });
     if (offset === reader.bytesTotal) this.#seal(transfer);
     else this.#pump(transfer);
   }
 
-  /**
-   * Returns whether a transfer waits only for the rate limit. If this takes long, the offer is repeated, so that the
-   * receiver does not abandon the transfer.
-   */
-  #isHeldBack(transfer: Transfer<Message>): boolean {
-    const { isWanted, isPumping, sent, acknowledged, reader } = transfer;
-    if (!isWanted || isPumping || sent !== acknowledged || sent === reader.bytesTotal) return false;
-    if (this.#rate.isOpen) return false;
-    transfer.ticksWithoutProgress = 0;
-    transfer.heldTicks++;
-    if (transfer.heldTicks % this.#settings.snapshotRetryTicks === 0) this.#begin(transfer);
-    return true;
+  #readFailed(transfer: Transfer<Message>, cause: unknown): void {
+    if (this.#isLive(transfer)) this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
   }
 
   #isLive(transfer: Transfer<Message>): boolean {
@@ -324,8 +279,8 @@ export class SnapshotSender<Message extends EngineMessage> {
 
   #end(peer: NodeId, delivered: boolean, reason: string): void {
     this.#drop(peer);
-    this.#hooks.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
-    this.#hooks.ended(peer, delivered);
+    this.#parts.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
+    this.#parts.ended(peer, delivered);
   }
 
   #drop(peer: NodeId): void {
@@ -343,61 +298,4 @@ function note(transfer: { read: number; checksum: number }, offset: number, byte
   if (offset !== transfer.read) return;
   transfer.read += bytes.length;
   transfer.checksum = crc32c(bytes, transfer.checksum);
-}
-
-/**
- * Limits the rate at which a node sends snapshots: a token bucket that all transfers of its groups share. A chunk may
- * be sent whenever the bucket is not empty, however large the chunk is. A large chunk leaves a negative balance.
- */
-export class SendRate {
-  readonly #bytesPerTick: number;
-  #left: number;
-  /** Waiting transfers, in the order in which they will be resumed. */
-  readonly #waiting = new Set<() => void>();
-
-  /** @param bytesPerTick - Bytes that each tick adds; infinite for no limit. */
-  constructor(bytesPerTick: number) {
-    this.#bytesPerTick = bytesPerTick;
-    this.#left = bytesPerTick;
-  }
-
-  /**
-   * Requests permission to send a chunk.
-   *
-   * @param bytes - Size of the chunk.
-   * @param later - If the chunk must wait, this function is called once, when it is time to try again.
-   * @returns Whether the chunk may be sent now.
-   */
-  take(bytes: number, later: () => void): boolean {
-    if (this.#left > 0) {
-      this.#left -= bytes;
-      return true;
-    }
-    this.#waiting.add(later);
-    return false;
-  }
-
-  /** Whether a chunk may be sent now. */
-  get isOpen(): boolean {
-    return this.#left > 0;
-  }
-
-  /** Puts tokens back into the bucket, for bytes that were not sent after all. */
-  giveBack(bytes: number): void {
-    this.#left += bytes;
-  }
-
-  /**
-   * Advances the time by one tick and resumes waiting transfers. A transfer that must wait again goes to the end of the
-   * queue.
-   */
-  tick(): void {
-    // Unused bytes are not kept for later ticks: the limit applies to every tick, not only to the average.
-    this.#left = Math.min(this.#left + this.#bytesPerTick, this.#bytesPerTick);
-    for (const later of [...this.#waiting]) {
-      if (this.#left <= 0) return;
-      this.#waiting.delete(later);
-      later();
-    }
-  }
 }

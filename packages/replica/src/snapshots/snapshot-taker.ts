@@ -6,13 +6,14 @@ import {
   ByteWriter,
   type Clock,
   isSynodError,
-  type LogIndex,
   type LogPosition,
   type SnapshotMeta,
   type SnapshotWriter,
 } from '@synod/core';
 import type { CheckedStateMachine } from '@synod/core/internal';
 import type { RuntimeEvent } from '../events.js';
+import type { ApplyLoop } from '../group/apply-loop.js';
+import type { SnapshotInterval } from '../limits.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 /**
@@ -33,13 +34,22 @@ const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAI
 const sliceBytes = 64 * 1024;
 const sliceBytesMax = 1024 * 1024;
 
-/** Callbacks from the snapshot taker into the replica. */
-export interface TakerHooks {
+/** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
+const cheapSnapshotBytes = 8 * 1024 * 1024;
+
+/** Estimated memory of a log entry without its command, in bytes. */
+const entryOverheadBytes = 256;
+
+/** Factor on the estimated size of the next snapshot, for commands that were accepted but are not applied yet. */
+const snapshotMargin = 9 / 8;
+
+/** Components that a snapshot taker needs. */
+interface TakerParts extends Required<SnapshotInterval> {
+  readonly stateMachine: CheckedStateMachine<unknown>;
+  readonly applyLoop: Pick<ApplyLoop<unknown>, 'state' | 'isReadable' | 'total'>;
+  readonly snapshots: SnapshotStore;
+  readonly clock: Clock;
   readonly emit: (event: RuntimeEvent) => void;
-  /** Called when a snapshot of the current state was started. */
-  readonly begun: () => void;
-  /** Called when this snapshot was not stored. */
-  readonly notStored: () => void;
   /** Called when a snapshot is durable. */
   readonly saved: (meta: SnapshotMeta) => void;
   /** Called when the storage has failed. */
@@ -48,11 +58,11 @@ export interface TakerHooks {
 
 /** Takes the snapshots of one replica, and restores its state machine from snapshots. */
 export class SnapshotTaker {
-  readonly #machine: CheckedStateMachine<unknown>;
-  readonly #store: SnapshotStore;
-  readonly #hooks: TakerHooks;
+  readonly #parts: TakerParts;
   #inProgress: Promise<void> | undefined;
-  readonly #clock: Clock;
+  /** The totals of the apply loop that the stored snapshot covers, and those that the one in progress will cover. */
+  #storedAt = { entries: 0, bytes: 0 };
+  #begunAt = this.#storedAt;
   /** Time until which no snapshot is started, because the last one failed. */
   #retryAtMs = 0;
   #retryDelayMs = retryDelayMsMin;
@@ -61,75 +71,72 @@ export class SnapshotTaker {
   /** Number of snapshots that became durable. */
   saved = 0;
   /** Size of the last snapshot that was saved or restored. */
-  lastBytes = 0;
-  /** Number of bytes of the snapshot in progress that are on disk; `undefined` while none is being written. */
-  writtenBytes: number | undefined;
+  #lastBytes = 0;
+  /** Number of bytes of the snapshot in progress that are on disk. */
+  #writtenBytes = 0;
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
-  constructor(machine: CheckedStateMachine<unknown>, store: SnapshotStore, clock: Clock, hooks: TakerHooks) {
-    this.#machine = machine;
-    this.#store = store;
-    this.#clock = clock;
-    this.#hooks = hooks;
-  }
-
-  /** Returns whether a snapshot through this index can be started now and would be newer than the stored one. */
-  #isFreeFor(index: LogIndex): boolean {
-    if (this.#inProgress !== undefined) return false;
-    return index > this.#store.newestIndex && this.#clock.now() >= this.#retryAtMs;
+  constructor(parts: TakerParts) {
+    this.#parts = parts;
   }
 
   /**
-   * Starts a snapshot of the current state.
+   * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
    *
-   * @param meta - Describes the current state.
+   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
+   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
    */
-  take(meta: SnapshotMeta): void {
+  isDue(times = 1): boolean {
+    const { applyLoop, snapshotEveryEntries, snapshotEveryBytes } = this.#parts;
+    const entries = applyLoop.total.entries - this.#begunAt.entries;
+    const bytes = applyLoop.total.bytes - this.#begunAt.bytes;
+    // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
+    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
+    const logBytes = bytes + entries * entryOverheadBytes;
+    if (2 * logBytes < Math.min(times, 2) * (this.#lastBytes - cheapSnapshotBytes)) return false;
+    return entries >= times * snapshotEveryEntries || bytes >= times * snapshotEveryBytes;
+  }
+
+  /**
+   * Estimates the disk space that the next snapshot still needs, in bytes. Assumes that the state has grown by the size
+   * of all commands since the last snapshot.
+   */
+  bytesNeeded(isFull: boolean): number {
+    const bytes = this.#lastBytes + this.#parts.applyLoop.total.bytes - this.#storedAt.bytes;
+    // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
+    return snapshotMargin * bytes - (isFull ? 0 : this.#writtenBytes);
+  }
+
+  /**
+   * Starts a snapshot of the current state, unless one is in progress or has just failed, there are no new entries, or
+   * the state is being replaced.
+   */
+  take(): void {
+    const { applyLoop, snapshots, clock, emit } = this.#parts;
+    const { state, isReadable, total } = applyLoop;
+    if (!isReadable || this.#inProgress !== undefined) return;
+    if (state.index <= snapshots.newestIndex || clock.now() < this.#retryAtMs) return;
     this.#abandoned = undefined;
-    this.writtenBytes = 0;
-    this.#hooks.begun();
-    this.#hooks.emit({ type: 'snapshotStarted', at: { index: meta.index, term: meta.term } });
-    this.#inProgress = this.#write(meta)
-      .catch((cause: unknown) => this.#notStored(meta, cause))
+    this.#begunAt = { ...total };
+    emit({ type: 'snapshotStarted', at: { index: state.index, term: state.term } });
+    this.#inProgress = this.#write(state)
+      .catch((cause: unknown) => this.#notStored(state, cause))
       .finally(() => {
         this.#inProgress = undefined;
-        this.writtenBytes = undefined;
+        this.#writtenBytes = 0;
+        this.#storedAt = this.#begunAt;
       });
   }
 
   /** Handles a failed snapshot. If nothing durable has changed, the next snapshot is taken later. */
   #notStored({ index, term }: SnapshotMeta, cause: unknown): void {
-    this.#hooks.notStored();
-    if (!isSynodError(cause) || !retryableCodes.includes(cause.code)) return this.#hooks.failed(cause);
-    this.#retryAtMs = this.#clock.now() + this.#retryDelayMs;
+    this.#begunAt = this.#storedAt;
+    if (!isSynodError(cause) || !retryableCodes.includes(cause.code)) return this.#parts.failed(cause);
+    this.#retryAtMs = this.#parts.clock.now() + this.#retryDelayMs;
     this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, retryDelayMsMax);
     this.failure = cause.message;
-    this.#hooks.emit({ type: 'snapshotFailed', at: { index, term }, reason: cause.message, cause });
-  }
-
-  /**
-   * Takes a snapshot because a peer needs a newer one than is stored. Does nothing if no snapshot can be started now;
-   * the request will be repeated.
-   *
-   * @param index - Index that the snapshot must cover.
-   * @param applied - Current state, and whether it can be read.
-   */
-  takeThrough(
-    index: LogIndex,
-    applied: { readonly state: SnapshotMeta; readonly isReadable: boolean },
-  ): void {
-    if (applied.state.index >= index) this.takeNewest(applied);
-  }
-
-  /**
-   * Takes a snapshot of the current state, unless one is in progress, there are no new entries, or the state is being
-   * replaced.
-   *
-   * @param applied - Current state, and whether it can be read.
-   */
-  takeNewest({ state, isReadable }: { readonly state: SnapshotMeta; readonly isReadable: boolean }): void {
-    if (isReadable && this.#isFreeFor(state.index)) this.take(state);
+    this.#parts.emit({ type: 'snapshotFailed', at: { index, term }, reason: cause.message, cause });
   }
 
   /** Calls `ended` when the snapshot in progress has ended. Does nothing if none is in progress. */
@@ -157,27 +164,29 @@ export class SnapshotTaker {
    */
   async restore(meta: SnapshotMeta, isWanted: () => boolean): Promise<SnapshotMeta> {
     await this.abandon('a snapshot from a peer replaces the state');
-    const restored = await this.#store.restore(this.#machine, meta, isWanted);
+    const restored = await this.#parts.snapshots.restore(this.#parts.stateMachine, meta, isWanted);
     const at = { index: restored.meta.index, term: restored.meta.term };
-    this.#hooks.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
-    this.lastBytes = restored.bytes;
+    this.#parts.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
+    this.#lastBytes = restored.bytes;
+    this.#storedAt = { ...this.#parts.applyLoop.total };
+    this.#begunAt = this.#storedAt;
     return restored.meta;
   }
 
   /** The state must be read before the first `await`, because it may change afterwards. */
   async #write(meta: SnapshotMeta): Promise<void> {
     const at = { index: meta.index, term: meta.term };
-    const pieces = this.#machine.snapshot(at);
+    const pieces = this.#parts.stateMachine.snapshot(at);
     // The state machine has closed the replica during the call.
     if (this.#abandoned !== undefined) return this.#reportAbandoned(at, this.#abandoned);
-    const writer = await this.#store.begin(meta);
+    const writer = await this.#parts.snapshots.begin(meta);
     const bytes = await this.#writePieces(writer, pieces);
     if (this.#abandoned !== undefined) {
       await writer.abort();
       return this.#reportAbandoned(at, this.#abandoned);
     }
-    if (!(await this.#store.commit(writer, meta))) {
-      this.#hooks.emit({
+    if (!(await this.#parts.snapshots.commit(writer, meta))) {
+      this.#parts.emit({
         type: 'snapshotAbandoned',
         at,
         reason: 'a newer snapshot was received from a peer',
@@ -185,16 +194,16 @@ export class SnapshotTaker {
       return;
     }
     this.saved++;
-    this.lastBytes = bytes;
+    this.#lastBytes = bytes;
     this.failure = undefined;
     this.#retryDelayMs = retryDelayMsMin;
-    this.#hooks.emit({ type: 'snapshotSaved', at, bytes });
-    this.#hooks.saved(meta);
+    this.#parts.emit({ type: 'snapshotSaved', at, bytes });
+    this.#parts.saved(meta);
   }
 
   #reportAbandoned(at: LogPosition, reason: string): void {
-    this.#hooks.notStored();
-    this.#hooks.emit({ type: 'snapshotAbandoned', at, reason });
+    this.#begunAt = this.#storedAt;
+    this.#parts.emit({ type: 'snapshotAbandoned', at, reason });
   }
 
   async #writePieces(writer: SnapshotWriter, pieces: Iterable<Uint8Array>): Promise<number> {
@@ -204,9 +213,9 @@ export class SnapshotTaker {
       if (slice.length === 0) return;
       bytes += slice.length;
       await writer.write(slice.view());
-      this.writtenBytes = bytes;
+      this.#writtenBytes = bytes;
       slice.clear();
-      await this.#store.yieldToEventLoop();
+      await this.#parts.snapshots.yieldToEventLoop();
     };
     try {
       for (const piece of pieces) {

@@ -9,6 +9,7 @@
 import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileHandle, FileSystem } from '@synod/core';
+import { deferred } from '@synod/core/internal';
 import { hasCode, StorageLostError } from '../errors.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { nodeFileSystem } from './node-file-system.js';
@@ -37,23 +38,21 @@ interface KnownFile {
 
 /** The file system of a locked directory, which fails once a needed file is lost. */
 export class WatchedDirectory implements FileSystem {
+  readonly #lost = deferred<never>();
   /** Never resolves. Rejects with a {@link StorageLostError} when a file is lost. */
-  readonly lost: Promise<never>;
+  readonly lost = this.#lost.promise;
   readonly #directory: string;
   readonly #disk: FileSystem;
   readonly #lock: DirectoryLock;
   readonly #files = new Map<string, KnownFile>();
   readonly #timer = setInterval(() => this.#checkAll(), checkEveryMs).unref();
   #loss: StorageLostError | undefined;
-  #reject: (error: StorageLostError) => void = () => undefined;
 
   /** @param directory - Absolute path of the directory. */
   constructor(directory: string, lock: DirectoryLock) {
     this.#directory = directory;
     this.#disk = nodeFileSystem(directory);
     this.#lock = lock;
-    this.lost = new Promise((_, reject) => (this.#reject = reject));
-    this.lost.catch(() => undefined);
   }
 
   /** Whether a file was lost. */
@@ -200,6 +199,6 @@ export class WatchedDirectory implements FileSystem {
 
   #lose(what: string): void {
     this.#loss ??= new StorageLostError(this.#directory, what);
-    this.#reject(this.#loss);
+    this.#lost.reject(this.#loss);
   }
 }

@@ -2,7 +2,7 @@
  * Operations on whole files and directories. Small files are replaced atomically: write a temporary file, sync it,
  * rename it, and sync the directory.
  */
-import type { FileSystem } from '@synod/core';
+import type { FileHandle, FileSystem } from '@synod/core';
 
 /** Root directory of a {@link FileSystem}. */
 export const rootDirectory = '.';
@@ -19,13 +19,10 @@ export const temporarySuffix = '.tmp';
 export async function replaceFile(fileSystem: FileSystem, path: string, contents: Uint8Array): Promise<void> {
   const temporaryPath = path + temporarySuffix;
   await fileSystem.remove(temporaryPath);
-  const file = await fileSystem.open(temporaryPath, 'create');
-  try {
+  await withFile(fileSystem, temporaryPath, 'create', async (file) => {
     await file.write([contents], 0);
     await file.dataSync();
-  } finally {
-    await file.close();
-  }
+  });
   await fileSystem.rename(temporaryPath, path);
   await fileSystem.syncDirectory(directoryOf(path));
 }
@@ -36,9 +33,19 @@ export async function replaceFile(fileSystem: FileSystem, path: string, contents
  * @param fileSystem - File system of the storage.
  */
 export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
-  const file = await fileSystem.open(path, 'existing');
+  return await withFile(fileSystem, path, 'existing', async (file) => file.read(0, await file.size()));
+}
+
+/** Opens a file, passes it to a function, and closes it whether or not the function fails. */
+export async function withFile<Value>(
+  fileSystem: FileSystem,
+  path: string,
+  mode: 'create' | 'existing',
+  use: (file: FileHandle) => Promise<Value>,
+): Promise<Value> {
+  const file = await fileSystem.open(path, mode);
   try {
-    return await file.read(0, await file.size());
+    return await use(file);
   } finally {
     await file.close();
   }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeIdentity, encodeIdentity } from './identity-file.js';
-import { sealHeader, writeIncarnation } from './sealed-header.js';
+import { sealHeader } from './sealed-header.js';
 
 const own = '0123456789abcdef0123456789abcdef';
 
@@ -11,22 +11,6 @@ describe('the identity file', () => {
       const identity = { own, admitted: true, peers, node: { id: 'n1', founders: ['n1', 'n2'], ...cluster } };
       expect(decodeIdentity(encodeIdentity(identity))).toEqual(identity);
     }
-  });
-
-  it('can be read in version 1, which does not contain the node', () => {
-    const file = sealHeader({ kind: 'synod-identity', version: 1 }, (writer) => {
-      writeIncarnation(writer, own);
-      writer.boolean(true);
-      writer.varint(1);
-      writer.string('n2');
-      writeIncarnation(writer, own);
-    });
-    expect(decodeIdentity(file)).toEqual({
-      own,
-      admitted: true,
-      peers: new Map([['n2', own]]),
-      node: undefined,
-    });
   });
 
   it('is rejected in a later version', () => {

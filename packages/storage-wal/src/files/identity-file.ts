@@ -13,8 +13,6 @@
  *     1    whether the node's identity follows, 0 or 1; if so: node (string), number of founders (varint), founders
  *          (strings), name of the cluster (string, empty without one)
  * ```
- *
- * Version 1 ends after the peers.
  */
 import {
   type ByteReader,
@@ -32,6 +30,7 @@ import {
 } from '@synod/core';
 import { parseNodeId, readNodeId } from '@synod/core/internal';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
+import type { InspectedIdentity as Identity } from '../inspect/inspection.js';
 import { replaceFile } from './file-operations.js';
 import { writeMark } from './marks.js';
 import {
@@ -45,20 +44,8 @@ import {
 /** Path of the file. */
 export const identityPath = 'identity';
 
-const format: FileFormat = { kind: 'synod-identity', version: 2, oldestVersion: 1 };
+const format: FileFormat = { kind: 'synod-identity', version: 2 };
 const peersMax = 65_536;
-
-/** Content of the identity file. */
-export interface Identity {
-  /** Incarnation of the storage. */
-  readonly own: Incarnation;
-  /** Whether this node was admitted to vote. */
-  readonly admitted: boolean;
-  /** Identity of the node, set when the node is admitted. */
-  readonly node: NodeIdentity | undefined;
-  /** Recorded incarnations of its peers. */
-  readonly peers: ReadonlyMap<NodeId, Incarnation>;
-}
 
 /**
  * Encodes the content of the file.
@@ -108,7 +95,7 @@ function readNode(reader: ByteReader): NodeIdentity | undefined {
   return { id, founders, ...(clusterId === '' ? {} : { clusterId }) };
 }
 
-function readIdentity(reader: ByteReader, version: number): Identity {
+function readIdentity(reader: ByteReader): Identity {
   const own = readIncarnation(reader);
   const admitted = reader.boolean();
   const peers = new Map<NodeId, Incarnation>();
@@ -118,7 +105,7 @@ function readIdentity(reader: ByteReader, version: number): Identity {
     if (peers.has(peer)) throw new DecodeError(`peer ${peer} is listed twice`);
     peers.set(peer, readIncarnation(reader));
   }
-  return { own, admitted, peers, node: version === 1 ? undefined : readNode(reader) };
+  return { own, admitted, peers, node: readNode(reader) };
 }
 
 interface OwningStorage {

@@ -7,7 +7,6 @@
  * file exists. Read-only tools still work. The files `NAME.mark` contain the marks of the runtime.
  */
 import type { FileSystem } from '@synod/core';
-import { StorageRetiredError } from '../errors.js';
 import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
@@ -25,12 +24,7 @@ export async function writeMark(
   text: string | undefined,
 ): Promise<void> {
   const path = name + markSuffix;
-  if (text !== undefined)
-    return replaceFile(
-      fileSystem,
-      path,
-      sealHeader(markFormat, (writer) => writer.string(text)),
-    );
+  if (text !== undefined) return writeText(fileSystem, path, markFormat, text);
   await fileSystem.remove(path);
   await fileSystem.syncDirectory(rootDirectory);
 }
@@ -56,11 +50,7 @@ export async function readMarks(
  * @param reason - Human-readable description of the deleted data.
  */
 export async function retire(fileSystem: FileSystem, reason: string): Promise<void> {
-  await replaceFile(
-    fileSystem,
-    retiredPath,
-    sealHeader(format, (writer) => writer.string(reason)),
-  );
+  await writeText(fileSystem, retiredPath, format, reason);
 }
 
 /**
@@ -78,21 +68,15 @@ export async function readRetired(
   return names.includes(retiredPath) ? await readText(fileSystem, retiredPath, format) : undefined;
 }
 
+function writeText(fileSystem: FileSystem, path: string, ofFile: FileFormat, text: string): Promise<void> {
+  const contents = sealHeader(ofFile, (writer) => writer.string(text));
+  return replaceFile(fileSystem, path, contents);
+}
+
 async function readText(fileSystem: FileSystem, path: string, ofFile: FileFormat): Promise<string> {
   try {
     return openHeaderFile(await readWhole(fileSystem, path), ofFile, path, (reader) => reader.string());
   } catch {
     return 'the mark is damaged, so the reason is unknown';
   }
-}
-
-/**
- * Checks that a storage is not retired.
- *
- * @param names - Names in the root directory of the storage.
- * @throws {@link StorageRetiredError} when it is retired.
- */
-export async function checkNotRetired(fileSystem: FileSystem, names: readonly string[]): Promise<void> {
-  const reason = await readRetired(fileSystem, names);
-  if (reason !== undefined) throw new StorageRetiredError(reason);
 }

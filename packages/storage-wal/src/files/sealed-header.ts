@@ -22,8 +22,6 @@ export interface FileFormat {
   readonly kind: string;
   /** Version that this code reads and writes, 1 to 255. */
   readonly version: number;
-  /** Oldest version that this code can still read. Default `version`. */
-  readonly oldestVersion?: number;
   /** Advice in the error for a damaged file, if it differs from the default. */
   readonly advice?: string;
 }
@@ -48,7 +46,7 @@ export function sealHeader(format: FileFormat, write: (writer: ByteWriter) => vo
  * @param bytes - Start of the file.
  * @param format - Expected type and version.
  * @param file - Path of the file, for errors.
- * @param read - Reads all fields after type and version. Receives the version.
+ * @param read - Reads all fields after type and version.
  * @returns The result of `read`, and the offset after the header.
  * @throws {@link StorageCorruptError} when it is not a valid header of that type, {@link StorageVersionError} when its
  * version is not supported.
@@ -57,7 +55,7 @@ export function openHeader<Header>(
   bytes: Uint8Array,
   format: FileFormat,
   file: string,
-  read: (reader: ByteReader, version: number) => Header,
+  read: (reader: ByteReader) => Header,
 ): { readonly header: Header; readonly end: number } {
   const opened = openFrame(bytes, 0, { frameBytesMax: headerBytesMax });
   if (opened.type === 'incomplete') throw damaged(format, file, `only ${bytes.length} bytes`);
@@ -69,10 +67,8 @@ export function openHeader<Header>(
       throw damaged(format, file, 'a file of another kind');
     }
     const version = reader.u8();
-    const { oldestVersion = format.version } = format;
-    if (version < oldestVersion || version > format.version)
-      throw new StorageVersionError(file, version, format.version);
-    const header = read(reader, version);
+    if (version !== format.version) throw new StorageVersionError(file, version, format.version);
+    const header = read(reader);
     reader.end();
     return { header, end: opened.end };
   } catch (error) {
@@ -94,7 +90,7 @@ export function openHeaderFile<Header>(
   bytes: Uint8Array,
   format: FileFormat,
   file: string,
-  read: (reader: ByteReader, version: number) => Header,
+  read: (reader: ByteReader) => Header,
 ): Header {
   const { header, end } = openHeader(bytes, format, file, read);
   if (end === bytes.length) return header;

@@ -9,26 +9,29 @@ import {
   type Incarnation,
   InvalidArgumentError,
   isSynodError,
+  type LogPosition,
 } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
 import { type Corruption, StorageCorruptError } from '../errors.js';
-import { listIfExists, readWhole, rootDirectory, temporarySuffix } from '../files/file-operations.js';
-import { decodeIdentity, type Identity, identityPath } from '../files/identity-file.js';
+import {
+  listIfExists,
+  readWhole,
+  rootDirectory,
+  temporarySuffix,
+  withFile,
+} from '../files/file-operations.js';
+import { decodeIdentity, identityPath } from '../files/identity-file.js';
 import { readRetired, retiredPath } from '../files/marks.js';
 import { closedMarkPath } from '../log/closed-mark.js';
 import { RecoveredEntries } from '../log/recovered-entries.js';
 import { listSegments, type RecoveredLog, recoverLog, type TornTail } from '../log/recovery.js';
 import { segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
 import { readIdentity, readInterruptedCreation } from '../open-wal.js';
-import {
-  groupDirectory,
-  snapshotPath,
-  snapshotPosition,
-  snapshotsDirectory,
-} from '../snapshots/snapshot-format.js';
-import { checkCovered, readSnapshotEnds, SnapshotFileReader } from '../snapshots/snapshot-reader.js';
+import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
+import { checkCovered, listSnapshots, openSnapshotFile } from '../snapshots/snapshot-reader.js';
 import type {
   InspectedGroup,
+  InspectedIdentity,
   InspectedSection,
   InspectedSegment,
   InspectedSnapshot,
@@ -93,7 +96,7 @@ class Inspector {
     const incarnation = identity?.own ?? incarnationOfLog;
     const log = await this.#readLog(incarnation);
     const { segments, groups } = await this.#walkLog(incarnation, log);
-    const snapshots = await this.#readSnapshots(names.includes(snapshotsDirectory), groups);
+    const snapshots = await this.#readSnapshots(groups);
     const findings = byWeight(this.#findings);
     return {
       verdict: verdictOf(findings),
@@ -102,12 +105,12 @@ class Inspector {
       ...(identity === undefined ? {} : { identity }),
       ...(incarnationOfLog === undefined ? {} : { incarnationOfLog }),
       segments,
-      snapshots: snapshots.map(({ damage: _, ...snapshot }) => snapshot),
+      snapshots,
       groups,
     };
   }
 
-  async #readIdentity(names: readonly string[]): Promise<Identity | undefined> {
+  async #readIdentity(names: readonly string[]): Promise<InspectedIdentity | undefined> {
     await this.#recordCorruption(async () => {
       const identity = await readIdentity(this.#fileSystem, names);
       if (identity === undefined && this.#sequences.length > 0)
@@ -172,27 +175,29 @@ class Inspector {
     return { segments, groups: groups.sort((left, right) => left.group - right.group) };
   }
 
-  async #readSnapshots(
-    exists: boolean,
-    groups: readonly InspectedGroup[],
-  ): Promise<readonly WalkedSnapshot[]> {
-    const snapshots = exists ? await walkSnapshots(this.#fileSystem) : [];
-    for (const { file, newest, damage } of snapshots) {
-      if (!newest) this.#addLeftover(file);
-      else if (damage !== undefined) this.#findings.push(corruptionFinding(damage));
+  /** Reads and checks every stored snapshot completely. Opening a storage checks only their headers and trailers. */
+  async #readSnapshots(groups: readonly InspectedGroup[]): Promise<readonly InspectedSnapshot[]> {
+    const snapshots: InspectedSnapshot[] = [];
+    for (const { group, newest, older, unfinished } of await listSnapshots(this.#fileSystem)) {
+      for (const position of older) snapshots.push(await this.#readSnapshot(group, position, false));
+      if (newest !== undefined) snapshots.push(await this.#readSnapshot(group, newest, true));
+      for (const file of unfinished) this.#addLeftover(file);
     }
     for (const { group, discarded } of groups) {
       const newest = snapshots.find((snapshot) => snapshot.group === group && snapshot.newest);
-      if (newest?.damage !== undefined) continue;
-      const meta = newest && { ...newest.position, membership: { members: [], outgoingVoters: [] } };
-      await this.#recordCorruption(async () => checkCovered(group, discarded, meta));
-    }
-    for (const group of exists ? await listIfExists(this.#fileSystem, snapshotsDirectory) : []) {
-      const directory = `${snapshotsDirectory}/${group}`;
-      for (const name of await listIfExists(this.#fileSystem, directory))
-        if (name.endsWith(temporarySuffix)) this.#addLeftover(`${directory}/${name}`);
+      if (newest?.checksumGood !== false)
+        await this.#recordCorruption(async () => checkCovered(group, discarded, newest?.position));
     }
     return snapshots;
+  }
+
+  async #readSnapshot(group: GroupId, position: LogPosition, newest: boolean): Promise<InspectedSnapshot> {
+    const file = snapshotPath(group, position);
+    const bytes = await withFile(this.#fileSystem, file, 'existing', (handle) => handle.size());
+    const damage = await readAll(this.#fileSystem, file).catch((error: unknown) => damageOf(error, file));
+    if (!newest) this.#addLeftover(file);
+    else if (damage !== undefined) this.#findings.push(corruptionFinding(damage));
+    return { file, group, position, newest, bytes, checksumGood: damage === undefined };
   }
 
   #addLeftover(file: string): void {
@@ -305,72 +310,23 @@ function inspectedGroup(group: GroupId, recovered: RecoveredEntries): InspectedG
   };
 }
 
-/** A snapshot and its damage. */
-interface WalkedSnapshot extends InspectedSnapshot {
-  /** Description of the damage; absent when there is none. */
-  readonly damage?: StorageCorruptError;
-}
-
 /** Number of bytes per read. */
 const readBytes = 1 << 20;
 
-/**
- * Reads and checks every stored snapshot completely. Opening a storage checks only their headers and trailers.
- *
- * @returns All snapshots, by group and then by position.
- */
-async function walkSnapshots(fileSystem: FileSystem): Promise<readonly WalkedSnapshot[]> {
-  const groups = (await listIfExists(fileSystem, snapshotsDirectory))
-    .filter((name) => /^\d{1,10}$/.test(name))
-    .map(Number)
-    .sort((left, right) => left - right);
-  const snapshots: WalkedSnapshot[] = [];
-  for (const group of groups) snapshots.push(...(await walkGroup(fileSystem, group)));
-  return snapshots;
-}
-
-async function walkGroup(fileSystem: FileSystem, group: GroupId): Promise<readonly WalkedSnapshot[]> {
-  const positions = (await listIfExists(fileSystem, groupDirectory(group)))
-    .map(snapshotPosition)
-    .filter((position) => position !== undefined)
-    .sort((left, right) => left.index - right.index || left.term - right.term);
-  const snapshots: WalkedSnapshot[] = [];
-  for (const [place, position] of positions.entries()) {
-    const file = snapshotPath(group, position);
-    const newest = place === positions.length - 1;
-    snapshots.push({ file, group, position, newest, ...(await readAll(fileSystem, file)) });
-  }
-  return snapshots;
-}
-
-async function readAll(
-  fileSystem: FileSystem,
-  file: string,
-): Promise<Pick<WalkedSnapshot, 'bytes' | 'checksumGood' | 'damage'>> {
-  const handle = await fileSystem.open(file, 'existing');
+async function readAll(fileSystem: FileSystem, file: string): Promise<undefined> {
+  const reader = await openSnapshotFile(fileSystem, file);
   try {
-    const bytes = await handle.size();
-    try {
-      const ends = await readSnapshotEnds(handle, file);
-      const onClosed = () => Promise.resolve();
-      const reader = new SnapshotFileReader({ handle, file, ends, onClosed });
-      for (let offset = 0; offset < reader.bytesTotal; offset += readBytes)
-        await reader.read(offset, readBytes);
-      return { bytes, checksumGood: true };
-    } catch (error) {
-      const damage = damageOf(error, file);
-      if (damage === undefined) throw error;
-      return { bytes, checksumGood: false, damage };
-    }
+    for (let offset = 0; offset < reader.bytesTotal; offset += readBytes)
+      await reader.read(offset, readBytes);
   } finally {
-    await handle.close();
+    await reader.close();
   }
 }
 
 /** A trailer with a valid checksum but impossible content counts as damage too. */
-function damageOf(error: unknown, file: string): StorageCorruptError | undefined {
+function damageOf(error: unknown, file: string): StorageCorruptError {
   if (error instanceof StorageCorruptError) return error;
-  if (!isSynodError(error) || error.code !== 'DECODE_FAILED') return undefined;
+  if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
   return new StorageCorruptError({ file, offset: 0, expected: 'a complete snapshot', found: error.message });
 }
 

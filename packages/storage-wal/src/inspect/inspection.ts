@@ -138,8 +138,8 @@ export interface InspectedIdentity {
   readonly own: Incarnation;
   /** Whether the node was ever admitted to vote. */
   readonly admitted: boolean;
-  /** Identity of the node; absent until the node was admitted, and in storages of an older format. */
-  readonly node?: NodeIdentity | undefined;
+  /** Identity of the node; `undefined` until the node was admitted. */
+  readonly node: NodeIdentity | undefined;
   /** Recorded incarnations of its peers. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
 }

@@ -3,21 +3,16 @@
  * storage.
  */
 
-import type { FileSystem, GroupId, RecoveredState, SnapshotMeta, SnapshotReader } from '@synod/core';
+import type { FileSystem, GroupId, RecoveredState, SnapshotReader } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
 import { StorageCorruptError } from '../errors.js';
-import { listIfExists, rootDirectory } from '../files/file-operations.js';
+import { rootDirectory } from '../files/file-operations.js';
 import { identityPath } from '../files/identity-file.js';
 import { readMarks, readRetired } from '../files/marks.js';
 import { recoverLog } from '../log/recovery.js';
 import { readIdentity } from '../open-wal.js';
-import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
-import {
-  checkCovered,
-  readSnapshotEnds,
-  recoverSnapshots,
-  SnapshotFileReader,
-} from '../snapshots/snapshot-reader.js';
+import { snapshotPath } from '../snapshots/snapshot-format.js';
+import { checkCovered, openSnapshotFile, recoverSnapshots } from '../snapshots/snapshot-reader.js';
 import type { InspectedIdentity } from './inspection.js';
 
 /** Content of a storage. */
@@ -65,7 +60,7 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
     });
   }
   const log = await recoverLog(fileSystem, identity.own);
-  const newest = await newestSnapshots(fileSystem);
+  const { newest } = await recoverSnapshots(fileSystem);
   const groups = new Map<GroupId, RecoveredState>();
   for (const [group, { log: place, entries }] of log.groups) {
     checkCovered(group, place.discarded, newest.get(group));
@@ -77,24 +72,8 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
   }
   const openSnapshot = async (group: GroupId): Promise<SnapshotReader | undefined> => {
     const meta = newest.get(group);
-    return meta === undefined ? undefined : await openAt(fileSystem, snapshotPath(group, meta));
+    return meta === undefined ? undefined : await openSnapshotFile(fileSystem, snapshotPath(group, meta));
   };
   const marks = await readMarks(fileSystem, names);
   return { identity, retired: await readRetired(fileSystem, names), marks, groups, openSnapshot };
-}
-
-async function newestSnapshots(fileSystem: FileSystem): Promise<ReadonlyMap<GroupId, SnapshotMeta>> {
-  if ((await listIfExists(fileSystem, snapshotsDirectory)).length === 0) return new Map();
-  return (await recoverSnapshots(fileSystem)).newest;
-}
-
-async function openAt(fileSystem: FileSystem, file: string): Promise<SnapshotReader> {
-  const handle = await fileSystem.open(file, 'existing');
-  try {
-    const ends = await readSnapshotEnds(handle, file);
-    return new SnapshotFileReader({ handle, file, ends, onClosed: () => Promise.resolve() });
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
 }

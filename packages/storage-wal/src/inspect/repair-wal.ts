@@ -5,8 +5,8 @@
  */
 
 import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
-import { directoryOf, listIfExists, replaceFile, rootDirectory } from '../files/file-operations.js';
+import { parseKnown } from '@synod/core/internal';
+import { directoryOf, listIfExists, replaceFile, rootDirectory, withFile } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
 import { retire } from '../files/marks.js';
 import { closedMarkPath } from '../log/closed-mark.js';
@@ -81,7 +81,6 @@ export async function planWalRepair(
   options: RepairOptions = {},
 ): Promise<RepairPlan> {
   parseKnown(options, 'options', ['discardAcknowledged']);
-  parseObject(fileSystem, 'fileSystem');
   const sections: SectionSummary[] = [];
   const inspection = await inspectWal(fileSystem, (section) => sections.push(summaryOf(section)));
   return new Planner(inspection, sections, options.discardAcknowledged === true).plan();
@@ -318,8 +317,6 @@ export interface RepairReport {
  * @throws InvalidArgumentError when the options do not permit a necessary step; nothing is changed then.
  */
 export async function repairWal(fileSystem: FileSystem, options: RepairOptions = {}): Promise<RepairReport> {
-  parseKnown(options, 'options', ['discardAcknowledged']);
-  parseObject(fileSystem, 'fileSystem');
   const plan = await planWalRepair(fileSystem, options);
   const [first] = plan.unrepaired;
   if (first !== undefined) {
@@ -355,25 +352,18 @@ async function executeStep(fileSystem: FileSystem, step: RepairStep): Promise<re
 }
 
 async function cut(fileSystem: FileSystem, file: string, offset: number): Promise<string> {
-  const source = await fileSystem.open(file, 'existing');
-  try {
+  return await withFile(fileSystem, file, 'existing', async (source) => {
     const aside = await copyAside(fileSystem, source, offset, `${plainName(file)}.from-${offset}`);
     await source.truncate(offset);
     await source.dataSync();
     return aside;
-  } finally {
-    await source.close();
-  }
+  });
 }
 
 async function setAside(fileSystem: FileSystem, file: string): Promise<string> {
-  const source = await fileSystem.open(file, 'existing');
-  let aside: string;
-  try {
-    aside = await copyAside(fileSystem, source, 0, plainName(file));
-  } finally {
-    await source.close();
-  }
+  const aside = await withFile(fileSystem, file, 'existing', (source) =>
+    copyAside(fileSystem, source, 0, plainName(file)),
+  );
   await fileSystem.remove(file);
   await fileSystem.syncDirectory(directoryOf(file));
   return aside;
@@ -390,15 +380,12 @@ async function copyAside(
   wanted: string,
 ): Promise<string> {
   const aside = await freeName(fileSystem, wanted);
-  const target = await fileSystem.open(aside, 'create');
-  try {
+  await withFile(fileSystem, aside, 'create', async (target) => {
     const bytes = await source.size();
     for (let from = offset; from < bytes; from += copyBytes)
       await target.write([await source.read(from, Math.min(copyBytes, bytes - from))], from - offset);
     await target.dataSync();
-  } finally {
-    await target.close();
-  }
+  });
   await fileSystem.syncDirectory(asideDirectory);
   await fileSystem.syncDirectory(rootDirectory);
   return aside;

@@ -2,8 +2,10 @@
  * Reads a whole segment and continues after damage. Recovery stops at the first damage, but an inspection must also
  * show what follows it.
  */
+
 import { type FileSystem, type Incarnation, isSynodError } from '@synod/core';
 import { frameOverheadBytes } from '@synod/integrity';
+import { withFile } from '../files/file-operations.js';
 import { decodeBatch } from '../log/batch.js';
 import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, segmentSalt } from '../log/segment.js';
 import { SegmentReader } from '../log/segment-reader.js';
@@ -32,31 +34,38 @@ export async function walkSegment(
   visit: SectionVisitor,
 ): Promise<InspectedSegment> {
   const file = segmentPath(sequence);
-  const handle = await fileSystem.open(file, 'existing');
-  try {
+  return await withFile(fileSystem, file, 'existing', async (handle) => {
     const bytes = await handle.size();
-    const headerGood = isWholeHeader(await handle.read(0, segmentHeaderBytes), file);
+    const headerGood = incarnationIn(await handle.read(0, segmentHeaderBytes), file) !== undefined;
     const reader = new SegmentReader(handle, bytes, segmentSalt(incarnation, sequence));
-    const count = new SegmentCount();
+    const count = { batches: 0, entries: 0, brokenBytes: 0 };
+    let batchNumbers: InspectedSegment['batchNumbers'];
     for (let frame = await reader.next(); frame.type !== 'end'; frame = await reader.next()) {
-      if (frame.type === 'whole') {
-        const section = batchAt(file, frame.offset, frame.payload);
-        count.add(section);
-        await visit(section);
-        continue;
+      let section: InspectedSection;
+      if (frame.type === 'whole') section = batchAt(file, frame.offset, frame.payload);
+      else {
+        if (await reader.isZeroFrom(frame.offset)) break;
+        const end = (await reader.findWhole(frame.resumeAt)) ?? bytes;
+        section = {
+          type: 'broken',
+          file,
+          offset: frame.offset,
+          bytes: end - frame.offset,
+          found: frame.found,
+        };
+        reader.skipTo(end);
       }
-      if (await reader.isZeroFrom(frame.offset)) break;
-      const end = (await reader.findWhole(frame.resumeAt)) ?? bytes;
-      const broken = { type: 'broken', file, offset: frame.offset, bytes: end - frame.offset } as const;
-      const section = { ...broken, found: frame.found };
-      count.add(section);
+      if (section.type === 'broken') count.brokenBytes += section.bytes;
+      else {
+        count.batches++;
+        batchNumbers = { first: batchNumbers?.first ?? section.number, last: section.number };
+        for (const { record } of section.records)
+          if (record.type === 'write') count.entries += record.change.entries.length;
+      }
       await visit(section);
-      reader.skipTo(end);
     }
-    return { sequence, file, bytes, headerGood, ...count.result() };
-  } finally {
-    await handle.close();
-  }
+    return { sequence, file, bytes, headerGood, ...count, ...(batchNumbers && { batchNumbers }) };
+  });
 }
 
 /**
@@ -70,23 +79,17 @@ export async function incarnationOfSegment(
   sequence: number,
 ): Promise<Incarnation | undefined> {
   const file = segmentPath(sequence);
-  const handle = await fileSystem.open(file, 'existing');
-  try {
-    return decodeSegmentHeader(await handle.read(0, segmentHeaderBytes), file).incarnation;
-  } catch (error) {
-    if (isSynodError(error)) return undefined;
-    throw error;
-  } finally {
-    await handle.close();
-  }
+  return incarnationIn(
+    await withFile(fileSystem, file, 'existing', (handle) => handle.read(0, segmentHeaderBytes)),
+    file,
+  );
 }
 
-function isWholeHeader(bytes: Uint8Array, file: string): boolean {
+function incarnationIn(header: Uint8Array, file: string): Incarnation | undefined {
   try {
-    decodeSegmentHeader(bytes, file);
-    return true;
+    return decodeSegmentHeader(header, file).incarnation;
   } catch (error) {
-    if (isSynodError(error)) return false;
+    if (isSynodError(error)) return undefined;
     throw error;
   }
 }
@@ -110,35 +113,6 @@ function batchAt(file: string, offset: number, payload: Uint8Array): InspectedSe
       offset,
       bytes,
       found: `a valid frame that is not a batch: ${error.message}`,
-    };
-  }
-}
-
-class SegmentCount {
-  #batches = 0;
-  #entries = 0;
-  #brokenBytes = 0;
-  #first: number | undefined;
-  #last = 0;
-
-  add(section: InspectedSection): void {
-    if (section.type === 'broken') {
-      this.#brokenBytes += section.bytes;
-      return;
-    }
-    this.#batches++;
-    this.#first ??= section.number;
-    this.#last = section.number;
-    for (const { record } of section.records)
-      if (record.type === 'write') this.#entries += record.change.entries.length;
-  }
-
-  result(): Pick<InspectedSegment, 'batches' | 'batchNumbers' | 'entries' | 'brokenBytes'> {
-    return {
-      batches: this.#batches,
-      entries: this.#entries,
-      brokenBytes: this.#brokenBytes,
-      ...(this.#first === undefined ? {} : { batchNumbers: { first: this.#first, last: this.#last } }),
     };
   }
 }

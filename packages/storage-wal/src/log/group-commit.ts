@@ -14,6 +14,7 @@ import {
   isSynodError,
   StorageFullError,
 } from '@synod/core';
+import { type Deferred, deferred } from '@synod/core/internal';
 import { StorageClosedError, StorageFailedError } from '../errors.js';
 import type { Reserve } from '../files/reserve.js';
 import type { WalLimits } from '../wal-options.js';
@@ -40,17 +41,11 @@ export interface WalStats {
   readonly logBytes: number;
 }
 
-interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-}
-
 interface WaitingBatch {
   readonly writer: ByteWriter;
   readonly groups: GroupLog[];
   readonly writes: DurableWrite[];
-  readonly settled: Deferred;
+  readonly settled: Deferred<void>;
   entries: number;
 }
 
@@ -342,14 +337,4 @@ export class GroupCommit {
 /** Whether an error already has a storage error code, such as `STORAGE_CORRUPT`, and so needs no wrapping. */
 function isStorageError(error: unknown): error is Error {
   return isSynodError(error) && error.code.startsWith('STORAGE_');
-}
-
-function deferred(): Deferred {
-  let resolve: (() => void) | undefined;
-  let reject: ((error: Error) => void) | undefined;
-  const promise = new Promise<void>((onResolve, onReject) => {
-    resolve = onResolve;
-    reject = onReject;
-  });
-  return { promise, resolve: () => resolve?.(), reject: (error) => reject?.(error) };
 }

@@ -11,7 +11,7 @@
  */
 import { type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
-import { readWhole, temporarySuffix } from '../files/file-operations.js';
+import { readWhole, temporarySuffix, withFile } from '../files/file-operations.js';
 import { type Batch, decodeBatch, type LogRecord } from './batch.js';
 import { checkClosedMark, closedMarkPath, decodeClosedMark } from './closed-mark.js';
 import { GroupLog } from './group-log.js';
@@ -172,17 +172,14 @@ class LogReader {
 
   async readSegment(sequence: number): Promise<void> {
     const path = segmentPath(sequence);
-    const file = await this.#fileSystem.open(path, 'existing');
-    try {
+    await withFile(this.#fileSystem, path, 'existing', async (file) => {
       this.#checkHeader(sequence, await file.read(0, segmentHeaderBytes));
       this.#fileBytes = await file.size();
       this.#lastBatch = undefined;
       this.#successor = undefined;
       const salt = segmentSalt(this.#incarnation, sequence);
       await this.#readBatches(sequence, new SegmentReader(file, this.#fileBytes, salt));
-    } finally {
-      await file.close();
-    }
+    });
   }
 
   /** Checks that no segment is missing between the recorded start of the log and the first segment that was read. */
@@ -327,7 +324,8 @@ class LogReader {
   }
 }
 
-function decodeStored(file: string, offset: number, payload: Uint8Array, expected: string): Batch {
+/** Decodes a batch of the log, and reports a frame that is not one as corruption. */
+export function decodeStored(file: string, offset: number, payload: Uint8Array, expected: string): Batch {
   try {
     return decodeBatch(payload);
   } catch (error) {

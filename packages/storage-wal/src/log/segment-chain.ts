@@ -56,8 +56,7 @@ const zeros = new Uint8Array(1 << 20);
 
 /** The segments of one open log. */
 export class SegmentChain {
-  readonly #fileSystem: FileSystem;
-  readonly #incarnation: Incarnation;
+  readonly #init: SegmentChainInit;
   readonly #segments: SegmentFile[];
   readonly #endWriter = new ByteWriter(64);
   #last: SegmentFile;
@@ -66,18 +65,15 @@ export class SegmentChain {
   #nextBatch: number;
   /** Length of the current segment's file. */
   #fileBytes: number;
-  readonly #limits: SegmentChainInit['limits'];
   #syncs = 0;
 
   private constructor(init: SegmentChainInit, last: SegmentFile, file: FileHandle) {
-    this.#fileSystem = init.fileSystem;
-    this.#incarnation = init.incarnation;
+    this.#init = init;
     this.#segments = init.segments;
     this.#nextBatch = init.nextBatch;
     this.#last = last;
     this.#file = file;
     this.#fileBytes = init.fileBytes;
-    this.#limits = init.limits;
     this.#salt = segmentSalt(init.incarnation, last.sequence);
   }
 
@@ -183,7 +179,7 @@ export class SegmentChain {
 
   /** Returns the chunks of zeros to write after a batch of this length. */
   #zerosAfter(batchBytes: number): readonly Uint8Array[] {
-    const { preallocateBytes, segmentBytesMax } = this.#limits;
+    const { preallocateBytes, segmentBytesMax } = this.#init.limits;
     const end = this.#last.lengthBytes + batchBytes;
     if (end <= this.#fileBytes || batchBytes > preallocateBytes * shortBatchShare) return [];
     const pieces: Uint8Array[] = [];
@@ -210,17 +206,21 @@ export class SegmentChain {
       throw new StorageFailedError('creating a segment', `its number ${next} does not fit into 32 bits`);
     // The end record is a batch too, so the first batch of the new segment has the next higher number.
     const firstBatch = this.#nextBatch + 1;
-    await prepareSegment(this.#fileSystem, { incarnation: this.#incarnation, sequence: next, firstBatch });
+    await prepareSegment(this.#init.fileSystem, {
+      incarnation: this.#init.incarnation,
+      sequence: next,
+      firstBatch,
+    });
     beginBatch(this.#endWriter);
     encodeSegmentEnd(this.#endWriter, next);
     await this.#appendLast(this.#endWriter);
     await this.#file.close();
-    await publishSegment(this.#fileSystem, next);
-    this.#file = await this.#fileSystem.open(segmentPath(next), 'existing');
+    await publishSegment(this.#init.fileSystem, next);
+    this.#file = await this.#init.fileSystem.open(segmentPath(next), 'existing');
     this.#last = { sequence: next, lengthBytes: segmentHeaderBytes };
     this.#fileBytes = segmentHeaderBytes;
     this.#segments.push(this.#last);
-    this.#salt = segmentSalt(this.#incarnation, next);
+    this.#salt = segmentSalt(this.#init.incarnation, next);
   }
 
   /**
@@ -231,14 +231,10 @@ export class SegmentChain {
    */
   async removeBefore(begin: number): Promise<readonly number[]> {
     const removed: number[] = [];
-    for (
-      let oldest = this.#segments[0];
-      oldest !== undefined && oldest.sequence < begin;
-      oldest = this.#segments[0]
-    ) {
-      await this.#fileSystem.remove(segmentPath(oldest.sequence));
+    while (this.first < begin) {
+      await this.#init.fileSystem.remove(segmentPath(this.first));
+      removed.push(this.first);
       this.#segments.shift();
-      removed.push(oldest.sequence);
     }
     return removed;
   }

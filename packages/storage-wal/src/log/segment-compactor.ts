@@ -5,19 +5,21 @@
  * obsolete. Moving entries ensures that an idle group cannot prevent the deletion of old segments forever (like the
  * cleaner of a log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
  */
+
 import {
   ByteWriter,
   type Entry,
   type FileSystem,
   type GroupId,
   type Incarnation,
-  isSynodError,
   type LogIndex,
 } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
+import { withFile } from '../files/file-operations.js';
 import type { WalLimits } from '../wal-options.js';
-import { beginBatch, decodeBatch, encodeLogBegins, encodeWrite, type LogChange } from './batch.js';
+import { beginBatch, encodeLogBegins, encodeWrite } from './batch.js';
 import type { GroupLog } from './group-log.js';
+import { decodeStored } from './recovery.js';
 import { segmentPath, segmentSalt } from './segment.js';
 import type { SegmentChain } from './segment-chain.js';
 import { SegmentReader } from './segment-reader.js';
@@ -26,6 +28,9 @@ import { SegmentReader } from './segment-reader.js';
 const movedShareMax = 1 / 4;
 /** Share of the log that must be dead before moving entries is worth its cost. */
 const obsoleteShareMin = 1 / 2;
+
+/** Maximum size of the moved entries in one batch in bytes, unless a single entry is longer. */
+const partBytesMax = 1 << 20;
 
 /** When the disk is full, the log is compacted early only if it has at least this many bytes. */
 const compactBytesMin = 1 << 16;
@@ -46,20 +51,14 @@ export interface SegmentCompactorInit {
 
 /** Limits the length and the number of segments. */
 export class SegmentCompactor {
-  readonly #fileSystem: FileSystem;
-  readonly #incarnation: Incarnation;
+  readonly #init: SegmentCompactorInit;
   readonly #chain: SegmentChain;
-  readonly #groups: ReadonlyMap<GroupId, GroupLog>;
-  readonly #limits: WalLimits;
   readonly #writer = new ByteWriter(1 << 12);
 
   /** @param init - Options. */
   constructor(init: SegmentCompactorInit) {
-    this.#fileSystem = init.fileSystem;
-    this.#incarnation = init.incarnation;
+    this.#init = init;
     this.#chain = init.chain;
-    this.#groups = init.groups;
-    this.#limits = init.limits;
   }
 
   /**
@@ -69,9 +68,8 @@ export class SegmentCompactor {
    */
   async rotateIfFull(batchBytes: number): Promise<void> {
     const chain = this.#chain;
-    if (chain.lastIsEmpty || chain.lastBytes + batchBytes <= this.#limits.segmentBytesMax) return;
-    await chain.roll();
-    this.#limits.emit({ type: 'segmentCreated', file: segmentPath(chain.last) });
+    if (chain.lastIsEmpty || chain.lastBytes + batchBytes <= this.#init.limits.segmentBytesMax) return;
+    await this.#roll();
     if (this.#shouldMoveEntries()) await this.#moveEntries();
     await this.#removeOldSegments();
   }
@@ -84,24 +82,26 @@ export class SegmentCompactor {
   async compact(): Promise<void> {
     const chain = this.#chain;
     if (chain.bytes >= compactBytesMin && this.#isHalfObsolete()) {
-      if (!chain.lastIsEmpty) {
-        await chain.roll();
-        this.#limits.emit({ type: 'segmentCreated', file: segmentPath(chain.last) });
-      }
+      if (!chain.lastIsEmpty) await this.#roll();
       if (this.#oldestEntries() === chain.first) await this.#moveEntries();
     }
     await this.#removeOldSegments();
   }
 
+  async #roll(): Promise<void> {
+    await this.#chain.roll();
+    this.#init.limits.emit({ type: 'segmentCreated', file: segmentPath(this.#chain.last) });
+  }
+
   #shouldMoveEntries(): boolean {
-    if (this.#chain.last - this.#chain.first < this.#limits.segmentsBeforeMove) return false;
+    if (this.#chain.last - this.#chain.first < this.#init.limits.segmentsBeforeMove) return false;
     if (this.#oldestEntries() > this.#chain.first) return false;
     return this.#isHalfObsolete();
   }
 
   #isHalfObsolete(): boolean {
     let live = 0;
-    for (const group of this.#groups.values()) live += group.extents.bytes;
+    for (const group of this.#init.groups.values()) live += group.extents.bytes;
     return live <= this.#chain.bytes * (1 - obsoleteShareMin);
   }
 
@@ -110,34 +110,50 @@ export class SegmentCompactor {
     const oldest = this.#chain.first;
     const file = segmentPath(oldest);
     const live = await this.#readLive(oldest);
-    let budget = Math.floor(this.#limits.segmentBytesMax * movedShareMax);
+    let budget = Math.floor(this.#init.limits.segmentBytesMax * movedShareMax);
     let moved = 0;
     let bytes = 0;
-    for (let part = live.take(budget); part !== undefined && budget > 0; part = live.take(budget)) {
-      beginBatch(this.#writer);
-      encodeWrite(this.#writer, part.group.group, part.change);
-      await this.#chain.append(this.#writer);
-      part.group.apply(part.change, this.#chain.last);
-      moved += part.change.entries.length;
-      bytes += this.#writer.length;
-      budget -= this.#writer.length;
+    for (const [group, byIndex] of live) {
+      const waiting = [...byIndex.values()].sort((left, right) => left.index - right.index);
+      while (waiting.length > 0 && budget > 0) {
+        const change = { entries: takePart(waiting, Math.min(budget, partBytesMax)) };
+        beginBatch(this.#writer);
+        encodeWrite(this.#writer, group.group, change);
+        await this.#chain.append(this.#writer);
+        group.apply(change, this.#chain.last);
+        moved += change.entries.length;
+        bytes += this.#writer.length;
+        budget -= this.#writer.length;
+      }
     }
-    this.#limits.emit({ type: 'entriesMoved', file, entries: moved, bytes });
+    this.#init.limits.emit({ type: 'entriesMoved', file, entries: moved, bytes });
   }
 
-  async #readLive(sequence: number): Promise<LiveEntries> {
-    const live = new LiveEntries(this.#groups, sequence);
+  /** Returns copies of a segment's live entries. Of two entries for one index, only the later one is live. */
+  async #readLive(sequence: number): Promise<Map<GroupLog, Map<LogIndex, Entry>>> {
+    const live = new Map<GroupLog, Map<LogIndex, Entry>>();
+    const add = (group: GroupLog | undefined, entry: Entry) => {
+      if (group?.extents.segmentOf(entry.index) !== sequence) return;
+      const entries = live.get(group) ?? new Map<LogIndex, Entry>();
+      live.set(group, entries.set(entry.index, { ...entry, data: new Uint8Array(entry.data) }));
+    };
     const path = segmentPath(sequence);
-    const file = await this.#fileSystem.open(path, 'existing');
-    try {
-      const reader = new SegmentReader(file, await file.size(), segmentSalt(this.#incarnation, sequence));
+    const expected = 'an acknowledged batch';
+    await withFile(this.#init.fileSystem, path, 'existing', async (file) => {
+      const reader = new SegmentReader(
+        file,
+        await file.size(),
+        segmentSalt(this.#init.incarnation, sequence),
+      );
       for (let frame = await reader.next(); frame.type !== 'end'; frame = await reader.next()) {
-        if (frame.type === 'broken') throw damaged(path, frame.offset, frame.found);
-        addBatch(live, path, frame.offset, frame.payload);
+        const { offset } = frame;
+        if (frame.type === 'broken')
+          throw new StorageCorruptError({ file: path, offset, expected, found: frame.found });
+        for (const record of decodeStored(path, offset, frame.payload, expected).records)
+          if (record.type === 'write')
+            for (const entry of record.change.entries) add(this.#init.groups.get(record.group), entry);
       }
-    } finally {
-      await file.close();
-    }
+    });
     return live;
   }
 
@@ -149,7 +165,7 @@ export class SegmentCompactor {
     const chain = this.#chain;
     const logStart = this.#oldestEntries();
     if (logStart === chain.first) return;
-    const rewritten = [...this.#groups.values()].filter(
+    const rewritten = [...this.#init.groups.values()].filter(
       (group) => (group.oldestStateSegment ?? logStart) < logStart,
     );
     beginBatch(this.#writer);
@@ -158,97 +174,26 @@ export class SegmentCompactor {
     await chain.append(this.#writer);
     for (const group of rewritten) group.apply(group.state(), chain.last);
     for (const sequence of await chain.removeBefore(logStart)) {
-      this.#limits.emit({ type: 'segmentRemoved', file: segmentPath(sequence) });
+      this.#init.limits.emit({ type: 'segmentRemoved', file: segmentPath(sequence) });
     }
   }
 
   #oldestEntries(): number {
     let oldest = this.#chain.last;
-    for (const group of this.#groups.values())
+    for (const group of this.#init.groups.values())
       oldest = Math.min(oldest, group.extents.oldestSegment ?? oldest);
     return oldest;
   }
 }
 
-function addBatch(live: LiveEntries, path: string, offset: number, payload: Uint8Array): void {
-  try {
-    for (const record of decodeBatch(payload).records) {
-      if (record.type === 'write') live.add(record.group, record.change);
-    }
-  } catch (error) {
-    if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
-    throw damaged(path, offset, error.message);
+/** Removes the first entries and returns them: as many as have at most `bytesMax` bytes of data, but at least one. */
+function takePart(waiting: Entry[], bytesMax: number): Entry[] {
+  let count = 0;
+  let bytes = 0;
+  for (const { data } of waiting) {
+    bytes += data.length;
+    if (count > 0 && bytes > bytesMax) break;
+    count++;
   }
-}
-
-function damaged(file: string, offset: number, found: string): StorageCorruptError {
-  return new StorageCorruptError({ file, offset, expected: 'an acknowledged batch', found });
-}
-
-/** Maximum size of one part in bytes, unless a single entry is longer. */
-const partBytesMax = 1 << 20;
-
-/** Some live entries of one group. */
-export interface LivePart {
-  /** The group. */
-  readonly group: GroupLog;
-  /** A change that stores the entries again. */
-  readonly change: LogChange;
-}
-
-/** Collects the live entries of one segment, so that they can be written again at the end of the log. */
-class LiveEntries {
-  readonly #groups: ReadonlyMap<GroupId, GroupLog>;
-  readonly #segment: number;
-  readonly #entries = new Map<GroupLog, Map<LogIndex, Entry>>();
-
-  /** @param groups - All groups. */
-  constructor(groups: ReadonlyMap<GroupId, GroupLog>, segment: number) {
-    this.#groups = groups;
-    this.#segment = segment;
-  }
-
-  /**
-   * Adds the live entries of a change. If a segment contains two entries for one index, only the later one is live, so
-   * add all changes before taking any part.
-   *
-   * @param change - The change. Its bytes are copied.
-   */
-  add(id: GroupId, change: LogChange): void {
-    const group = this.#groups.get(id);
-    if (group === undefined) return;
-    for (const entry of change.entries) {
-      if (group.extents.segmentOf(entry.index) !== this.#segment) continue;
-      let entries = this.#entries.get(group);
-      if (entries === undefined) {
-        entries = new Map();
-        this.#entries.set(group, entries);
-      }
-      entries.set(entry.index, { ...entry, data: new Uint8Array(entry.data) });
-    }
-  }
-
-  /**
-   * Removes and returns some entries of one group in ascending order.
-   *
-   * @param bytesMax - Maximum size of their data in bytes, unless a single entry is longer.
-   * @returns `undefined` when no entries are left.
-   */
-  take(bytesMax: number): LivePart | undefined {
-    for (const [group, waiting] of this.#entries) {
-      const part: Entry[] = [];
-      let bytes = 0;
-      for (const index of [...waiting.keys()].sort((left, right) => left - right)) {
-        const entry = waiting.get(index);
-        if (entry === undefined) continue;
-        if (part.length > 0 && bytes + entry.data.length > Math.min(bytesMax, partBytesMax)) break;
-        bytes += entry.data.length;
-        part.push(entry);
-        waiting.delete(index);
-      }
-      if (waiting.size === 0) this.#entries.delete(group);
-      if (part.length > 0) return { group, change: { entries: part } };
-    }
-    return undefined;
-  }
+  return waiting.splice(0, count);
 }

@@ -15,7 +15,7 @@ import { SnapshotFailedError } from '../errors.js';
 import { rootDirectory, temporarySuffix } from '../files/file-operations.js';
 import type { WalLimits } from '../wal-options.js';
 import { groupDirectory, type SnapshotHeader, snapshotPath, snapshotsDirectory } from './snapshot-format.js';
-import { readSnapshotEnds, SnapshotFileReader } from './snapshot-reader.js';
+import { openSnapshotFile } from './snapshot-reader.js';
 import { SnapshotFileWriter } from './snapshot-writer.js';
 
 /** Stores and reads the snapshots of one group. */
@@ -105,16 +105,10 @@ export class GroupSnapshots {
     const file = snapshotPath(this.#group, this.#newest);
     this.#readers.set(file, (this.#readers.get(file) ?? 0) + 1);
     try {
-      const handle = await this.#fileSystem.open(file, 'existing');
       const close = () => reader.close();
-      const reader = new SnapshotFileReader({
-        handle,
-        file,
-        ends: await readSnapshotEnds(handle, file),
-        onClosed: () => {
-          this.#open.delete(close);
-          return this.#releaseReader(file);
-        },
+      const reader: SnapshotReader = await openSnapshotFile(this.#fileSystem, file, () => {
+        this.#open.delete(close);
+        return this.#releaseReader(file);
       });
       this.#open.add(close);
       return reader;

@@ -14,7 +14,7 @@ import {
 } from '@synod/core';
 import { openFrame } from '@synod/integrity';
 import { StorageCorruptError } from '../errors.js';
-import { temporarySuffix } from '../files/file-operations.js';
+import { listIfExists, temporarySuffix, withFile } from '../files/file-operations.js';
 import {
   chunkMark,
   chunkOverheadBytes,
@@ -35,7 +35,7 @@ import {
 const headerReadBytes = 1 << 18;
 
 /** Content of a snapshot's header and trailer. */
-export interface SnapshotEnds {
+interface SnapshotEnds {
   /** Its header. */
   readonly header: SnapshotHeader;
   /** The encoded header, from which the salts are derived. */
@@ -51,7 +51,7 @@ export interface SnapshotEnds {
  * @param file - Path of the file. Must match the group, index and term in the header.
  * @throws {@link StorageCorruptError} when they are damaged or inconsistent.
  */
-export async function readSnapshotEnds(handle: FileHandle, file: string): Promise<SnapshotEnds> {
+async function readSnapshotEnds(handle: FileHandle, file: string): Promise<SnapshotEnds> {
   const fileBytes = await handle.size();
   const head = await handle.read(0, Math.min(fileBytes, headerReadBytes));
   const { header, end } = decodeSnapshotHeader(head, file);
@@ -84,29 +84,41 @@ async function readTrailerAt(
   return readTrailer(opened.payload);
 }
 
-/** Options of a {@link SnapshotFileReader}. */
-export interface SnapshotFileReaderInit {
-  /** The open file. */
+/**
+ * Opens a snapshot's file for reading.
+ *
+ * @param onClosed - Called once, when the reader is closed.
+ * @throws {@link StorageCorruptError} when its header or trailer is damaged.
+ */
+export async function openSnapshotFile(
+  fileSystem: FileSystem,
+  file: string,
+  onClosed?: () => Promise<void>,
+): Promise<SnapshotReader> {
+  const handle = await fileSystem.open(file, 'existing');
+  try {
+    return new SnapshotFileReader({ handle, file, ends: await readSnapshotEnds(handle, file), onClosed });
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}
+
+interface OpenSnapshot {
   readonly handle: FileHandle;
-  /** Path of the file, for errors. */
   readonly file: string;
-  /** Header and trailer of the snapshot. */
   readonly ends: SnapshotEnds;
-  /** Called once, when the reader is closed. */
-  readonly onClosed: () => Promise<void>;
+  readonly onClosed: (() => Promise<void>) | undefined;
 }
 
 /** Reads the bytes of one snapshot. */
-export class SnapshotFileReader implements SnapshotReader {
-  /** See {@link SnapshotReader.meta}. */
+class SnapshotFileReader implements SnapshotReader {
   readonly meta: SnapshotMeta;
-  /** See {@link SnapshotReader.bytesTotal}. */
   readonly bytesTotal: number;
-  readonly #init: SnapshotFileReaderInit;
+  readonly #init: OpenSnapshot;
   #closed = false;
 
-  /** @param init - The open file, its header and trailer. */
-  constructor(init: SnapshotFileReaderInit) {
+  constructor(init: OpenSnapshot) {
     this.#init = init;
     this.meta = init.ends.header.meta;
     this.bytesTotal = init.ends.bytesTotal;
@@ -142,7 +154,7 @@ export class SnapshotFileReader implements SnapshotReader {
     if (this.#closed) return;
     this.#closed = true;
     await this.#init.handle.close();
-    await this.#init.onClosed();
+    await this.#init.onClosed?.();
   }
 
   async #readChunk(number: number): Promise<Bytes> {
@@ -187,25 +199,51 @@ export interface RecoveredSnapshots {
  */
 export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {
   const newest = new Map<GroupId, SnapshotMeta>();
-  const leftovers: string[] = [];
-  const directories: string[] = [];
-  for (const name of [...(await fileSystem.list(snapshotsDirectory))].sort()) {
-    if (!/^\d{1,10}$/.test(name)) continue;
-    const group = Number(name);
-    const directory = groupDirectory(group);
-    directories.push(directory);
-    const names = await fileSystem.list(directory);
-    leftovers.push(
-      ...names.filter((file) => file.endsWith(temporarySuffix)).map((file) => `${directory}/${file}`),
+  const groups = await listSnapshots(fileSystem);
+  for (const { group, newest: position } of groups) {
+    if (position === undefined) continue;
+    const file = snapshotPath(group, position);
+    const { header } = await withFile(fileSystem, file, 'existing', (handle) =>
+      readSnapshotEnds(handle, file),
     );
-    const [last, ...older] = names
-      .map(snapshotPosition)
-      .filter((position) => position !== undefined)
-      .sort((left, right) => right.index - left.index || right.term - left.term);
-    leftovers.push(...older.map((position) => snapshotPath(group, position)));
-    if (last !== undefined) newest.set(group, await readMeta(fileSystem, snapshotPath(group, last)));
+    newest.set(group, header.meta);
   }
-  return { newest, directories, leftovers };
+  return {
+    newest,
+    directories: groups.map(({ group }) => groupDirectory(group)),
+    leftovers: groups.flatMap(({ group, older, unfinished }) => [
+      ...unfinished,
+      ...older.map((at) => snapshotPath(group, at)),
+    ]),
+  };
+}
+
+/** The snapshot files of one group. */
+interface SnapshotFiles {
+  readonly group: GroupId;
+  readonly newest: LogPosition | undefined;
+  /** Oldest first. */
+  readonly older: readonly LogPosition[];
+  /** Paths of temporary files. */
+  readonly unfinished: readonly string[];
+}
+
+/** Lists the snapshot files of all groups, in ascending order, without reading them. */
+export async function listSnapshots(fileSystem: FileSystem): Promise<readonly SnapshotFiles[]> {
+  const found: SnapshotFiles[] = [];
+  for (const name of await listIfExists(fileSystem, snapshotsDirectory)) {
+    if (!/^\d{1,10}$/.test(name)) continue;
+    const directory = groupDirectory(Number(name));
+    const names = await listIfExists(fileSystem, directory);
+    const unfinished = names
+      .filter((file) => file.endsWith(temporarySuffix))
+      .map((file) => `${directory}/${file}`);
+    const positions = names
+      .flatMap((file) => snapshotPosition(file) ?? [])
+      .sort((left, right) => left.index - right.index || left.term - right.term);
+    found.push({ group: Number(name), newest: positions.at(-1), older: positions.slice(0, -1), unfinished });
+  }
+  return found.sort((left, right) => left.group - right.group);
 }
 
 /**
@@ -214,7 +252,7 @@ export async function recoverSnapshots(fileSystem: FileSystem): Promise<Recovere
  * @param discarded - Position up to which its log was discarded.
  * @throws {@link StorageCorruptError} when entries in between are lost.
  */
-export function checkCovered(group: GroupId, discarded: LogPosition, newest: SnapshotMeta | undefined): void {
+export function checkCovered(group: GroupId, discarded: LogPosition, newest: LogPosition | undefined): void {
   if (discarded.index <= (newest?.index ?? 0)) return;
   throw new StorageCorruptError({
     file: groupDirectory(group),
@@ -222,13 +260,4 @@ export function checkCovered(group: GroupId, discarded: LogPosition, newest: Sna
     expected: `a snapshot through index ${discarded.index} or later, because the log before it was discarded`,
     found: newest === undefined ? 'no snapshot' : `a newest snapshot through index ${newest.index}`,
   });
-}
-
-async function readMeta(fileSystem: FileSystem, file: string): Promise<SnapshotMeta> {
-  const handle = await fileSystem.open(file, 'existing');
-  try {
-    return (await readSnapshotEnds(handle, file)).header.meta;
-  } finally {
-    await handle.close();
-  }
 }

@@ -33,7 +33,7 @@ export const nodeBugs: readonly PlantedBug[] = [
   {
     ...inNode('call-numbers-reused', 'numbers the calls after a restart like those before it', {
       file: 'node/peer-calls.ts',
-      from: 'platform.random.uint32() * 2 ** 16 + (platform.random.uint32() >>> 16)',
+      from: 'platform.random.uint48()',
       to: 'Number(platform.transport.local.slice(1))',
     }),
     options: { faults: ['kill', 'restart'], duration: 10 },

@@ -101,8 +101,8 @@ export const runtimeBugs: readonly PlantedBug[] = [
   ),
   inRuntime('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'replica/snapshots/snapshot-sender.ts',
-    from: 'this.#hooks.ended(peer, delivered);',
-    to: 'if (delivered) this.#hooks.ended(peer, delivered);',
+    from: 'this.#parts.ended(peer, delivered);',
+    to: 'if (delivered) this.#parts.ended(peer, delivered);',
   }),
   inRuntime('restored-after-close', 'finishes a restore although the replica was closed', {
     file: 'replica/snapshots/snapshot-store.ts',
@@ -131,8 +131,8 @@ export const runtimeBugs: readonly PlantedBug[] = [
   }),
   inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {
     file: 'replica/group/payload.ts',
-    from: 'if (writer.length > this.#transport.payloadBytesMax && start > 1)',
-    to: 'if (writer.length > 2 * this.#transport.payloadBytesMax && start > 1)',
+    from: 'if (writer.length > transport.payloadBytesMax && start > 1)',
+    to: 'if (writer.length > 2 * transport.payloadBytesMax && start > 1)',
   }),
   inRuntime('payload-not-copied', "keeps references to the transport's buffer in log entries", {
     file: 'replica/group/payload-intake.ts',
@@ -147,8 +147,8 @@ export const runtimeBugs: readonly PlantedBug[] = [
   atWrongStarts(
     inRuntime('other-members-accepted', 'starts with other founding members than recorded', {
       file: 'replica/host/replica-host.ts',
-      from: 'if (given !== undefined && given.join() !== recorded.founders.join())',
-      to: 'if (given !== undefined) return given; if (given !== undefined)',
+      from: 'if (given.join() !== recorded.founders.join())',
+      to: 'if (given.length > 0) return given; else',
     }),
   ),
   atWrongStarts(
@@ -168,8 +168,8 @@ export const runtimeBugs: readonly PlantedBug[] = [
   atWrongStarts(
     inRuntime('founders-not-compared', 'lets nodes of separately founded clusters work together', {
       file: 'replica/host/peer-identities.ts',
-      from: 'if (own === undefined || theirs.length === 0 || own.join() === theirs.join()) return undefined;',
-      to: 'if (own === undefined || theirs.length >= 0 || own.join() === theirs.join()) return undefined;',
+      from: 'if (own.join() === theirs.join()) return undefined;',
+      to: 'if (theirs.length >= 0) return undefined;',
     }),
   ),
   atRecovery(

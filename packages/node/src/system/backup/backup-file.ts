@@ -5,6 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError, type StateMachineRestore } from '@synod/core';
+import { nodeFileSystem } from '@synod/storage-wal';
 import { describeKind, storeKind } from '../machine-kind.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
 
@@ -67,7 +68,13 @@ export async function writeNewFile(file: string, bytes: Chunks): Promise<void> {
  * @throws InvalidArgumentError when it does not exist.
  */
 export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
-  yield* (await openExisting(file)).createReadStream({ highWaterMark: readBytes });
+  const handle = await fs.open(file, 'r').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+    throw new InvalidArgumentError(
+      `${file} does not exist: specify a backup that was created with synod backup`,
+    );
+  });
+  yield* handle.createReadStream({ highWaterMark: readBytes });
 }
 
 /**
@@ -120,13 +127,7 @@ export async function readBackupHeader(file: string): Promise<BackupHeader> {
 
 /** Syncs a directory, so that renamed and created files in it are durable. */
 export async function syncDirectory(directory: string): Promise<void> {
-  if (process.platform === 'win32') return;
-  const handle = await fs.open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await nodeFileSystem(directory).syncDirectory('.');
 }
 
 /**
@@ -142,15 +143,4 @@ export async function checkAbsent(file: string): Promise<void> {
   );
   if (exists)
     throw new InvalidArgumentError(`${file} already exists: choose another name, or remove it first`);
-}
-
-async function openExisting(file: string): Promise<fs.FileHandle> {
-  try {
-    return await fs.open(file, 'r');
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
-    throw new InvalidArgumentError(
-      `${file} does not exist: specify a backup that was created with synod backup`,
-    );
-  }
 }

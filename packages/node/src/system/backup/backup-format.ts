@@ -80,6 +80,8 @@ const chunkType = 1;
 /** First byte of the trailer's payload. */
 const trailerType = 2;
 
+const noChunks: BackupTrailer = { chunks: 0, bytes: 0, checksum: 0 };
+
 const kind = encodeUtf8('synod-backup');
 
 /** A backup is damaged or incomplete. Code `BACKUP_DAMAGED`; nothing was restored from it. */
@@ -107,20 +109,19 @@ export class BackupDamagedError extends SynodError {
 export function* backupBytes(header: BackupHeader, content: Iterable<Uint8Array>): Generator<Uint8Array> {
   const headerFrame = encodeBackupHeader(header);
   yield headerFrame;
-  let chunks = 0;
-  let bytes = 0;
-  let checksum = 0;
+  let written = noChunks;
   for (const piece of content) {
     for (let start = 0; start < piece.length; start += backupChunkBytesMax) {
       const chunk = piece.subarray(start, start + backupChunkBytesMax);
-      yield sealFrame([Uint8Array.of(chunkType), chunk], backupSalt(headerFrame, chunks, chunkType));
-      chunks++;
-      bytes += chunk.length;
-      checksum = crc32c(chunk, checksum);
+      yield sealFrame([Uint8Array.of(chunkType), chunk], backupSalt(headerFrame, written.chunks, chunkType));
+      written = withChunk(written, chunk);
     }
   }
-  const trailer = encodeBackupTrailer({ chunks, bytes, checksum });
-  yield sealFrame(trailer, backupSalt(headerFrame, chunks, trailerType));
+  yield sealFrame(encodeBackupTrailer(written), backupSalt(headerFrame, written.chunks, trailerType));
+}
+
+function withChunk({ chunks, bytes, checksum }: BackupTrailer, chunk: Uint8Array): BackupTrailer {
+  return { chunks: chunks + 1, bytes: bytes + chunk.length, checksum: crc32c(chunk, checksum) };
 }
 
 /** Encodes and seals a backup header. */
@@ -157,17 +158,12 @@ function decodeBackupHeader(payload: Uint8Array): BackupHeader {
   const node = reader.string();
   const engine = reader.string();
   if (engine !== 'raft' && engine !== 'paxos') throw new DecodeError(`unknown engine ${engine}`);
-  const [index, term, revision, keys, createdMs] = [
-    reader.varint(),
-    reader.varint(),
-    reader.varint(),
-    reader.varint(),
-    reader.varint(),
-  ];
+  const position = { index: reader.varint(), term: reader.varint() };
+  const state = { revision: reader.varint(), keys: reader.varint(), createdMs: reader.varint() };
   const membership = readMembership(reader);
   const machine = reader.remaining > 0 ? { machineKind: reader.string() } : {};
   reader.end();
-  return { cluster, node, engine, index, term, revision, keys, createdMs, membership, ...machine };
+  return { cluster, node, engine, ...position, ...state, membership, ...machine };
 }
 
 /**
@@ -198,20 +194,6 @@ function encodeBackupTrailer(trailer: BackupTrailer): Uint8Array {
   writer.varint(trailer.bytes);
   writer.u32(trailer.checksum);
   return writer.copy();
-}
-
-/**
- * Decodes a backup trailer.
- *
- * @param payload - Payload of the last frame.
- * @throws DecodeError when it is not a trailer.
- */
-function decodeBackupTrailer(payload: Uint8Array): BackupTrailer {
-  const reader = new ByteReader(payload);
-  reader.u8();
-  const trailer = { chunks: reader.varint(), bytes: reader.varint(), checksum: reader.u32() };
-  reader.end();
-  return trailer;
 }
 
 /** Receives the contents of a backup. */
@@ -255,10 +237,9 @@ export class BackupReader {
   #offset = 0;
   #headerFrame: Uint8Array | undefined;
   #header: BackupHeader | undefined;
-  #trailer: BackupTrailer | undefined;
-  #chunks = 0;
-  #bytes = 0;
-  #checksum = 0;
+  /** What the trailer must contain. */
+  #read = noChunks;
+  #isComplete = false;
   #failure: Error | undefined;
 
   /** @param listener - Receives the validated contents. */
@@ -293,19 +274,15 @@ export class BackupReader {
    */
   finish(): BackupSummary {
     if (this.#failure !== undefined) throw this.#failure;
-    if (this.#header === undefined || this.#trailer === undefined)
-      throw new BackupDamagedError(this.#offset, `it is truncated after ${this.#fileBytes} bytes`);
-    return { header: this.#header, trailer: this.#trailer, fileBytes: this.#offset };
-  }
-
-  get #fileBytes(): number {
-    return this.#offset + this.#pending.length;
+    const fileBytes = this.#offset + this.#pending.length;
+    if (this.#header === undefined || !this.#isComplete)
+      throw new BackupDamagedError(this.#offset, `it is truncated after ${fileBytes} bytes`);
+    return { header: this.#header, trailer: this.#read, fileBytes };
   }
 
   #takeFrame(): boolean {
     if (this.#pending.length === 0) return false;
-    if (this.#trailer !== undefined)
-      throw new BackupDamagedError(this.#offset, 'bytes follow the end of the backup');
+    if (this.#isComplete) throw new BackupDamagedError(this.#offset, 'bytes follow the end of the backup');
     const opened = this.#openFrame();
     if (opened.type === 'incomplete') return false;
     if (opened.type === 'damaged')
@@ -326,10 +303,10 @@ export class BackupReader {
     const frameBytesMax = backupFrameBytesMax;
     const header = this.#headerFrame;
     if (header === undefined) return openFrame(this.#pending, 0, { frameBytesMax });
-    const asChunk = { frameBytesMax, salt: backupSalt(header, this.#chunks, chunkType) };
+    const asChunk = { frameBytesMax, salt: backupSalt(header, this.#read.chunks, chunkType) };
     const opened = openFrame(this.#pending, 0, asChunk);
     if (opened.type !== 'damaged' || opened.reason !== 'header') return opened;
-    const asTrailer = { frameBytesMax, salt: backupSalt(header, this.#chunks, trailerType) };
+    const asTrailer = { frameBytesMax, salt: backupSalt(header, this.#read.chunks, trailerType) };
     return openFrame(this.#pending, 0, asTrailer);
   }
 
@@ -338,26 +315,15 @@ export class BackupReader {
       this.#header = decodeBackupHeader(payload);
       this.#headerFrame = new Uint8Array(this.#pending.subarray(0, frameBytes));
       this.#listener.header?.(this.#header);
-    } else if (payload[0] === chunkType) this.#takeChunk(payload.subarray(1));
-    else this.#takeTrailer(payload);
-  }
-
-  #takeChunk(chunk: Uint8Array): void {
-    this.#chunks++;
-    this.#bytes += chunk.length;
-    this.#checksum = crc32c(chunk, this.#checksum);
-    this.#listener.chunk?.(chunk);
-  }
-
-  #takeTrailer(payload: Uint8Array): void {
-    const trailer = decodeBackupTrailer(payload);
-    const { chunks, bytes, checksum } = trailer;
-    if (chunks !== this.#chunks || bytes !== this.#bytes || checksum !== this.#checksum)
-      throw new BackupDamagedError(
-        this.#offset,
-        `${this.#chunks} chunks with ${this.#bytes} bytes and checksum ${this.#checksum} precede the ` +
-          `trailer, but the trailer records ${chunks} chunks, ${bytes} bytes and checksum ${checksum}`,
+    } else if (payload[0] === chunkType) {
+      this.#read = withChunk(this.#read, payload.subarray(1));
+      this.#listener.chunk?.(payload.subarray(1));
+    } else if (compareBytes(payload, encodeBackupTrailer(this.#read)) === 0) this.#isComplete = true;
+    else {
+      const { chunks, bytes, checksum } = this.#read;
+      throw new DecodeError(
+        `the trailer does not match the ${chunks} chunks with ${bytes} bytes and checksum ${checksum} before it`,
       );
-    this.#trailer = trailer;
+    }
   }
 }

@@ -8,10 +8,10 @@ import {
   nextMembership,
   SynodError,
 } from '@synod/core';
-import { nextOrdinal, parseObject, parseString } from '@synod/core/internal';
+import { nextOrdinal } from '@synod/core/internal';
 
 /** A request to add a member, to change a member's role or address, or to replace one member with another. */
-export interface MemberUpdate {
+interface MemberUpdate {
   /** The member. */
   readonly id: NodeId;
   /**
@@ -25,7 +25,7 @@ export interface MemberUpdate {
   readonly replaces?: NodeId | undefined;
 }
 
-/** A change of members, for {@link changeMembers}. */
+/** A planned change of members. */
 export interface MemberPlan {
   /**
    * Intermediate membership: the current members plus the new node as a learner. Absent if no node has to be added
@@ -46,8 +46,6 @@ export interface MemberPlan {
  * `NODE_NOT_FOUND` when the replaced node is not a member.
  */
 export function planMember(current: Membership, update: MemberUpdate): MemberPlan {
-  parseObject(current, 'current');
-  parseObject(update, 'update');
   const { id, replaces } = update;
   const known = current.members.find((member) => member.id === id);
   const replaced = current.members.find((member) => member.id === replaces);
@@ -78,8 +76,6 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
  * is not a member.
  */
 export function planRemoval(current: Membership, id: NodeId): MemberPlan {
-  parseObject(current, 'current');
-  parseString(id, 'id');
   if (!current.members.some((member) => member.id === id)) throw notMember(id, current);
   const staying = current.members.filter((member) => member.id !== id);
   return { last: withVoter(current, staying) };
@@ -96,10 +92,4 @@ function notMember(id: NodeId, { members }: Membership): SynodError {
     code: 'NODE_NOT_FOUND',
     message: `${id} is not a member: the members are ${names}`,
   });
-}
-
-/** Returns a deep copy, so that a caller cannot change the group by modifying a membership that it passed or received. */
-export function copyMembership(membership: Membership): Membership {
-  const members = membership.members.map((member) => ({ ...member }));
-  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters] };
 }

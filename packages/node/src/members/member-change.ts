@@ -1,0 +1,112 @@
+/**
+ * Executes a planned membership change on the leader, after two checks. A majority of the new voters must be reachable,
+ * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
+ * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts` of `@synod/replica`).
+ */
+
+import {
+  isSynodError,
+  type LogIndex,
+  type Membership,
+  majority,
+  type NodeId,
+  type PeerHello,
+  votersOf,
+} from '@synod/core';
+import { sleep } from '@synod/core/internal';
+import { changeMembershipWhenCaughtUp, NotReadyError, type Replica } from '@synod/replica';
+import type { Platform } from '../platform.js';
+import type { MemberPlan } from './member-plan.js';
+
+/** What a change needs. */
+interface ChangeParts {
+  /** Replica on the leader's node. */
+  readonly replica: Replica<unknown>;
+  readonly platform: Platform;
+  /** Makes another node record the incarnations of its peers. Returns whether it has; if not, the call is repeated. */
+  readonly record: (to: NodeId, peers: readonly PeerHello[]) => Promise<boolean>;
+  /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */
+  readonly membershipIndex: LogIndex;
+  /** End of the time limit, on the platform's clock. */
+  readonly endMs: number;
+}
+
+/** Time between two attempts to reach the new voters, in milliseconds. */
+const retryMs = 100;
+
+/**
+ * Changes the members as planned. New nodes are learners first, and become voters when they have caught up.
+ *
+ * @returns `undefined` when the change is complete. If the time limit expires between two steps, returns a description
+ * of what the change waits for. To continue, plan and make the same change again.
+ * @throws NotReadyError when too few of the new voters are connected, and the errors of `Replica.changeMembership`.
+ */
+export async function changeMembers(plan: MemberPlan, parts: ChangeParts): Promise<string | undefined> {
+  const { replica, platform, endMs } = parts;
+  const { clock, transport } = platform;
+  let ifMembershipIndex = parts.membershipIndex;
+  const apply = async (target: Membership): Promise<string | undefined> => {
+    checkMajority(target, [replica.id, ...transport.connected()]);
+    const timeoutMs = Math.max(1, endMs - clock.now());
+    try {
+      ifMembershipIndex = await changeMembershipWhenCaughtUp(replica, target, {
+        ifMembershipIndex,
+        timeoutMs,
+        clock,
+      });
+      return undefined;
+    } catch (error) {
+      const { members } = replica.status().engine.membership;
+      const hasAdded = target.members.every(({ id }) => members.some((member) => member.id === id));
+      if (hasAdded && isSynodError(error) && error.code === 'TIMED_OUT') return error.message;
+      throw error;
+    }
+  };
+  const waitsFor = plan.first === undefined ? undefined : await apply(plan.first);
+  return waitsFor ?? (await recordIncarnations(plan, parts)) ?? (await apply(plan.last));
+}
+
+function checkMajority(target: Membership, connected: readonly NodeId[]): void {
+  const voters = votersOf(target);
+  const absent = voters.filter((id) => !connected.includes(id));
+  if (voters.length - absent.length >= majority(voters.length)) return;
+  throw new NotReadyError(
+    `the voters would be ${voters.join(', ')}, but ${absent.join(', ')} cannot be reached, ` +
+      'so no majority would be available: start or replace the unreachable nodes first',
+  );
+}
+
+/** Makes a majority of the voters, including the new one, record the incarnations of all voters. */
+async function recordIncarnations(
+  { last, newVoter }: MemberPlan,
+  { replica, platform, record, endMs }: ChangeParts,
+): Promise<string | undefined> {
+  const { clock, storage } = platform;
+  const voters = votersOf(last);
+  const recorded = new Set(voters.filter((id) => id === replica.id));
+  const missing = () => voters.filter((id) => !recorded.has(id));
+  for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
+    const peers = voters.flatMap((id): readonly PeerHello[] => {
+      const incarnation = id === replica.id ? storage.incarnations.own : storage.incarnations.known(id);
+      return incarnation === undefined ? [] : [{ id, incarnation }];
+    });
+    const unknown = voters.find((id) => id !== newVoter && !peers.some((peer) => peer.id === id));
+    if (unknown !== undefined)
+      throw new NotReadyError(
+        `${unknown} was never connected to the leader ${replica.id}: start it, or remove it first`,
+      );
+    // The other voters are asked only after the new one has connected.
+    const knowsAll = peers.length === voters.length;
+    if (knowsAll) {
+      const ask = async (id: NodeId) => {
+        const others = peers.filter((peer) => peer.id !== id);
+        if (await record(id, others)) recorded.add(id);
+      };
+      await Promise.all(missing().map(ask));
+      const isComplete = newVoter === undefined || recorded.has(newVoter);
+      if (isComplete && recorded.size >= majority(voters.length)) return undefined;
+    }
+    if (clock.now() >= endMs)
+      return `not connected yet: ${knowsAll ? missing().join(', ') : newVoter}. Start it, and check its address`;
+  }
+}
