@@ -97,7 +97,7 @@ describe('the real runtime in virtual time', () => {
   });
 
   it('recovers if one node is told to skip a command that the snapshots of the others cover', async () => {
-    const script = drawRuntimeScript(100_020, { faults: allRuntimeFaults });
+    const script = drawRuntimeScript(100_067, { faults: allRuntimeFaults });
     const lines: string[] = [];
     const { finding } = await runRuntimeOn(script, 'raft', { log: (line) => lines.push(line) });
     expect(finding).toBeUndefined();
