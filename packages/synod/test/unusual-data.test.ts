@@ -167,6 +167,65 @@ it.each<[string, () => void]>([
   expect([Object.keys(Object.prototype), typeof {}.valueOf]).toEqual([[], 'function']);
 });
 
+const attacks = [
+  'lists.x.constructor.keys',
+  'since.__proto__.isAdmin',
+  'since.constructor.now',
+  'bytes.buffer.constructor.prototype.slice',
+  'bytes.__proto__.__proto__.fill',
+  'name.__proto__.__proto__.constructor.is',
+  'name.__proto__.__proto__.get',
+  'name.constructor.__proto__',
+  'name.trim.constructor.prototype.call',
+  'lists.x.toString.call',
+];
+
+it.each(['input', 'JSON', 'value', 'key'] as const)(
+  'a path from the %s changes no built-in object',
+  (source) => {
+    const types = [Object, Function, String, Date, ArrayBuffer, Object.getPrototypeOf(Uint8Array)];
+    const builtIns = () =>
+      [...types, ...types.map((type) => type.prototype), Object.prototype.toString].flatMap((each) => [
+        Object.getPrototypeOf(each),
+        ...Object.getOwnPropertyNames(each).map((name) => Object.getOwnPropertyDescriptor(each, name)?.value),
+      ]);
+    const before = builtIns();
+    for (const path of attacks) {
+      const initial = {
+        name: 'a',
+        since: new Date(0),
+        bytes: Uint8Array.of(1),
+        paths: [path],
+        keys: { [path]: 1 },
+      };
+      const set = (state: typeof initial, input: { path: string }) => {
+        const text = {
+          input: () => input.path,
+          JSON: () => JSON.parse(input.path),
+          value: () => state.paths[0],
+          key: () => Object.keys(state.keys)[0],
+        }[source]();
+        const keys: string[] = text.split('.');
+        const last = keys.pop() ?? '';
+        const start: Tree = {
+          lists: { x: { count: 0 } },
+          name: state.name,
+          since: state.since,
+          bytes: state.bytes,
+        };
+        keys.reduce((place, key) => place[key] as Tree, start)[last] = {};
+      };
+      const escaped = JSON.stringify(path).replaceAll('o', '\\u006f');
+      const input = { path: { input: path, JSON: escaped, value: '', key: '' }[source] };
+      const outcome = new MachineState(machine({ initial, commands: { set } }), () => undefined).execute(
+        'set',
+        input,
+      );
+      expect([path, outcome.type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
+    }
+  },
+);
+
 const collections = () => ({
   sets: [new Set(['a']), new Set(['a', 'b']), new Set(['a'])],
   maps: [1, 2, 1].map((n) => new Map([['k', { n }]])),

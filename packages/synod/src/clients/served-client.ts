@@ -9,6 +9,7 @@ import type { ClientShares } from '../machine/client-shares.js';
 import { checkDecodedSize } from '../machine/input-size.js';
 import { validateInput } from '../machine/validate-input.js';
 import { parseCursor, parseKey, parseTimeout } from '../options.js';
+import { noticeData } from '../state/built-ins.js';
 import { encode } from '../state/codec.js';
 import { checkExtensions } from './check-extensions.js';
 import {
@@ -172,7 +173,11 @@ export class ServedClient {
     await reads.read(() => undefined, { staleMs, timeoutMs, signal });
     await this.#reads.take(async () => {
       const options = { staleMs: Number.POSITIVE_INFINITY, signal };
-      await this.#send([number, 'value', await reads.read((state) => view?.(state, input), options)]);
+      await this.#send([
+        number,
+        'value',
+        await reads.read((state) => view?.(state, noticeData(input)), options),
+      ]);
       await setImmediate();
     });
   }
@@ -182,8 +187,10 @@ export class ServedClient {
     const input = await validInput(machine.viewSchemas, name, given, signal);
     const view = this.#offer.views.get(name);
     const cursor = from === undefined ? undefined : parseCursor({ from, epoch });
-    const select = (state: never) =>
-      cursor === undefined ? view?.(state, input) : reads.page(view?.(state, input), cursor);
+    const select = (state: never) => {
+      const value = view?.(state, noticeData(input));
+      return cursor === undefined ? value : reads.page(value, cursor);
+    };
     const id = Buffer.from(encode([name, input, cursor])).toString('latin1');
     const values = reads.watchView(id, select, this.#pace, signal);
     // All clients share one query of a view without an input. Of the others, a client can create any number.

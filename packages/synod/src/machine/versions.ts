@@ -1,6 +1,7 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { SynodError } from '@synod/core';
 import { describeAsyncValue, describeThrown } from '@synod/core/internal';
+import { guardBuiltIns, noticeData } from '../state/built-ins.js';
 import { copyPlain, isSameData } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
 import { type Watch, watchPlatform } from './platform-watch.js';
@@ -55,7 +56,7 @@ export class Versions {
     for (const { number, machine } of this.#versions) {
       if (number <= from || number > to) continue;
       const { initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
-      const next: unknown = migrate(migrated as never);
+      const next: unknown = guardBuiltIns(() => migrate(noticeData(migrated) as never));
       if (
         typeof next !== 'object' ||
         next === null ||

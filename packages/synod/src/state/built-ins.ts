@@ -1,8 +1,119 @@
 /**
  * Keeps the built-in objects of JavaScript out of reach of a handler. A handler that uses its input as a key, as in
  * `state.lists[a][b] = c`, could otherwise be made to change a global prototype on every node.
+ *
+ * The proxies of the state lead to no built-in object, but strings, dates, the input and local objects do. A key leads
+ * from them to a method, and the methods are frozen. Only `constructor` and `__proto__` lead further, to the types and
+ * their prototypes, which must stay changeable for the application. Comparing these takes longer than many handlers, so
+ * it is done only if a handler gets a text with one of the two names. That is the same on every node.
  */
 import { PlainDataError } from './plain-data.js';
+
+/** The two names, and a letter that is escaped as in JSON. */
+const dangerous = /constructor|__proto__|\\u00[4-7]/i;
+/** A longer text counts as dangerous, because the search would take longer than the comparison. */
+const searchedLengthMax = 100_000;
+
+/** A built-in object as it was before a handler could change it. */
+interface Saved {
+  readonly object: object;
+  readonly prototype: object | null;
+  readonly properties: Readonly<Record<string | symbol, PropertyDescriptor>>;
+}
+
+const types = [
+  Object,
+  Function,
+  Array,
+  String,
+  Number,
+  Boolean,
+  BigInt,
+  Date,
+  Map,
+  Set,
+  ArrayBuffer,
+  Uint8Array,
+];
+const changeable = [...types, Object.getPrototypeOf(Uint8Array)].flatMap((type): object[] => [
+  type,
+  type.prototype,
+]);
+for (const object of changeable)
+  for (const { value } of Object.values(Object.getOwnPropertyDescriptors(object)))
+    if (typeof value === 'function' && !Object.hasOwn(value, 'prototype') && !changeable.includes(value))
+      Object.freeze(value);
+
+/** The running handler has the built-in objects saved, or has not needed that yet. `undefined` outside of handlers. */
+let guard: readonly Saved[] | 'unsaved' | undefined;
+
+/**
+ * Runs a handler, query or migration, and undoes its changes of built-in objects.
+ *
+ * @throws PlainDataError when there was a change; and whatever it throws.
+ */
+export function guardBuiltIns<Value>(run: () => Value): Value {
+  const outer = guard;
+  const prototypes = savePrototypes();
+  guard = 'unsaved';
+  try {
+    return run();
+  } finally {
+    const saved = guard;
+    guard = outer;
+    if (typeof saved === 'object') restoreAll(saved);
+    else restorePrototypes(prototypes);
+  }
+}
+
+/** Must be called with each text of the state, also a key, before a handler gets it. Other values are ignored. */
+export function noticeText<Value>(text: Value): Value {
+  if (typeof text !== 'string' || text.length < 6 || guard !== 'unsaved') return text;
+  if (text.length > searchedLengthMax || dangerous.test(text)) guard = changeable.map(save);
+  return text;
+}
+
+/** Must be called with plain data that a handler gets without a proxy, such as its input. */
+export function noticeData<Value>(data: Value): Value {
+  if (typeof data !== 'object' || data === null) return noticeText(data);
+  if (Array.isArray(data) || data instanceof Map || data instanceof Set)
+    for (const part of data) noticeData(part);
+  else if (!(data instanceof Uint8Array)) for (const name in data) noticeData(data[noticeText(name)]);
+  return data;
+}
+
+function save(object: object): Saved {
+  const properties: Record<string | symbol, PropertyDescriptor> = Object.create(null);
+  for (const name of Reflect.ownKeys(object))
+    properties[name] = Reflect.getOwnPropertyDescriptor(object, name) ?? {};
+  return { object, prototype: Reflect.getPrototypeOf(object), properties };
+}
+
+const isSame = Object.is;
+
+/** Looks up no method of the types, because the handler may have replaced any of them. */
+function restoreAll(saved: readonly Saved[]): void {
+  let isChanged = false;
+  for (const { object, prototype, properties } of saved) {
+    isChanged ||= Reflect.getPrototypeOf(object) !== prototype;
+    Reflect.setPrototypeOf(object, prototype);
+    // Added keys go first, because the descriptors below would inherit one such as `get`.
+    for (const name of Reflect.ownKeys(object)) {
+      if (name in properties) continue;
+      isChanged = true;
+      Reflect.deleteProperty(object, name);
+    }
+  }
+  for (const { object, properties } of saved)
+    for (const name in properties) {
+      const before = properties[name] ?? {};
+      const now = Reflect.getOwnPropertyDescriptor(object, name);
+      if (now !== undefined && isSame(now.value, before.value) && now.get === before.get) continue;
+      isChanged = true;
+      Reflect.defineProperty(object, name, before);
+    }
+  if (isChanged) refuse();
+}
 
 const readOnlyViews = new WeakMap<object, unknown>();
 
@@ -41,7 +152,7 @@ interface Prototypes extends Readonly<Record<(typeof mainMethods)[number], unkno
 }
 
 /** Returns the prototypes as they are now. It runs twice for each handler, so it avoids lists and lookups by name. */
-export function savePrototypes(): Prototypes {
+function savePrototypes(): Prototypes {
   let keys: string[] | undefined;
   for (const key in probe) keys = [...(keys ?? []), key];
   const { constructor: type, hasOwnProperty: hasOwn, toString: toText, valueOf: toValue } = Object.prototype;
@@ -49,12 +160,12 @@ export function savePrototypes(): Prototypes {
 }
 
 /**
- * Removes added keys, and restores the main methods of objects. No proxy can prevent a change that is made through the
- * input, a string or a local variable, so such a change is undone afterwards.
+ * Removes added keys, and restores the main methods of objects. This check is cheap enough for every handler, so it also
+ * covers names that a handler has computed.
  *
  * @throws PlainDataError when there was a change.
  */
-export function restorePrototypes(before: Prototypes): void {
+function restorePrototypes(before: Prototypes): void {
   const now = savePrototypes();
   const added = now.keys?.filter((key) => before.keys?.includes(key) !== true);
   const hasSameMethods =

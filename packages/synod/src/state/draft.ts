@@ -3,7 +3,7 @@
  * handler's changes without applying them.
  */
 import { SynodError } from '@synod/core';
-import { readOnly } from './built-ins.js';
+import { noticeText, readOnly } from './built-ins.js';
 import { type Container, isContainer, type Key } from './container.js';
 import { isSameData } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
@@ -75,7 +75,7 @@ export abstract class Draft<Base extends Container = Container> {
 
   /** Returns what a handler sees in place of a value of the base. */
   protected view(value: unknown, key: Key): unknown {
-    if (typeof value !== 'object' || value === null) return value;
+    if (typeof value !== 'object' || value === null) return noticeText(value);
     if (this.depth === undefined) return this.owner.viewNew(value);
     if (isContainer(value)) return this.owner.view(value, this.depth + 1);
     const copy =

@@ -1,5 +1,5 @@
 /** Drafts of objects, maps and sets: the proxies through which a handler reads and changes them. */
-import { readOnly } from './built-ins.js';
+import { noticeText, readOnly } from './built-ins.js';
 import { deleteKey, hasKey, type Key, type Keyed, keysOf, setKey, valueAt } from './container.js';
 import { Draft, draftKey, draftMethod, proxyTarget, shallowCopy } from './draft.js';
 import { checkKey, checkName, copyPlain, copyScalar, isSameData } from './plain-data.js';
@@ -77,7 +77,7 @@ abstract class KeyedDraft extends Draft<Keyed> {
   *keys(): Generator<Key, undefined> {
     this.owner.checkReadable(this.base);
     for (const key of keysOf(this.base)) {
-      if (this.#values?.get(key) !== deleted && this.#moved?.has(key) !== true) yield key;
+      if (this.#values?.get(key) !== deleted && this.#moved?.has(key) !== true) yield noticeText(key);
     }
     if (this.#values === undefined) return;
     for (const [key, value] of this.#values) {

@@ -3,7 +3,7 @@
  * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
  * leaves no trace, not even in the order of keys.
  */
-import { restorePrototypes, savePrototypes } from './built-ins.js';
+import { guardBuiltIns, noticeData } from './built-ins.js';
 import type { Container, Key } from './container.js';
 import { type Draft, type DraftOwner, draftKey, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
@@ -35,18 +35,23 @@ export class Transaction implements DraftOwner {
   /**
    * Runs a handler or query on a state, and returns what it returns.
    *
-   * @throws PlainDataError when it has changed a global prototype; and whatever it throws.
+   * @throws PlainDataError when it has changed a built-in object; and whatever it throws.
    */
-  run<Value>(state: Container, use: (view: never, ...rest: never[]) => Value, ...rest: unknown[]): Value {
-    const prototypes = savePrototypes();
+  run<Value>(
+    state: Container,
+    use: (view: never, input: never, context: never) => Value,
+    input?: unknown,
+    context?: unknown,
+  ): Value {
     const clone = globalThis.structuredClone;
     nativeClone = clone === cloneDrafts ? nativeClone : clone;
     globalThis.structuredClone = cloneDrafts;
     try {
-      return use(this.view(state) as never, ...(rest as never[]));
+      return guardBuiltIns(() =>
+        use(this.view(state) as never, noticeData(input) as never, context as never),
+      );
     } finally {
       globalThis.structuredClone = clone;
-      restorePrototypes(prototypes);
     }
   }
 
