@@ -2,7 +2,7 @@
 import { createHash, randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { posix } from 'node:path';
+import { posix, resolve } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { type HandlerContext, type LogLine, machine } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
@@ -28,6 +28,9 @@ it.each<[RegExp, Handler]>([
   [/toLocaleDateString/, (_, { now }) => new Date(now).toLocaleDateString('en')],
   [/toLocaleString/, () => [1000].toLocaleString()],
   [/localeCompare/, () => 'a'.localeCompare('b')],
+  [/localeCompare.*when you read/, () => 'a'.localeCompare('b', 'default')],
+  [/new Date.*time zone/, () => new Date([2030, 1, 5] as never)],
+  [/path.resolve/, () => resolve('.')],
   [/Intl.Collator/, () => new Intl.Collator().compare('a', 'b')],
   [/crypto.randomInt/, () => randomInt(1e6) === 0],
   [/getRandomValues/, () => crypto.getRandomValues(new Uint8Array(1)).length],
@@ -55,6 +58,8 @@ const firstCalls: Record<string, number> = {};
 const squares: number[] = [];
 let firstMs: number | undefined;
 const numbers = new Intl.NumberFormat();
+const digits = new Intl.NumberFormat('en'),
+  order = new Intl.Collator('default');
 const cache = new Map<string, number>();
 
 it.each<[RegExp, Handler]>([
@@ -64,6 +69,7 @@ it.each<[RegExp, Handler]>([
     /other parts of the state/,
     ({ hours }) => cache.get('size') ?? cache.set('size', hours.length).get('size'),
   ],
+  [/variable order, which is new Intl.Collator/, () => order.compare(digits.format(1), 'b')],
   [/the real time/, () => `since ${started.ms}`],
   [/variable limit, which is Number\(process.env/, ({ hours }) => isFull(hours)],
   [/variable firstMs, which it changes/, (_, { now }) => (firstMs ??= now)],
@@ -102,6 +108,7 @@ it('a simulation accepts deterministic uses of the platform, and leaves the plat
       new Date(now).getUTCHours() + squares[limit],
       new Date('2020-01-01T10:00+02:00').toISOString() + Date.parse('2020-01-01'),
       new Intl.NumberFormat('en-US').format('a'.localeCompare('b', 'en')),
+      resolve('/a', 'b'),
       createHash('sha256').update(`${now}`).digest('hex'),
     ];
   });
@@ -127,6 +134,48 @@ it.each(['raft', 'paxos'] as const)(
     expect(warnings.mock.calls.join()).toMatch(/pay is not deterministic.*new Date.*log\(\)/);
   },
 );
+
+it('no check is visible to the run whose effects count', async () => {
+  const originals = { Date, now: Date.now };
+  const typed = machine({
+    initial: {},
+    commands: {
+      add: (_, due: Date) => [
+        due.constructor === originals.Date,
+        Date === originals.Date,
+        Date.now === originals.now,
+      ],
+    },
+  });
+  await using cluster = await openCluster(typed, { size: 1 });
+  const added = cluster.node('n1').commands.add(new Date(5));
+  expect(Date).toBe(originals.Date);
+  expect(await added).toEqual([true, true, true]);
+  expect(play(typed).commands.add(new Date(5)).slice(0, 2)).toEqual([true, true]);
+});
+
+it('the check of a simulation can return a boolean or throw', async () => {
+  const counter = machine({ initial: { n: 1 }, commands: { run: (state) => void state.n-- } });
+  const checking = (check: (state: { n: number }) => unknown) =>
+    simulate(counter, { ...options, seeds: [1], check });
+  expect(await checking(({ n }) => n <= 1)).toMatchObject({ runs: 1 });
+  await expect(checking(({ n }) => n >= 0)).rejects.toThrow(/check returned false/);
+  await expect(checking(({ n }) => void Array(n))).rejects.toThrow(/check threw: .*Invalid array length/);
+  await expect(simulate(counter, { ...options, seeds: [1, 2, 3] as never })).rejects.toThrow(
+    /must be a range/,
+  );
+});
+
+it('a context can be spread', () => {
+  const spreading = running((_, context) =>
+    Object.entries({ ...context }).map(([name, part]) => `${name} ${typeof part}`),
+  );
+  const game = play(spreading);
+  game.commands.run(undefined);
+  expect(game.state.last).toEqual(
+    expect.arrayContaining(['now number', 'after function', 'random function', 'log function']),
+  );
+});
 
 it('a logger gets each line once, and may use the clock and fail', async () => {
   const lines: LogLine[] = [];

@@ -70,6 +70,15 @@ it('a schema runs in tests too, and can throw or never answer', async () => {
   await expect(length('', { signal: AbortSignal.timeout(10) })).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
+it('an asynchronous schema gets the input as it was at the call', async () => {
+  const late = validated(async (value) => ({ value: await Promise.resolve().then(() => String(value)) }));
+  await using cluster = await openCluster(late, { size: 1 });
+  const reused = ['a'];
+  const length = cluster.node('n1').commands.length(reused as never);
+  reused.push('b');
+  expect(await length).toBe(1);
+});
+
 it('inputs and open calls are limited by bytes, on every node', async () => {
   await using cluster = await openCluster(texts);
   const largest = 'x'.repeat(1_999_990);

@@ -238,6 +238,7 @@ it.each<(state: ReturnType<typeof collections>) => unknown>([
   (state) => [state.user.n++, state.user.tags.push('y'), state.sets[0]?.add('z').size, inspect(state)],
   (state) => [structuredClone(state), JSON.stringify(state)],
   ({ maps: [map] }) => map?.forEach((_value, key, same) => void same.delete(key)),
+  (state) => storeIn(state, {}) instanceof Object,
   ({ user }) => user.tags.push.apply(user.tags, ['y', 'z']),
   (state) => {
     const map = new Map();

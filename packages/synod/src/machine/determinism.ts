@@ -1,6 +1,7 @@
 /**
  * Checks that handlers are deterministic. A check may find a mistake on one node and not on another, so on a running
  * node it never decides the outcome of a command in the log: it refuses a call before the call is sent, or it warns.
+ * The run whose effects count is not watched, because a handler could notice the wrappers.
  */
 import { describeThrown } from '@synod/core/internal';
 import { NotDeterministicError } from '../errors.js';
@@ -8,7 +9,7 @@ import type { Container } from '../state/container.js';
 import { copyPlain, isSameData } from '../state/plain-data.js';
 import { Transaction } from '../state/transaction.js';
 import type { OuterCaches } from './outer-variables.js';
-import { type Watch, watchPlatform } from './platform-watch.js';
+import { holdWrappers, type Watch, watchPlatform, withOriginalDate } from './platform-watch.js';
 import { type HandlerChecks, type HandlerEffects, type HandlerRun, runHandler } from './run-handler.js';
 
 /** One run of a handler under a watch. */
@@ -25,30 +26,39 @@ const checkedRunsMin = 100;
 const checkEveryMs = 100;
 
 /**
- * Runs a handler twice under a watch, and compares the effects.
+ * Checks a handler, and runs it once more for its effects. For `play` and `simulate`.
  *
- * @param options - `isQuiet` also silences the first run. See {@link Watch}.
- * @param caches - If they have grown, the handler runs a third time without their entries.
+ * @param watch - How that last run is watched. The others are always quiet.
+ * @param caches - If they have grown, the handler is also tried without their entries.
  * @throws {@link NotDeterministicError}, and whatever the handler throws.
  */
 export function runChecked(
   state: Container,
   run: HandlerRun,
-  { isQuiet, isStrict }: Pick<Watch, 'isQuiet' | 'isStrict'>,
+  watch: Omit<Watch, 'mistake'>,
   caches?: OuterCaches,
 ): HandlerEffects {
-  const first = runTrial(state, run, { refuses: true, isQuiet, isStrict });
-  const again = () => runTrial(state, run, { refuses: true, isQuiet: true, isStrict });
+  const release = holdWrappers();
+  // The following handlers use the same wrappers.
+  void Promise.resolve().then(release);
+  compareTrials(state, run, watch.isStrict, caches);
+  const { effects, thrown } = withOriginalDate(() => runTrial(state, run, { ...watch }));
+  if (effects === undefined) throw thrown;
+  return effects;
+}
+
+/** Runs a handler twice under a watch, and throws a {@link NotDeterministicError} unless the effects are equal. */
+function compareTrials(state: Container, run: HandlerRun, isStrict: boolean, caches?: OuterCaches): void {
+  const trial = () => runTrial(state, run, { isQuiet: true, isStrict });
+  const first = trial();
   const difference =
-    differenceOf(first, again(), isStrict) ??
-    differenceOf(first, caches?.asAfterRestart(again) ?? first, false);
+    differenceOf(first, trial(), isStrict) ??
+    differenceOf(first, caches?.asAfterRestart(trial) ?? first, false);
   if (difference !== undefined)
     throw new NotDeterministicError(
       `${run.name} ${difference} when it was run again on the same state: do not use variables or caches ` +
         'outside of the state. The context has random(), now and index',
     );
-  if (first.effects === undefined) throw first.thrown;
-  return first.effects;
 }
 
 function runTrial(state: Container, given: HandlerRun, watch: Watch): Trial {
@@ -103,27 +113,33 @@ export class NodeChecks implements HandlerChecks {
    */
   rehearse(state: Container, run: HandlerRun): void {
     if (!this.#calls.isDue(run.name)) return;
+    const release = holdWrappers();
     try {
-      runChecked(state, run, { isQuiet: true, isStrict: false });
-    } catch (error) {
-      // Other errors may not occur on the state that the command will find.
-      if (error instanceof NotDeterministicError) throw error;
+      compareTrials(state, run, false);
+    } finally {
+      release();
     }
   }
 
-  /** Runs a handler of the log exactly as in production, and warns if it uses the platform. */
+  /** Runs a handler of the log exactly as in production. Then tries it under a watch, and warns if it uses the platform. */
   run(state: Container, run: HandlerRun): HandlerEffects {
     if (this.#warned.has(run.name) || !this.#runs.isDue(run.name)) return runHandler(state, run);
-    const watch: Watch = { refuses: false, isQuiet: false, isStrict: false };
+    const trial = { ...run, input: structuredClone(run.input) };
     try {
-      return watchPlatform(watch, () => runHandler(state, run));
+      return runHandler(state, run);
     } finally {
-      if (watch.mistake !== undefined) {
-        this.#warned.add(run.name);
-        this.#warn(
-          `${run.name} is not deterministic: ${watch.mistake.message}. To log, use log() from the context`,
-        );
-      }
+      this.#try(state, trial);
+    }
+  }
+
+  #try(state: Container, run: HandlerRun): void {
+    try {
+      runTrial(state, run, { isQuiet: true, isStrict: false });
+    } catch (error) {
+      this.#warned.add(run.name);
+      this.#warn(
+        `${run.name} is not deterministic: ${describeThrown(error)}. To log, use log() from the context`,
+      );
     }
   }
 }

@@ -63,7 +63,7 @@ export async function outerVariables({
 export function checkVariables(before: readonly OuterVariable[], after: readonly OuterVariable[]): void {
   for (const { name, value, initializer, isAssigned } of after) {
     // A function reads the platform only when it is called, and of an object the handler may use only a constant part.
-    const code = initializer.replace(/'[^']*'|"[^"]*"/g, "''");
+    const code = initializer.replace(/['"]default['"]/g, 'undefined').replace(/'[^']*'|"[^"]*"/g, "''");
     const isConstant = !/=>|\bfunction\b|^[[{]/.test(code) && platformReads.test(code);
     const isChanged =
       isAssigned &&
@@ -188,9 +188,9 @@ class Inspector {
         if (value === undefined || !names.delete(name)) continue;
         this.#call('function (value) { this.value = value; }', value);
         const word = name.replaceAll('$', '\\$');
-        // An initializer ends with a semicolon, or with a line break outside of parentheses.
+        // An initializer ends with a semicolon, or outside of parentheses with a line break or the next variable.
         const declaration = new RegExp(
-          `(?:const|let|var) ${word}\\b ?(?:= ?((?:[^;\\n(]|\\([^;]*?\\))*))?`,
+          `(?:(?:const|let|var) |,\\s*(?=${word} ?=[^=>]))${word}\\b ?(?:= ?((?:(?!,\\s*[\\w$]+ ?=[^=>])[^;\\n(]|\\([^;]*?\\))*))?`,
           'g',
         );
         const [, initializer = ''] =

@@ -3,6 +3,7 @@ import childProcess from 'node:child_process';
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
+import path from 'node:path';
 import timers from 'node:timers';
 
 /** Properties of one object that a handler must not use. */
@@ -22,7 +23,7 @@ export const problems = {
   clock: "differs between the nodes: use now from the context, the handler's third argument",
   random: 'differs between the nodes: use random() or index from the context, or pass the value as input',
   zone: 'depends on the time zone of the node: use the UTC methods of Date, Date.UTC(), or a time that ends with Z',
-  locale: 'depends on the locale or time zone of the node: pass a locale, and for a date the option timeZone',
+  locale: 'depends on the locale or time zone of the node: format values when you read them, and sort with <',
   machine: 'differs between the nodes: pass the value as input, or keep it in the state',
   later: 'runs code after the handler has returned: use after() from the context',
   effect: 'would run on every node and again after a restart: do it before the call, or after node.watch',
@@ -55,6 +56,13 @@ export function platformSources(): readonly Source[] {
     ]),
     source(process, 'process.', machine, ['cwd', 'getuid', 'memoryUsage', 'cpuUsage', 'resourceUsage']),
     source(os, 'os.', machine, namesOf(os, /^(?!constants)/)),
+    source(
+      path,
+      'path.',
+      machine,
+      ['resolve'],
+      (parts) => !parts.some((part) => path.isAbsolute(String(part))),
+    ),
     source(globalThis, '', machine, ['navigator']),
     source(WeakRef.prototype, 'WeakRef.', machine, ['deref']),
     source(globalThis, '', later, [...timerNames, 'queueMicrotask']),
@@ -81,14 +89,17 @@ function timeZoneSources(): readonly Source[] {
 }
 
 /** Returns whether a value is a valid time without a time zone. An ISO date without a time is in UTC. */
-function isLocalTime(text: unknown): boolean {
+function isLocalTime(value: unknown): boolean {
+  const text = Array.isArray(value) ? String(value) : value;
   if (typeof text !== 'string' || Number.isNaN(Date.parse(text))) return false;
   return !/^\d{4}(-\d\d){0,2}$|\dZ$|GMT|UTC|:\d\d(\.\d+)? ?[+-]\d\d:?\d\d$/i.test(text);
 }
 
 function localeSources(): readonly Source[] {
   const { locale } = problems;
-  const lacksLocale = ([locales]: readonly unknown[]) => String(locales ?? '') === '';
+  // An unknown locale, such as 'default', selects that of the node.
+  const lacksLocale = ([locales]: readonly unknown[]) =>
+    Intl.NumberFormat.supportedLocalesOf(locales as string).length === 0;
   const lacksZone = (args: readonly unknown[]) => lacksLocale(args) || Object(args[1]).timeZone === undefined;
   const types = Object.getOwnPropertyNames(Intl).filter((name) => /^(?!Locale)[A-Z]/.test(name));
   return [

@@ -7,10 +7,8 @@ import { promiseHooks } from 'node:v8';
 import { NotDeterministicError } from '../errors.js';
 import { platformSources, problems, type Source } from './platform-sources.js';
 
-/** How a handler is watched. */
+/** How a handler is watched. Using a source throws. */
 export interface Watch {
-  /** Whether using a source throws. Otherwise the handler runs as if it were not watched. */
-  readonly refuses: boolean;
   /** Whether the console prints nothing. */
   readonly isQuiet: boolean;
   /** Whether creating a promise and reading NODE_ENV are mistakes too. A correct handler may do both through a library. */
@@ -23,20 +21,11 @@ let current: Watch | undefined;
 /** Functions that undo the replacements; empty while the originals are in place. */
 let undos: (() => void)[] = [];
 let holders = 0;
-let isRemovalPlanned = false;
+let originalDate = Date;
 
 /** Runs a synchronous function under a watch. */
 export function watchPlatform<Value>(watch: Watch, run: () => Value): Value {
   const release = holdWrappers();
-  // Replacing takes far longer than a typical handler, so the following handlers use the same wrappers.
-  if (isRemovalPlanned) release();
-  else {
-    isRemovalPlanned = true;
-    void Promise.resolve().then(() => {
-      isRemovalPlanned = false;
-      release();
-    });
-  }
   // A hook must not throw, so the promise is only recorded.
   const stopHook = watch.isStrict
     ? promiseHooks.onInit(() => record('a promise', problems.later))
@@ -45,6 +34,7 @@ export function watchPlatform<Value>(watch: Watch, run: () => Value): Value {
     return during(watch, run);
   } finally {
     stopHook?.();
+    release();
   }
 }
 
@@ -53,7 +43,18 @@ export function unwatched(run: () => void): void {
   if (current?.isQuiet !== true) during(undefined, run);
 }
 
-/** Keeps the wrappers in place until the returned function is called. */
+/** Runs a function without the wrapper of `Date`, which a handler could tell from a reference that its module has kept. */
+export function withOriginalDate<Value>(run: () => Value): Value {
+  const wrapper = Date;
+  globalThis.Date = Date.prototype.constructor = originalDate;
+  try {
+    return run();
+  } finally {
+    globalThis.Date = Date.prototype.constructor = wrapper;
+  }
+}
+
+/** Keeps the wrappers in place until the returned function is called. Replacing takes far longer than a typical handler. */
 export function holdWrappers(): () => void {
   if (holders++ === 0) install();
   return () => {
@@ -78,6 +79,7 @@ let sources: readonly Source[] | undefined;
 
 function install(): void {
   sources ??= platformSources();
+  originalDate = Date;
   for (const source of sources) for (const name of source.names) wrap(source, name);
   define(Date.prototype, 'constructor', { value: Date });
   wrapEnvironment();
@@ -163,7 +165,7 @@ function use(label: string, problem: string): void {
   const watch = current;
   if (watch === undefined || (problem === problems.machine && isCalledByNode())) return;
   record(label, problem);
-  if (watch.refuses) throw watch.mistake;
+  throw watch.mistake;
 }
 
 /** Returns whether Node.js itself called the wrapper, as it does when it loads a part of `util` at its first use. */

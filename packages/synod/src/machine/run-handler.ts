@@ -73,7 +73,7 @@ export function runHandler(
   const { name, handler, input } = run;
   const timers: TimerChange[] = [];
   try {
-    const value = transaction.run(state, handler, input, new Context(run, timers));
+    const value = transaction.run(state, handler, input, contextOf(run, timers));
     const late = describeAsyncValue(value);
     if (late !== undefined)
       throw new NotDeterministicError(
@@ -86,70 +86,43 @@ export function runHandler(
   }
 }
 
-/** Context of one run of a handler. Its functions are created on first access, because most handlers use none. */
-class Context {
-  readonly now: number;
-  readonly index: number;
-  readonly leaderToken: number;
-  readonly epoch: number;
-  readonly #run: HandlerRun;
-  readonly #changes: TimerChange[];
-  #random: Random | undefined;
-
-  constructor(run: HandlerRun, changes: TimerChange[]) {
-    this.now = run.root.nowMs;
-    this.index = run.index;
-    this.leaderToken = run.root.leaderToken ?? 0;
-    this.epoch = run.root.epoch ?? 0;
-    this.#run = run;
-    this.#changes = changes;
-  }
-
-  get failures(): number | undefined {
-    return this.#run.timer?.failures;
-  }
-
-  get again(): ((ms: number) => void) | undefined {
-    const { timer } = this.#run;
-    return timer && ((ms) => this.after(ms, timer.name, timer.input));
-  }
-
-  get random(): () => number {
-    const random = this.#random ?? new Random(this.index);
-    this.#random = random;
-    return () => random.float();
-  }
-
-  get log(): (...values: unknown[]) => void {
-    const { now, index } = this;
-    return (...values) =>
+/** Returns the context of one run of a handler. All its properties are its own, so that a handler can spread it. */
+function contextOf(run: HandlerRun, changes: TimerChange[]): object {
+  const { index, timer } = run;
+  const { nowMs: now, leaderToken = 0, epoch = 0 } = run.root;
+  let random: Random | undefined;
+  const after = (ms: number, name: string, input: unknown) =>
+    void changes.push(changeOf(run, name, input, parseDelay(ms, name)));
+  return {
+    now,
+    index,
+    leaderToken,
+    epoch,
+    failures: timer?.failures,
+    after,
+    again: timer && ((ms: number) => after(ms, timer.name, timer.input)),
+    cancel: (name: string, input: unknown) => void changes.push(changeOf(run, name, input, undefined)),
+    random: () => {
+      random ??= new Random(index);
+      return random.float();
+    },
+    log: (...values: unknown[]) =>
       unwatched(() => {
         try {
-          this.#run.log({ handler: this.#run.name, now, index, message: format(...values) });
+          run.log({ handler: run.name, now, index, message: format(...values) });
         } catch {
           // A logger can fail on one node only, so its error must not reach the handler.
         }
-      });
-  }
+      }),
+  };
+}
 
-  get after(): (ms: number, timer: string, input: unknown) => void {
-    return (ms, timer, input) => this.#add(timer, input, parseDelay(ms, timer));
-  }
-
-  get cancel(): (timer: string, input: unknown) => void {
-    return (timer, input) => this.#add(timer, input, undefined);
-  }
-
-  #add(name: string, input: unknown, ms: number | undefined): void {
-    const { timers } = this.#run;
-    if (!timers.has(name)) {
-      const names = [...timers.keys()].join(', ');
-      throw new InvalidArgumentError(
-        `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
-      );
-    }
-    this.#changes.push({ name, input: copyPlain(input, `the input of the timer ${name}`), ms });
-  }
+function changeOf({ timers }: HandlerRun, name: string, input: unknown, ms: number | undefined): TimerChange {
+  if (timers.has(name)) return { name, input: copyPlain(input, `the input of the timer ${name}`), ms };
+  const names = [...timers.keys()].join(', ');
+  throw new InvalidArgumentError(
+    `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
+  );
 }
 
 function parseDelay(ms: number, timer: string): number {

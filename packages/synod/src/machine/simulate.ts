@@ -1,6 +1,6 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
 import { type EngineKind, InvalidArgumentError, type LogIndex, type Random, SynodError } from '@synod/core';
-import { parseFunction, parseKnown } from '@synod/core/internal';
+import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/internal';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { Workload } from '@synod/simulator';
@@ -31,13 +31,13 @@ export interface SimulateOptions<State, Commands> {
    * Checks the state after every command.
    *
    * @param state - The state, which cannot be changed.
-   * @returns What is wrong, or `undefined`.
+   * @returns `true` or `undefined` if the state is right. Otherwise `false`, or what is wrong. It may also throw.
    */
-  readonly check?: (state: State) => string | undefined;
+  readonly check?: (state: State) => unknown;
   /** Consensus protocol. Default `raft`. */
   readonly engine?: EngineKind;
-  /** First and last seed. Each seed is one run with different faults. Default 1 to 10. */
-  readonly seeds?: readonly [first: number, last: number];
+  /** A range of seeds: `[1, 3]` is three runs with different faults, and `[3]` is the last of them. Default 1 to 10. */
+  readonly seeds?: readonly [first: number, last?: number];
   /** How long faults are injected in each run, in virtual seconds. Default 5. Longer runs find rarer bugs. */
   readonly seconds?: number;
 }
@@ -98,7 +98,8 @@ export async function simulate<State, Commands>(
   options: SimulateOptions<State, Commands>,
 ): Promise<SimulateResult> {
   parseKnown(options, 'options', ['commands', 'check', 'engine', 'seeds', 'seconds']);
-  const { commands, check, seeds = [1, 10], seconds = 5 } = options;
+  const { commands, check, seconds = 5 } = options;
+  const seeds = parseSeeds(options.seeds ?? [1, 10]);
   parseKnown(commands, 'commands', Object.keys(parseMachine(machine).commands as object));
   if (check !== undefined) parseFunction(check, 'check');
   const inputs = Object.entries(commands).map(([name, draw]) => ({
@@ -134,7 +135,9 @@ export async function simulate<State, Commands>(
     withoutAnswer: 'repeat',
     check: (simulated) => {
       newest = simulated;
-      return simulated.mistake?.message ?? (check === undefined ? undefined : simulated.state.read(check));
+      return (
+        simulated.mistake?.message ?? (check && simulated.state.read((state) => problemOf(check, state)))
+      );
     },
   };
   const { simulate: runSimulation } = await importSimulator();
@@ -150,6 +153,22 @@ export async function simulate<State, Commands>(
   checkVariables(variables, await outerVariables(machine));
   checkValues([machine.initial, isInputReal ? undefined : newest?.state.read((state) => state)]);
   return { runs: report.seeds, answered: report.answered };
+}
+
+function parseSeeds(seeds: readonly [number, number?]): readonly [number, number] {
+  if (parseArray(seeds, 'seeds').length <= 2) return [seeds[0], seeds[1] ?? seeds[0]];
+  throw new InvalidArgumentError(`seeds is [${seeds.join(', ')}]: it must be a range, [first, last]`);
+}
+
+/** Runs the user's check. Its error must not reach the simulator, which would blame the handler. */
+function problemOf<State>(check: (state: State) => unknown, state: State): string | undefined {
+  try {
+    const result = check(state);
+    if (result === undefined || result === true) return undefined;
+    return typeof result === 'string' ? result : `check returned ${describeValue(result)}`;
+  } catch (error) {
+    return `check threw: ${describeThrown(error)}`;
+  }
 }
 
 /** Tries the migration from each earlier version on its initial state. */

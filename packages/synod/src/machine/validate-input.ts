@@ -29,7 +29,7 @@ export function validateInput(
       : refuse(result.issues.map(describeIssue).join('; '));
   let result: SchemaResult<unknown> | Promise<SchemaResult<unknown>>;
   try {
-    result = schema['~standard'].validate(input);
+    result = schema['~standard'].validate(copyIfPlain(input));
   } catch (error) {
     return refuse(error);
   }
@@ -50,6 +50,15 @@ export function validateInputNow(
   if (!(valid instanceof Promise)) return valid;
   valid.catch(() => undefined);
   throw new InvalidInputError(`the schema of ${command} is asynchronous: test this command with openCluster`);
+}
+
+/** An asynchronous schema reads its input later, when the caller may have changed it. Other values a schema may convert. */
+function copyIfPlain(input: unknown): unknown {
+  try {
+    return copyPlain(input, 'the input');
+  } catch {
+    return input;
+  }
 }
 
 function describeIssue({ message, path = [] }: SchemaIssue): string {

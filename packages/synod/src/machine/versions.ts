@@ -75,7 +75,7 @@ export class Versions {
   /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, the migration runs twice. */
   migrationProblem(state: unknown, from: number, to: number, isChecked: boolean): string | undefined {
     // Only this trial is watched: a mistake that is found on one node during the real migration would stop that node.
-    const watch: Watch = { refuses: true, isQuiet: true, isStrict: false };
+    const watch: Watch = { isQuiet: true, isStrict: false };
     const trial = () => watchPlatform(watch, () => this.migrate(state, from, to));
     try {
       const migrated = trial();

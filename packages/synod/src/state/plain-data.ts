@@ -99,6 +99,13 @@ export function checkKey(key: unknown): Key {
   );
 }
 
+/** Returns whether objects with a prototype are plain. They can be of another realm, as in tests with Jest. */
+export function isPlainPrototype(prototype: object | null): boolean {
+  if (prototype === Object.prototype || prototype === null) return true;
+  // The prototype of an object that a handler has just stored has no constructor.
+  return Object.getPrototypeOf(prototype) === null || prototype.constructor === undefined;
+}
+
 function isScalar(value: unknown): value is Key {
   return (
     value === null || (typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'symbol')
@@ -124,8 +131,7 @@ function copy(value: unknown, depth: number): unknown {
   if (depth > depthMax)
     throw new Refusal(`contains itself or is nested more than ${depthMax} levels deep: ${allowed}`);
   const prototype: object | null = Object.getPrototypeOf(value);
-  // No instanceof, because values can be of another realm, as in tests with Jest.
-  if (prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null) {
+  if (prototype === null || isPlainPrototype(prototype)) {
     const object: Record<string, unknown> = {};
     for (const name of Object.keys(value))
       object[checkName(name)] = copyPart(name, (value as typeof object)[name], depth);

@@ -8,7 +8,7 @@ import type { Container, Key } from './container.js';
 import { type Draft, type DraftOwner, draftKey, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
-import { checkName, copyPlain } from './plain-data.js';
+import { checkName, copyPlain, isPlainPrototype } from './plain-data.js';
 
 /** Is told what a query reads. The key is `undefined` if the query depends on the whole container. */
 export type ReadListener = (container: Container, key: Key) => void;
@@ -159,6 +159,8 @@ let storing: Transaction | undefined;
 
 /** The prototype of a protected object. It has no properties, and checks each key that is added to the object. */
 const dictionary: object = new Proxy(Object.create(null), {
+  // For `instanceof Object`. Properties are looked up in the target, so nothing is inherited.
+  getPrototypeOf: () => Object.prototype,
   set(_target, name, given: unknown, object: object) {
     const key = typeof name === 'string' ? checkName(name) : name;
     const value = storing?.receive(given) ?? given;
@@ -191,6 +193,5 @@ function draftOf(value: object): Draft | undefined {
 function isNewContainer(value: unknown): value is Container {
   if (typeof value !== 'object' || value === null || draftOf(value) !== undefined) return false;
   if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+  return isPlainPrototype(Object.getPrototypeOf(value));
 }
