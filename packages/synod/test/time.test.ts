@@ -67,13 +67,14 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     const values = wrong.watch(() => 0);
     await values.next();
     await pass(12_000);
+    const remedy = expect.stringMatching(/Fix the cause and restart the node.*synod member replace n3/);
     for (const attempt of [
       () => wrong.commands.add(),
       () => wrong.read(() => 0),
       () => values.next(),
       () => wrong.failed,
     ])
-      await expect(attempt()).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
+      await expect(attempt()).rejects.toMatchObject({ code: 'STATE_DIVERGED', message: remedy });
     await Promise.all([
       right.transferLeadership('n3', { timeoutMs: 500 }).catch(() => undefined),
       pass(5000),
@@ -85,7 +86,7 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     const answers = Promise.allSettled([restarted.read(({ total }) => total), restarted.commands.add()]);
     await pass(1500);
     expect(await answers).toMatchObject(
-      [1, 2].map(() => ({ reason: { code: 'STATE_DIVERGED', effect: 'none' } })),
+      [1, 2].map(() => ({ reason: { code: 'STATE_DIVERGED', effect: 'none', message: remedy } })),
     );
     await restarted.stop();
     const total = (await start('n3', counter(0, 1))).read((state) => state.total);

@@ -55,11 +55,8 @@ export function deleteKey(container: Keyed, key: Key): void {
   else delete container[String(key)];
 }
 
-/**
- * Length from which an array keeps unused slots at its front. V8 removes the front of a shorter array in constant time,
- * but moves all elements of a longer one.
- */
-const longListMin = 4096;
+/** Length from which an array keeps unused slots at its front, because removing them would move all its elements. */
+const longListMin = 64;
 const unusedSlots = new WeakMap<readonly unknown[], number>();
 
 /** Returns the slot of an array's first element. Code that reads an array of the state directly must begin there. */
