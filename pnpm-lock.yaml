@@ -488,6 +488,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/node':
+        specifier: workspace:^
+        version: link:../node
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica

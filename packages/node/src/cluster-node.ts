@@ -95,6 +95,8 @@ export class ClusterNode<Result> {
   readonly platform: Platform;
   /** The replica, for metrics, snapshots and reads that need no retry. */
   readonly replica: Replica<Result>;
+  /** The host of the replica, which is group 0. Further groups can share its storage and connections. */
+  readonly host: ReplicaHost;
   /** Lists and changes the members, and transfers the leadership. */
   readonly members: MemberService;
   /** Named calls to other nodes. */
@@ -131,6 +133,7 @@ export class ClusterNode<Result> {
     this.requestTimeoutMs = 5000 + 2 * this.timing.tickMs * this.timing.electionTicks;
     this.platform = platform;
     this.replica = replica;
+    this.host = host;
     this.peers = peers;
     this.failed = host.failed;
     this.ended = this.#ending.signal;
@@ -349,7 +352,8 @@ export class ClusterNode<Result> {
     this.#elections.plan();
   }
 
-  #follow({ event }: NodeEvent): void {
+  #follow({ group = 0, event }: NodeEvent): void {
+    if (group !== 0) return;
     if (event.type === 'peerDown') this.#elections.peerDown(event.peer);
     else if (event.type === 'peerUp') this.#elections.plan();
     else if (event.type === 'membershipChanged')

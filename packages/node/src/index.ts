@@ -28,6 +28,7 @@ export {
   type NodeEvent,
   type NodeOptions,
   type NodeTiming,
+  type NodeTuning,
   type SnapshotPolicy,
   snapshotDefaults,
   timingDefaults,

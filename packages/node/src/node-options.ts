@@ -7,6 +7,7 @@ import {
   InvalidArgumentError,
   type LogIndex,
   type LogPosition,
+  type MessageCodec,
   type NodeId,
   type StateMachine,
 } from '@synod/core';
@@ -40,6 +41,16 @@ export interface SnapshotPolicy {
 export interface NodeEvent extends Omit<HostEvent, 'event'> {
   /** What happened. */
   readonly event: HostEvent['event'] | PlatformEvent | WaitingEvent;
+}
+
+/** Settings that a simulation varies to reach rare situations. Applications do not need them. */
+export interface NodeTuning {
+  /** Creates the engine in place of the node, so it must also apply the timing and `retainedEntries`. */
+  createEngine(start: EngineStart): ConsensusEngine<EngineMessage>;
+  /** Codec of that engine's messages. */
+  readonly codec: MessageCodec<EngineMessage>;
+  /** Growth of the log between snapshots, in bytes. */
+  readonly snapshotEveryBytes: number;
 }
 
 /** Options of {@link openNode}. */
@@ -77,6 +88,8 @@ export interface NodeOptions<Result> {
   readonly snapshots?: Partial<SnapshotPolicy> | undefined;
   /** Limits of the replica. */
   readonly limits?: ReplicaLimits | undefined;
+  /** An engine and snapshot settings, for simulations. */
+  readonly tuning?: NodeTuning | undefined;
   /** Commands that are not applied, because the state machine throws on them. See `GroupOptions.skipCommands`. */
   readonly skipCommands?: readonly LogPosition[] | undefined;
   /**
@@ -129,6 +142,7 @@ export const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
   'timing',
   'snapshots',
   'limits',
+  'tuning',
   'skipCommands',
   'prepare',
   'wrapEngine',

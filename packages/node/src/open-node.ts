@@ -1,9 +1,15 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { FingerprintBuilder, type Membership, type NodeId, SynodError } from '@synod/core';
+import {
+  type EngineMessage,
+  FingerprintBuilder,
+  type Membership,
+  type NodeId,
+  SynodError,
+} from '@synod/core';
 import { parseFunctions, parseKnown, parseObject } from '@synod/core/internal';
 import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { ClusterNode } from './cluster-node.js';
-import { withEngine } from './engines.js';
+import { type EngineChoice, withEngine } from './engines.js';
 import { AddressBook } from './members/address-book.js';
 import { startIntroductions } from './members/introductions.js';
 import { answerJoin, joinCluster } from './members/joining.js';
@@ -141,18 +147,22 @@ function openGroup<Result>(
 ): Replica<Result> {
   const { electionTicks, heartbeatTicks } = timing;
   const { retainedEntries, snapshotEntries } = snapshots;
-  return withEngine(kind, (choice) =>
+  const { tuning } = options;
+  return withEngine(kind, (choice: EngineChoice<EngineMessage>) =>
     host.openGroup({
       stateMachine: options.machine,
-      codec: choice.codec,
+      codec: (tuning ?? choice).codec,
       createEngine: (start) => {
-        const engine = choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
+        const engine =
+          tuning?.createEngine(start) ??
+          choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
         // A node that joined later may list any nodes that it knows.
         if (options.founders !== undefined && founders.includes(host.id))
           checkPeers(options.founders, founders, engine.status().membership);
         return options.wrapEngine?.(engine, choice, start, { timing, peers }) ?? engine;
       },
       snapshotEveryEntries: snapshotEntries,
+      ...(tuning === undefined ? {} : { snapshotEveryBytes: tuning.snapshotEveryBytes }),
       limits: options.limits ?? {},
       skipCommands: options.skipCommands ?? [],
     }),

@@ -53,7 +53,7 @@ export interface ReplicaWatch {
   readonly node: NodeId;
   readonly commands: AppliedCommands;
   /** Whether `close()` has been called. */
-  isClosed: boolean;
+  readonly isClosed: () => boolean;
   /** Whether an injected fault makes the state machine throw on this command. */
   readonly throwsAt: (index: LogIndex) => boolean;
   readonly fail: (rule: RuntimeRule, message: string) => void;
@@ -120,7 +120,8 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
 
   #called(method: string): void {
     const { node, isClosed, fail } = this.#watch;
-    if (isClosed) fail('no calls after close', `${node} calls ${method} of its state machine after close()`);
+    if (isClosed())
+      fail('no calls after close', `${node} calls ${method} of its state machine after close()`);
   }
 }
 
@@ -143,7 +144,9 @@ interface ThrowingCommand {
  * command by mistake, the node must refuse.
  */
 export class ThrowingCommands {
-  readonly #commands: ThrowingCommand[] = [];
+  /** Whether the members may have changed. A node that is a majority by itself could then skip a command alone. */
+  haveMembersChanged = false;
+  #commands: ThrowingCommand[] = [];
   readonly #skips = new Map<GroupId, LogPosition[]>();
 
   /**
@@ -156,6 +159,11 @@ export class ThrowingCommands {
     // At most one fault for each command, so that the cause of an exception is unambiguous.
     if (this.#find(group, index) !== undefined) return;
     this.#commands.push({ group, index, node, isSkippedByMistake, hasThrown: false });
+  }
+
+  /** Cancels the faults of the commands that have not thrown yet. */
+  end(): void {
+    this.#commands = this.#commands.filter(({ hasThrown }) => hasThrown);
   }
 
   /** Returns whether the state machine of a node must throw on a command now. */

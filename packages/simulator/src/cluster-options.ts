@@ -3,14 +3,18 @@
  * start.
  */
 import type { NodeId, Random } from '@synod/core';
-import type { GroupOptions } from '@synod/replica';
+import { timingDefaults } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import type { MachinePace } from './machine.js';
-import type { ClusterTiming } from './runtime-subject.js';
+import type { ClusterTiming, RuntimeSubject } from './runtime-subject.js';
 import type { NetworkPace } from './simulated-network.js';
 
 /** Options that are the same on all nodes. */
 export interface ClusterOptions {
+  /** Whether limits, timing and network are drawn from wide ranges. Otherwise they are like those in production. */
+  readonly isTuned: boolean;
+  /** Whether nodes need each other's addresses. Otherwise they reach every node by its id, as in memory. */
+  readonly hasAddresses: boolean;
   /** Founding members, all voters. */
   readonly founders: readonly NodeId[];
   /** Nodes that do not belong to the cluster at first and may join later. */
@@ -31,29 +35,39 @@ export interface ClusterOptions {
  * Draws the options that are the same on all nodes. If `nodes` is given, the cluster has that many founding members and
  * a single group.
  */
-export function drawClusterOptions(random: Random, nodes?: number): ClusterOptions {
+export function drawClusterOptions(
+  random: Random,
+  { engine, transport }: RuntimeSubject,
+  nodes?: number,
+): ClusterOptions {
+  const isTuned = typeof engine !== 'string';
+  // The first choice is the one of production.
+  const draw = (...choices: [number, ...number[]]) => (isTuned ? pick(random, choices) : choices[0]);
   const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
-  const hasLeases = random.chance(0.4);
-  const tickMs = pick(random, [10, 50, 50]);
-  const groups = nodes === undefined ? pick(random, [1, 1, 1, 2, 3]) : 1;
-  const clients = random.integer(1, 5);
-  // These draws are unused. Without them, the seeds of regression tests would give different clusters.
-  if (random.chance(0.4)) random.integer(5, 40);
+  const hasLeases = isTuned && random.chance(0.4);
+  const tickMs = draw(timingDefaults.tickMs, 50, 10);
+  // A real transport runs on TCP, which hides the loss of single packets.
+  const isReliable = transport !== undefined;
   return {
+    isTuned,
+    hasAddresses: !isReliable && (!isTuned || random.chance(0.6)),
     founders: Array.from({ length: size }, (_, position) => `n${position + 1}`),
     spares: Array.from({ length: 2 }, (_, position) => `n${size + position + 1}`),
-    groups,
-    clients,
+    groups: nodes === undefined ? draw(1, 1, 1, 2, 3) : 1,
+    clients: random.integer(1, 5) + (isTuned ? 0 : 3),
     tickMs,
-    timing: drawTiming(random, tickMs, hasLeases),
+    timing: isTuned
+      ? drawTiming(random, tickMs, hasLeases)
+      : { ...timingDefaults, leaseDriftTicks: undefined },
     network: {
-      delayUs: pick(random, [100, 500, 500, 3000, (tickMs * 1000) / 4]),
-      lossRate: pick(random, [0, 0, 0.001, 0.02]),
-      laneBytesMax: pick(random, [16 << 20, 16 << 20, 64 << 10]),
-      payloadBytesMax: pick(random, [4 << 20, 4 << 20, 4 << 20, 2000]),
-      bytesPerMs: pick(random, [100_000, 10_000, 1000]),
+      delayUs: pick(random, [100, 500, 500, 3000, isTuned ? (tickMs * 1000) / 4 : 100]),
+      lossRate: isReliable ? 0 : pick(random, [0, 0, 0.001, 0.02]),
+      duplicateRate: isReliable ? 0 : draw(0.01, 0),
+      laneBytesMax: draw(16 << 20, 16 << 20, 64 << 10),
+      payloadBytesMax: draw(4 << 20, 4 << 20, 4 << 20, 2000),
+      bytesPerMs: draw(100_000, 10_000, 1000),
     },
-    clockDrift: hasLeases ? 0.04 : pick(random, [0, 0.04, 0.1]),
+    clockDrift: hasLeases ? 0.04 : draw(0.04, 0, 0.1),
   };
 }
 
@@ -95,18 +109,13 @@ export function drawMachinePace(random: Random, clockDrift: number): MachinePace
   };
 }
 
-/**
- * Draws the options of a group for one start.
- *
- * @param random - Random generator.
- * @param payloadBytesMax - Maximum size of a payload of the transport, in bytes.
- */
-export function drawGroupOptions(
+/** Draws the options of a replica for one start. */
+export function drawReplicaOptions(
   random: Random,
-  payloadBytesMax: number,
-): Pick<GroupOptions<never, never>, 'snapshotEveryBytes' | 'snapshotEveryEntries' | 'limits'> {
+  { network: { payloadBytesMax }, isTuned }: ClusterOptions,
+) {
   return {
-    snapshotEveryEntries: pick(random, [3, 20, 20, 100, 10_000]),
+    snapshotEveryEntries: pick(random, [isTuned ? 3 : 200, 20, 20, 100, 10_000]),
     snapshotEveryBytes: pick(random, [500, 5000, 1 << 20]),
     limits: {
       savesInFlightMax: pick(random, [1, 2, 16, 16]),

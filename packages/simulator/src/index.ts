@@ -18,7 +18,6 @@ export {
   runtimeFaultKinds,
 } from './runtime-script.js';
 export type {
-  AnyRuntimeEngine,
   ClusterTiming,
   OpenStorage,
   ReportFailure,

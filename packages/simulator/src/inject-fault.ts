@@ -1,14 +1,11 @@
-/**
- * Injects the faults of a script, and makes the changes that operators make. Each function resolves when the fault has
- * ended.
- */
-import { type GroupId, isSynodError, type Member, Random } from '@synod/core';
-import { changeMembershipWhenCaughtUp } from '@synod/replica';
+/** Injects the faults of a script. Each function resolves when the fault has ended. */
+import { type GroupId, isSynodError, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
+import { changeMembers, codeOf } from './change-members.js';
 import { drawTiming } from './cluster-options.js';
 import type { Disk } from './machine.js';
 import type { RuntimeCluster } from './runtime-cluster.js';
-import type { RuntimeNode, WrongStart } from './runtime-node.js';
+import type { OpenReplica, RuntimeNode, WrongStart } from './runtime-node.js';
 import type { RuntimeFault, RuntimeFaultKind } from './runtime-script.js';
 
 interface Fault {
@@ -31,18 +28,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await Promise.all(running.map((each) => each.start()));
   },
   kill: (fault) => crash(fault, 'process'),
-  restart: async ({ cluster, node, random, durationMs }) => {
-    // Spare nodes are started only when they join.
-    if (node.machine.process === 0) return;
-    await node.close();
-    await cluster.pause(durationMs / 10);
-    await node.start();
-    if (random.chance(0.5)) return;
-    // Close the node again while it may still be restoring its state.
-    await cluster.pause(random.float());
-    await node.close();
-    await node.start();
-  },
+  restart,
   pause: async ({ cluster, node, random, durationMs }) => {
     node.machine.pauseFor(durationMs);
     // The network of a resumed machine often comes back with a delay. Until then the node does not learn that the
@@ -66,16 +52,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await cluster.pause(durationMs);
     node.machine.diskFactor = 1;
   },
-  fullDisk: async ({ cluster, node, random, durationMs }) => {
-    fill(node, random);
-    await cluster.pause(durationMs);
-    empty(node);
-  },
-  fullDisks: async ({ cluster, random, durationMs }) => {
-    for (const node of cluster.nodes) fill(node, random);
-    await cluster.pause(durationMs);
-    for (const node of cluster.nodes) empty(node);
-  },
+  fullDisk: (fault) => fillDisks(fault, [fault.node]),
+  fullDisks: (fault) => fillDisks(fault, fault.cluster.nodes),
   diskError: async ({ cluster, node, durationMs }) => {
     const { disk } = node.machine;
     disk.mayFail = true;
@@ -83,14 +61,18 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await cluster.pause(durationMs);
     disk.drive.clearFailure();
   },
-  members: changeMembers,
-  transfer: ({ cluster, group, durationMs }) =>
-    asOperator(async () => {
-      await cluster.leaderOf(group)?.replica.transferLeadership(undefined, { timeoutMs: durationMs });
-    }),
+  members: ({ cluster, node, random }) => changeMembers(cluster, node, random),
+  transfer: async ({ cluster, node, group, durationMs: timeoutMs }) => {
+    const asked = group === 0 ? node : cluster.node(cluster.leaderOf(group)?.replica.id);
+    const transfer = (open: OpenReplica) =>
+      (group === 0 ? open.node.members : open.replica).transferLeadership(undefined, { timeoutMs });
+    await asked?.call(group, transfer).catch(codeOf);
+  },
   campaign: async ({ node, group }) => node.groups.get(group)?.replica.campaign(),
   snapshot: async ({ node, group }) => node.groups.get(group)?.replica.requestSnapshot(),
-  closeGroup: async ({ cluster, node, group, durationMs }) => {
+  closeGroup: async (fault) => {
+    const { cluster, node, group, durationMs } = fault;
+    if (group === 0) return await restart(fault);
     const { process } = node.machine;
     await node.closeGroup(group);
     await cluster.pause(durationMs / 10);
@@ -111,7 +93,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     if (random.chance(0.5)) return;
     // Isolate the idle leader while the others elect a new one.
     await cluster.pause(durationMs / 2);
-    const leader = cluster.node(cluster.leaderOf(group)?.replica.id ?? '');
+    const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
     if (leader !== undefined) await isolate(cluster, leader, durationMs);
   },
   throwingCommand: async ({ cluster, node, group, random }) => {
@@ -119,10 +101,10 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     if (leader === undefined) return;
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
     // The index may already be applied, because a deposed leader can be far behind the other nodes.
-    if (cluster.commands[group]?.wasApplied(index) === true) return;
+    if (cluster.groups[group]?.commands.wasApplied(index) === true) return;
     if (random.chance(0.5)) return cluster.throwing.add(group, index);
     // If this node were a majority by itself, it could skip a command that no other node skips.
-    const isSafe = cluster.options.founders.length > 2 && cluster.lastOrdinal === 0;
+    const isSafe = cluster.options.founders.length > 2;
     cluster.throwing.add(group, index, node.id, isSafe && random.chance(0.5));
   },
   timing: changeTiming,
@@ -130,16 +112,19 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   wrongMembers: (fault) => {
     const { cluster, node, random } = fault;
     const others = cluster.nodes.filter((other) => other !== node && random.chance(0.3));
-    return startWrongly(fault, { membershipIds: [node, ...others].map(({ id }) => id) });
+    return startWrongly(fault, [node], { founders: [node, ...others].map(({ id }) => id) });
   },
   otherEngine: async (fault) => {
     // A wrong engine can be detected only after the group's first save has recorded the right one.
     const isRecorded = [...fault.node.groups.values()].every(
       ({ replica }) => replica.status().engine.commitIndex > 0,
     );
-    if (isRecorded) await startWrongly(fault, { hasOtherEngine: true });
+    if (isRecorded) await startWrongly(fault, [fault.node], { hasOtherEngine: true });
   },
-  swappedDisks: swapDisks,
+  swappedDisks: async (fault) => {
+    const [node, other] = [fault.node, pick(fault.random, fault.cluster.nodes)];
+    if (other !== node) await startWrongly(fault, [node, other], {}, [other.machine.disk, node.machine.disk]);
+  },
 };
 
 /**
@@ -151,9 +136,7 @@ export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault):
   const random = new Random(fault.seed);
   const group = random.integer(0, cluster.options.groups);
   const leader = fault.node < 0 ? cluster.leaderOf(group)?.replica.id : undefined;
-  const node =
-    cluster.nodes.find(({ id }) => id === leader) ??
-    cluster.nodes[Math.max(0, fault.node) % cluster.nodes.length];
+  const node = cluster.node(leader) ?? cluster.nodes[Math.max(0, fault.node) % cluster.nodes.length];
   if (node === undefined) return;
   cluster.world.faults.reach(fault.kind);
   cluster.world.log(node.id, () => `FAULT ${fault.kind} for ${fault.durationMs} ms`);
@@ -164,8 +147,8 @@ export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault):
  * Whether the node was admitted to the cluster and uses its own disk. Only then can wrong options be detected at its
  * next start.
  */
-function isFounded({ host, isMisconfigured }: RuntimeNode): boolean {
-  return !isMisconfigured && host?.status().admission.admitted === true;
+function isFounded({ running, isMisconfigured }: RuntimeNode): boolean {
+  return !isMisconfigured && running?.host.status().admission.admitted === true;
 }
 
 /** Cuts all connections of a node for some time. */
@@ -183,15 +166,32 @@ async function isolate(cluster: RuntimeCluster, node: RuntimeNode, durationMs: n
   }
 }
 
-function empty(node: RuntimeNode): void {
-  node.machine.drive.limitFreeSpace(Number.POSITIVE_INFINITY);
-  node.machine.drive.clearFailure();
+async function fillDisks(
+  { cluster, random, durationMs }: Fault,
+  nodes: readonly RuntimeNode[],
+): Promise<void> {
+  const drives = nodes.map(({ machine }) => machine.drive);
+  for (const drive of drives) {
+    // Either files cannot grow, or all writes fail, as on copy-on-write file systems.
+    if (random.chance(0.5)) drive.limitFreeSpace(random.integer(0, 3000));
+    else drive.failFrom('write', 1, 'ENOSPC');
+  }
+  await cluster.pause(durationMs);
+  for (const drive of drives) {
+    drive.limitFreeSpace(Number.POSITIVE_INFINITY);
+    drive.clearFailure();
+  }
 }
 
-function fill(node: RuntimeNode, random: Random): void {
-  // Either files cannot grow, or all writes fail, as on copy-on-write file systems.
-  if (random.chance(0.5)) node.machine.drive.limitFreeSpace(random.integer(0, 3000));
-  else node.machine.drive.failFrom('write', 1, 'ENOSPC');
+async function restart({ cluster, node, random, durationMs }: Fault): Promise<void> {
+  await node.close();
+  await cluster.pause(durationMs / 10);
+  await node.start();
+  if (random.chance(0.5)) return;
+  // Close the node again while it may still be restoring its state.
+  await cluster.pause(random.float());
+  await node.close();
+  await node.start();
 }
 
 /** Waits for the next sync, for at most 500 ms: a power failure during a sync tests recovery best. */
@@ -220,44 +220,6 @@ async function breakSnapshot(fault: Fault): Promise<void> {
   else await crash({ ...fault, node: sender }, 'process');
 }
 
-/** Runs a request of an operator. The cluster may refuse it. */
-async function asOperator(work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!isSynodError(error)) throw error;
-  }
-}
-
-/** Adds, removes or replaces a node in the membership of a group. */
-function changeMembers({ cluster, group, random, durationMs }: Fault): Promise<void> {
-  return asOperator(async () => {
-    const leader = cluster.leaderOf(group)?.replica;
-    if (leader === undefined) return;
-    const { members } = leader.status().engine.membership;
-    cluster.lastOrdinal = Math.max(cluster.lastOrdinal, ...members.map((member) => member.ordinal));
-    const outside = cluster.nodes.filter(({ id }) => !members.some((member) => member.id === id));
-    const target = [...members];
-    const voters = members.filter(({ role }) => role === 'voter');
-    if (voters.length > 1 && random.chance(0.6)) target.splice(target.indexOf(pick(random, voters)), 1);
-    if (outside.length > 0 && (target.length < 3 || random.chance(0.6))) {
-      const node = pick(random, outside);
-      // Spare nodes do not run before they join.
-      if (cluster.nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
-      void node.start();
-      const ordinal = ++cluster.lastOrdinal;
-      const role: Member['role'] = random.chance(0.8) ? 'voter' : 'learner';
-      target.push({ id: node.id, ordinal, role });
-    }
-    const change = { members: target, outgoingVoters: [] };
-    const timeoutMs = 500 + durationMs;
-    const { clock } = cluster.node(leader.id)?.machine ?? {};
-    if (clock === undefined) return;
-    if (random.chance(0.5)) await changeMembershipWhenCaughtUp(leader, change, { clock, timeoutMs });
-    else await leader.changeMembership(change, { timeoutMs, admitLagging: random.chance(0.5) });
-  });
-}
-
 /**
  * Restarts the nodes one after the other with a new timing. With leases, nodes with different timings refuse each
  * other.
@@ -271,7 +233,7 @@ async function changeTiming({ cluster, group, random, durationMs }: Fault): Prom
   const others = nodes.filter(({ id }) => id !== leader);
   // An isolated leader trusts its lease while the others restart, so the restarted nodes must still respect the old
   // lease duration.
-  const isolated = hasLeases && random.chance(0.5) ? cluster.node(leader ?? '') : undefined;
+  const isolated = hasLeases && random.chance(0.5) ? cluster.node(leader) : undefined;
   const isolation = isolated === undefined ? undefined : isolate(cluster, isolated, durationMs);
   // The leader is restarted last, so that the leadership moves only once.
   for (const node of [...others, ...nodes.filter(({ id }) => id === leader)]) {
@@ -283,62 +245,40 @@ async function changeTiming({ cluster, group, random, durationMs }: Fault): Prom
   }
 }
 
-/** Starts a node with wrong options, which the node or its peers must refuse, and then with the right ones. */
-async function startWrongly({ cluster, node, durationMs }: Fault, wrong: WrongStart): Promise<void> {
-  if (!isFounded(node)) return;
-  await node.close();
-  if (!node.isDown) return;
-  node.isMisconfigured = true;
-  await node.start(wrong);
-  await cluster.pause(durationMs);
-  node.crash('process');
-  node.isMisconfigured = false;
-  await node.start();
-}
-
 /**
- * Starts a node with an empty disk, and then with its original disk. The peers must refuse the node while it has the
- * empty disk, because it has lost its votes.
+ * Starts nodes with wrong options or disks, which they or their peers must refuse, and then with the right ones.
+ *
+ * @param disks - The wrong disk of each node. Default: its own.
  */
-async function startOnEmptyDisk({ cluster, node, durationMs }: Fault): Promise<void> {
-  // Peers refuse the node only if they have recorded the incarnation of its old disk, so all of them must be connected.
-  const { nodes, options } = cluster;
-  const peers = nodes.filter((other) => other !== node && other.machine.process > 0);
-  const connected = node.host?.status().connected.length ?? 0;
-  if (options.founders.length === 1 || connected < peers.length || !isFounded(node)) return;
-  await node.close();
-  if (!node.isDown) return;
-  const own = node.machine.disk;
-  node.isMisconfigured = true;
-  node.machine.insert(node.machine.newDisk('replacement'));
-  await node.start();
-  await cluster.pause(durationMs);
-  node.crash('process');
-  node.machine.insert(own);
-  node.isMisconfigured = false;
-  await node.start();
+async function startWrongly(
+  { cluster, durationMs }: Fault,
+  nodes: readonly RuntimeNode[],
+  wrong: WrongStart,
+  disks: readonly Disk[] = [],
+): Promise<void> {
+  if (!nodes.every(isFounded) || cluster.isChanging) return;
+  const own = nodes.map(({ machine }) => machine.disk);
+  const startWith = (inserted: readonly Disk[], isWrong: boolean) =>
+    nodes.map((node, position) => {
+      node.crash();
+      node.machine.insert(inserted[position] ?? node.machine.disk);
+      node.isMisconfigured = isWrong;
+      return node.start(isWrong ? wrong : {});
+    });
+  await Promise.all(nodes.map((node) => node.close(false)));
+  // Another fault may have changed the nodes in the meantime.
+  if (cluster.isChanging || nodes.some(({ isDown, isMisconfigured }) => !isDown || isMisconfigured))
+    return void (await Promise.all(nodes.map((node) => node.start())));
+  await Promise.all([...startWith(disks, true), cluster.pause(durationMs)]);
+  await Promise.all(startWith(own, false));
 }
 
-/** Swaps the disks of two nodes, which must then refuse to start. Afterwards, starts them with their own disks. */
-async function swapDisks({ cluster, node, random, durationMs }: Fault): Promise<void> {
-  const other = pick(random, cluster.nodes);
-  if (other === node || !isFounded(node) || !isFounded(other)) return;
-  const pair = [node, other];
-  const start = () => Promise.all(pair.map((each) => each.start()));
-  await Promise.all(pair.map((each) => each.close()));
-  // Another fault may have changed the nodes in the meantime.
-  const areReady = pair.every(({ isDown, isMisconfigured }) => isDown && !isMisconfigured);
-  if (!areReady) return void (await start());
-  const [disk, otherDisk] = [node.machine.disk, other.machine.disk];
-  const insert = (first: Disk, second: Disk, isWrong: boolean) => {
-    for (const each of pair) each.crash('process');
-    node.machine.insert(first);
-    other.machine.insert(second);
-    for (const each of pair) each.isMisconfigured = isWrong;
-  };
-  insert(otherDisk, disk, true);
-  await start();
-  await cluster.pause(durationMs);
-  insert(disk, otherDisk, false);
-  await start();
+/** Starts a node with an empty disk. Its peers must refuse it, because it has lost its votes. */
+async function startOnEmptyDisk(fault: Fault): Promise<void> {
+  const { cluster, node } = fault;
+  // Peers refuse the node only if they have recorded the incarnation of its old disk, so all of them must be connected.
+  const connected = [node.id, ...(node.running?.host.status().connected ?? [])];
+  const { founders, members } = cluster;
+  if (founders.length > 1 && members.length > 1 && members.every(({ id }) => connected.includes(id)))
+    await startWrongly(fault, [node], {}, [node.machine.newDisk('replacement')]);
 }

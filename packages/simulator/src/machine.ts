@@ -4,6 +4,7 @@
  * while the process is paused. So the code under test needs no support for crashes.
  */
 import type { Clock, Defer, NodeId, Random } from '@synod/core';
+import type { SavedMembers } from '@synod/node';
 import { type DriveOperation, SimulatedDrive } from '@synod/testing';
 import { exponential } from '@synod/testing/simulation';
 import type { World } from './world.js';
@@ -28,6 +29,8 @@ export interface Disk {
   machine: Machine;
   /** Whether an injected error of this disk may stop its node. */
   mayFail: boolean;
+  /** The members that its node has saved beside the log. */
+  members?: SavedMembers;
 }
 
 /** A simulated computer. */

@@ -1,24 +1,14 @@
-/** Runs one simulation of the real runtime: faults under load, then recovery, then the final checks. */
-
-import {
-  type EngineMessage,
-  FingerprintBuilder,
-  type GroupId,
-  isSynodError,
-  type NodeId,
-  type NodeStorage,
-  Random,
-  type StateMachine,
-  votersOf,
-} from '@synod/core';
+/** Runs one simulation of real nodes: faults under load, then recovery, then the final checks. */
+import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/internal';
-import type { SimulatedDrive } from '@synod/testing';
+import { pick } from '@synod/testing/simulation';
+import { checkDamage, checkRemovedNodes, recover, recoveryMsMax } from './cluster-checks.js';
 import { injectFault } from './inject-fault.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
-import { drawnWal, type OpenStorage, type RuntimeSubject } from './runtime-subject.js';
-import { describeError, type LogListener, promiseSettler, type RuntimeFinding, World } from './world.js';
+import type { RuntimeClient, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
+import { type LogListener, type RuntimeFinding, World } from './world.js';
 
 /** Options of {@link runRuntime}. */
 export interface RuntimeRunOptions {
@@ -52,9 +42,13 @@ export interface RuntimeReport {
 
 /** Time allowed for undoing the injected faults after the fault injection phase, in virtual milliseconds. */
 const repairMs = 500;
+/** Time in which a killed leader must be replaced, in virtual milliseconds. It is below the election timeout. */
+const failoverMsMax = 350;
+/** Time in which abandoned leases must expire, in virtual milliseconds. */
+const expiryMsMax = 4000;
 
 /**
- * Runs a script on the real runtime, in virtual time.
+ * Runs a script on real nodes, in virtual time.
  *
  * @param script - Seed and faults; see `drawRuntimeScript`.
  * @param subject - Engine, storage, state machine and clients.
@@ -69,10 +63,19 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   parseKnown(options, 'options', ['log']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
-  const world = new World(promiseSettler(), options.log);
-  const cluster = new RuntimeCluster(subject, world, new Random(script.seed).fork('runtime'), script.nodes);
-  const run = new RuntimeRun(script, cluster);
-  await world.runUntil(run.run(subject.storage ?? drawnWal()));
+  const world = new World(options.log);
+  const random = new Random(script.seed);
+  const cluster = new RuntimeCluster(subject, world, random.fork('runtime'), script.nodes);
+  let recoveryMs = 0;
+  const run = async () => {
+    // Skipped for a cluster with one founding member, where starting alone is not a misconfiguration.
+    if (script.startsAlone && cluster.founders.length > 1) await startAlone(cluster, random.fork('alone'));
+    recoveryMs = await injectFaults(cluster, script, random.fork('clients'));
+    await crashLast(cluster, random.fork('last crash'));
+    if (!cluster.options.isTuned) await disturb(cluster, random.fork('disturb'));
+    await checkAtRest(cluster);
+  };
+  await world.runUntil(run());
   return {
     script,
     finding: world.finding,
@@ -80,334 +83,194 @@ export async function runRuntime<Message extends EngineMessage, State extends St
     nodes: cluster.nodes.map(({ id }) => id),
     virtualMs: world.nowMs,
     events: world.events,
-    answered: run.answered,
-    recoveryMs: run.recoveryMs,
+    answered: cluster.groups.reduce((sum, { workload }) => sum + workload.answered(), 0),
+    recoveryMs,
     faults: world.faults.counts(),
     coverage: world.coverage.counts(),
   };
 }
 
-class RuntimeRun {
-  recoveryMs = 0;
-  readonly #script: RuntimeScript;
-  readonly #cluster: RuntimeCluster;
-  #isOver = false;
-  #clients = 0;
-
-  constructor(script: RuntimeScript, cluster: RuntimeCluster) {
-    this.#script = script;
-    this.#cluster = cluster;
+/**
+ * Starts one or all nodes with themselves as the only founding member, as if the list of peers had been forgotten. The
+ * other nodes must not count such a node as one of their voters. When it is then started with the right list, it must
+ * refuse that list, because its log contradicts the others. An operator then replaces all disks by empty ones.
+ */
+async function startAlone(cluster: RuntimeCluster, random: Random): Promise<void> {
+  const { world, founders, subject, options } = cluster;
+  const alone = random.chance(0.5) ? founders : founders.slice(0, 1);
+  // The answers are not checked, because the data of these clusters is discarded.
+  const workload = subject.createWorkload((rule, message) => world.fail(rule, message));
+  const found = async (node: RuntimeNode) => {
+    node.isAlone = true;
+    await node.start({ founders: [node.id] });
+    await world.pause(20 * options.tickMs);
+    if (workload.serve === undefined)
+      await workload.operate({ ...cluster.client(0, 0, random), nodes: [node.id] });
+    await node.close();
+    node.isAlone = false;
+    node.isMisconfigured = true;
+    await node.start();
+    if (!node.isDown)
+      world.fail('identities checked', `${node.id} starts with other founding members than recorded`);
+    node.isMisconfigured = false;
+  };
+  await Promise.all(founders.map((node) => (alone.includes(node) ? found(node) : node.start())));
+  for (const node of founders) {
+    const counted = alone.find(({ id }) => node.running?.host.status().admission.acceptedBy.includes(id));
+    if (counted !== undefined)
+      world.fail(
+        'identities checked',
+        `${node.id} counts ${counted.id} towards its admission, although their founding members differ`,
+      );
+    node.crash();
+    node.replaceDisk();
   }
+}
 
-  get answered(): number {
-    return this.#cluster.workloads.reduce((sum, workload) => sum + workload.answered(), 0);
-  }
-
-  async run(openStorage: OpenStorage): Promise<void> {
-    const { world, founders, nodes } = this.#cluster;
-    // Skipped for a cluster with one founding member, where starting alone is not a misconfiguration.
-    if (this.#script.startsAlone && founders.length > 1) {
-      const areAllAlone = new Random(this.#script.seed).fork('alone').chance(0.5);
-      await (areAllAlone ? this.#startAllAlone() : this.#startOneAlone());
-    }
-    for (const node of founders) void node.start();
-    this.#startClients();
-    for (const fault of this.#script.faults) this.#plan(fault);
-    await world.pause(this.#script.durationMs);
-    world.log('', () => 'all faults end');
-    this.#cluster.endFaults();
-    this.#cluster.network.healAll();
-    await world.pause(repairMs);
-    // Nodes that never joined are not started.
-    for (const node of nodes) if (node.machine.process > 0) void node.repair();
-    const repairedMs = world.nowMs;
-    this.#isOver = true;
-    const answered = this.#clientsEnd();
-    await recover(this.#cluster);
-    this.recoveryMs = world.nowMs - repairedMs;
-    await answered;
-    // The last client operations may have completed after the wait above, so wait for the replicas to converge again.
-    await recover(this.#cluster);
-    await this.#crashLast();
-    await recover(this.#cluster);
-    await checkRemovedNodes(this.#cluster);
-    await checkDamage(this.#cluster, openStorage);
-    await closeAll(this.#cluster);
-    this.#checkHistories();
-  }
-
-  /**
-   * Starts each node with itself as the only founding member and proposes commands to it, as if the list of peers had
-   * been forgotten. When the nodes are then started with the right list, they must refuse that list, because their logs
-   * contradict each other. An operator then replaces their disks by empty ones.
-   */
-  async #startAllAlone(): Promise<void> {
-    const { world, founders } = this.#cluster;
-    await Promise.all(founders.map((node) => node.foundAlone()));
-    await world.pause(1000);
-    for (const node of founders) {
-      node.isMisconfigured = true;
-      await node.start();
-      if (node.isDown) node.replaceDisk();
-      node.isMisconfigured = false;
-    }
-  }
-
-  /**
-   * Starts the first node with itself as the only founding member, and the others with the right list. The others must
-   * not count the first node as one of their voters. An operator then replaces all disks by empty ones.
-   */
-  async #startOneAlone(): Promise<void> {
-    const { world, founders } = this.#cluster;
-    const [alone, ...others] = founders;
-    if (alone === undefined) return;
-    await Promise.all([alone.foundAlone(), ...others.map((node) => node.start())]);
-    for (const node of founders) {
-      if (node.host?.status().admission.acceptedBy.includes(alone.id) === true)
-        world.fail(
-          'identities checked',
-          `${node.id} counts ${alone.id} towards its admission, although their founding members differ`,
-        );
-      node.crash('process');
-      node.replaceDisk();
-    }
-  }
-
-  /**
-   * In half of the runs, a leader loses power while it saves the last command. The cluster must then converge without
-   * further commands, because a later command could mask a bug.
-   */
-  async #crashLast(): Promise<void> {
-    const { world, options, workloads } = this.#cluster;
-    const random = new Random(this.#script.seed).fork('last crash');
-    const group = random.integer(0, options.groups);
-    const workload = workloads[group];
-    const leader = this.#cluster.node(this.#cluster.leaderOf(group)?.replica.id ?? '');
-    if (random.chance(0.5) || workload === undefined || leader === undefined) return;
-    const answered = workload.operate(this.#cluster.client(options.clients, group, random));
-    await Promise.race([leader.machine.nextSync(), world.pause(100)]);
-    leader.crash('power');
-    await world.pause(random.integer(0, 2000));
-    await leader.start();
-    await answered;
-  }
-
-  #plan(fault: RuntimeFault): void {
-    const { world } = this.#cluster;
+/** Injects the faults under load, and lets the cluster recover. Returns the time of the recovery in milliseconds. */
+async function injectFaults(cluster: RuntimeCluster, script: RuntimeScript, random: Random): Promise<number> {
+  const { world, nodes, network } = cluster;
+  const active = new Set<RuntimeFault>();
+  for (const node of nodes) void node.start();
+  const endClients = startClients(cluster, random);
+  for (const fault of script.faults)
     world.after(fault.atMs * 1000, () => {
-      injectFault(this.#cluster, fault).catch((error: unknown) =>
-        world.fail('no uncaught exception', `fault ${fault.kind}: ${String(error)}`),
+      active.add(fault);
+      world.spawn(injectFault(cluster, fault).then(() => active.delete(fault)));
+    });
+  await world.pause(script.durationMs);
+  world.log('', () => 'all faults end');
+  cluster.endFaults();
+  network.healAll();
+  await world.pause(repairMs);
+  for (const node of nodes) void node.repair();
+  // Each lost snapshot chunk costs a retry interval, so with continuing loss a correct cluster could miss any deadline.
+  world.after(cluster.options.isTuned ? 1000 * (recoveryMsMax / 2) : 0, () => network.endLoss());
+  const repairedMs = world.nowMs;
+  cluster.phase = 'over';
+  await world.until('members', () => cluster.isChanging && 'a change of members has not completed');
+  await world.until('closes end', () => active.size > 0 && `a node is still in a ${[...active][0]?.kind}`);
+  // A node may first wait for a member that is down, until its join times out.
+  await world.until(
+    'nodes start',
+    () => nodes.some(({ joins, state }) => joins && state !== 'up') && 'a node has not joined',
+  );
+  cluster.throwing.end();
+  await recover(cluster);
+  const recoveryMs = world.nowMs - repairedMs;
+  await endClients();
+  return recoveryMs;
+}
+
+/** Starts the clients. Returns a function that ends them, and waits until the replicas have converged again. */
+function startClients(cluster: RuntimeCluster, random: Random): () => Promise<void> {
+  const { world, options, groups } = cluster;
+  const thinkMs = random.integer(5, 100);
+  let running = 0;
+  const run = async (workload: RuntimeWorkload, client: RuntimeClient) => {
+    running++;
+    while (cluster.phase !== 'over') {
+      await workload.operate(client);
+      const silenceMs = Math.max(0, cluster.quietUntilMs - world.nowMs);
+      await world.pause(silenceMs + client.random.integer(0, 2 * thinkMs + 1));
+    }
+    running--;
+  };
+  for (const [group, { workload }] of groups.entries())
+    for (let number = 0; number < options.clients; number++)
+      world.spawn(
+        run(workload, cluster.client(number, group, random.fork(`client ${number} of group ${group}`))),
       );
-    });
-  }
-
-  #startClients(): void {
-    const { options, workloads } = this.#cluster;
-    const random = new Random(this.#script.seed).fork('clients');
-    const thinkMs = random.integer(5, 100);
-    workloads.forEach((workload, group) => {
-      for (let number = 0; number < options.clients; number++) {
-        const client = this.#cluster.client(number, group, random.fork(`client ${number} of group ${group}`));
-        this.#clients++;
-        void (async () => {
-          while (!this.#isOver) {
-            await workload.operate(client);
-            const silenceMs = this.#cluster.quietUntilMs - client.nowMs();
-            await client.pause(Math.max(silenceMs, 0) + client.random.integer(0, 2 * thinkMs + 1));
-          }
-          this.#clients--;
-        })().catch((error: unknown) =>
-          this.#cluster.world.fail('no uncaught exception', `a client: ${describeError(error)}`),
-        );
-      }
-    });
-  }
-
-  async #clientsEnd(): Promise<void> {
-    const { world } = this.#cluster;
-    const startMs = world.nowMs;
-    while (this.#clients > 0) {
-      if (world.nowMs - startMs > 60_000)
-        return world.fail('calls settle', `${this.#clients} clients have waited for an answer for 60 s`);
-      await world.pause(20);
-    }
-  }
-
-  #checkHistories(): void {
-    this.#cluster.workloads.forEach((workload, group) => {
-      const verdict = workload.checkHistory();
-      if (verdict !== undefined) this.#cluster.world.fail('history', `group ${group}: ${verdict}`);
-    });
-  }
-}
-
-/** Maximum time in which a cluster without faults must recover, in virtual milliseconds. */
-const recoveryMsMax = 10_000;
-
-/** Time between two checks, in virtual milliseconds. */
-const pollIntervalMs = 20;
-
-/**
- * Waits until every group has a leader and every member has applied all entries, and compares the states of the
- * members.
- *
- * @param cluster - The cluster, without faults. Its clients start no new operations.
- */
-async function recover(cluster: RuntimeCluster): Promise<void> {
-  const { world } = cluster;
-  const startMs = world.nowMs;
-  const why = () => whyNotRecovered(cluster);
-  while (why() !== undefined) {
-    // Random loss ends halfway through. Each lost snapshot chunk costs a retry interval, so with continuing loss a
-    // correct cluster could miss any deadline.
-    if (world.nowMs - startMs > recoveryMsMax / 2)
-      cluster.network.pace = { ...cluster.network.pace, lossRate: 0 };
-    if (world.nowMs - startMs > recoveryMsMax) {
-      return world.fail('recovery', `${recoveryMsMax} ms after everything was repaired, ${why()}`);
-    }
-    await world.pause(pollIntervalMs);
-  }
-  checkStates(cluster);
+  return async () => {
+    cluster.phase = 'over';
+    await world.until('calls settle', () => running > 0 && `${running} clients still wait for an answer`);
+    await recover(cluster);
+  };
 }
 
 /**
- * Closes all nodes, and checks that each `close()` resolves.
- *
- * @param cluster - The cluster after its recovery.
+ * In half of the runs, a leader loses power while it saves the last command. The cluster must then converge without
+ * further commands, because a later command could mask a bug.
  */
-async function closeAll(cluster: RuntimeCluster): Promise<void> {
-  const { nodes, world } = cluster;
-  const isOpen = (node: RuntimeNode) => node.closing > 0 || !node.isDown;
-  for (let waits = 0; nodes.some(isOpen); waits++) {
-    // Repeated, because a node that is not a member may still be starting.
-    for (const node of nodes) void node.close();
-    if (waits * pollIntervalMs > recoveryMsMax) {
-      const ids = nodes.filter(isOpen).map(({ id }) => id);
-      return world.fail('closes end', `close() of ${ids.join(' ')} never completes`);
-    }
-    await world.pause(pollIntervalMs);
-  }
+async function crashLast(cluster: RuntimeCluster, random: Random): Promise<void> {
+  const { world, options, groups } = cluster;
+  const group = random.integer(0, groups.length);
+  const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
+  if (random.chance(0.5) || leader === undefined) return;
+  const answered = groups[group]?.workload.operate(cluster.client(options.clients, group, random));
+  await Promise.race([leader.machine.nextSync(), world.pause(100)]);
+  leader.crash('power');
+  await world.pause(random.integer(0, 2000));
+  await leader.start();
+  await answered;
+  await recover(cluster);
 }
 
-/** Returns why the cluster has not recovered yet; `undefined` if it has. */
-function whyNotRecovered(cluster: RuntimeCluster): string | undefined {
-  for (let group = 0; group < cluster.options.groups; group++) {
-    const reason = whyGroupNotRecovered(cluster, group);
-    if (reason !== undefined) return `group ${group}: ${reason}`;
-  }
-  return undefined;
-}
-
-function whyGroupNotRecovered(cluster: RuntimeCluster, group: GroupId): string | undefined {
-  const leader = cluster.leaderOf(group)?.replica.status();
-  if (leader === undefined) return 'no replica leads';
-  const { commitIndex, lastIndex, term, id, membership } = leader.engine;
-  if (membership.outgoingVoters.length > 0) return `${id} has not completed a membership change`;
-  if (commitIndex !== lastIndex) return `${id} has committed ${commitIndex} of ${lastIndex} entries`;
-  for (const member of membership.members) {
-    const replica = cluster.node(member.id)?.groups.get(group)?.replica.status();
-    if (replica === undefined) return `${member.id} has no open replica`;
-    if (replica.appliedIndex !== commitIndex)
-      return `${member.id} has applied ${replica.appliedIndex} of ${commitIndex} entries (${replica.explanation})`;
-    if (replica.engine.term !== term)
-      return `${member.id} is in term ${replica.engine.term}, its leader in ${term}`;
-  }
-  return undefined;
-}
-
-/** Checks that all members of a group have the same state as the leader. */
-function checkStates(cluster: RuntimeCluster): void {
-  const { world } = cluster;
-  cluster.workloads.forEach((workload, group) => {
-    const leader = cluster.leaderOf(group);
-    if (leader === undefined) return;
-    const expected = workload.hash(leader.machine);
-    for (const { id } of leader.replica.status().engine.membership.members) {
-      const machine = cluster.node(id)?.groups.get(group)?.machine;
-      if (machine !== undefined && workload.hash(machine) !== expected)
-        world.fail(
-          'equal states',
-          `group ${group}: ${id} has a different state than its leader ${leader.replica.id}`,
-        );
-    }
+/** Breaks a connection of a healthy cluster's leader, and then closes or kills one node and restarts it, while clients keep calling. */
+async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
+  const { world, network, members, learners } = cluster;
+  if (members.length - learners.size < 3) return;
+  // Lets elections and heartbeat timeouts end that the faults have caused.
+  await world.pause(1600);
+  await recover(cluster);
+  const leaderNow = () => cluster.node(cluster.leaderOf(0)?.replica.id);
+  const leader = leaderNow();
+  if (leader === undefined) return;
+  const follower = pick(
+    random,
+    members.filter((node) => node !== leader),
+  );
+  cluster.phase = 'healthy';
+  const endClients = startClients(cluster, random);
+  world.log(leader.id, () => `loses its connection to ${follower.id}`);
+  network.break(leader.id, follower.id);
+  await world.pause(1000);
+  if (leaderNow() !== leader)
+    world.fail('stable leader', `${leader.id} no longer leads after its connection to ${follower.id} broke`);
+  const node = random.chance(0.7) ? leader : follower;
+  const { running } = node;
+  running?.ended.addEventListener('abort', () => {
+    if (running.replica.isLeader)
+      world.fail('smooth failover', `${node.id} closed without transferring its leadership`);
   });
+  // A write is in flight.
+  await Promise.race([node.machine.nextSync(), world.pause(300)]);
+  if (random.chance(0.5)) await node.close(true);
+  else node.crash();
+  await world.until(
+    'smooth failover',
+    () => !leaderNow() && `no node leads in place of ${node.id}`,
+    failoverMsMax,
+  );
+  await world.pause(500);
+  await node.start();
+  await world.pause(500);
+  await endClients();
 }
 
-/** Waits until no removed node that knows the leader has campaigned for longer than an election timeout. */
-async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> {
-  const { world, nodes, options } = cluster;
-  const silenceMs = 2.5 * options.timing.electionTicks * options.tickMs;
-  const campaigning = () =>
-    nodes.find(({ id, groups, host }) =>
-      [...groups.values()].some(({ replica, campaignedMs = -silenceMs }) => {
-        const leader = cluster.leaderOf(replica.group)?.replica;
-        if (leader === undefined || world.nowMs - campaignedMs >= silenceMs) return false;
-        return (
-          !leader.status().engine.membership.members.some((member) => member.id === id) &&
-          votersOf(replica.status().engine.membership).includes(leader.id) &&
-          host?.status().connected.includes(leader.id) === true
-        );
-      }),
-    );
-  const startMs = world.nowMs;
-  for (let node = campaigning(); node !== undefined; node = campaigning()) {
-    if (world.nowMs - startMs > recoveryMsMax)
-      return world.fail(
-        'removed nodes stay silent',
-        `${node.id} still campaigns ${recoveryMsMax} ms after the recovery`,
-      );
-    await world.pause(pollIntervalMs);
+/** Makes the final checks of the recovered cluster, and closes it. */
+async function checkAtRest(cluster: RuntimeCluster): Promise<void> {
+  const { world, nodes, groups } = cluster;
+  const leases = () => {
+    const machine = cluster.leaderOf(0)?.machine;
+    return (machine && groups[0]?.workload.leases?.(machine)) ?? [];
+  };
+  await world.until(
+    'leases',
+    () => leases().length > 0 && `the abandoned leases ${leases().join(', ')} have not expired`,
+    expiryMsMax,
+  );
+  await checkRemovedNodes(cluster);
+  await checkDamage(cluster);
+  const whyOpen = () => {
+    // Repeated, because a node that is not a member may still be starting.
+    for (const node of nodes) world.spawn(node.close());
+    const open = nodes.filter(({ isDown }) => !isDown).map(({ id }) => id);
+    return open.length > 0 && `close() of ${open.join(' ')} has not completed`;
+  };
+  await world.until('closes end', whyOpen, recoveryMsMax);
+  for (const [group, { workload }] of groups.entries()) {
+    const verdict = workload.checkHistory();
+    if (verdict !== undefined) world.fail('history', `group ${group}: ${verdict}`);
   }
-}
-
-/**
- * Flips one bit on a copy of each node's disk, and reads the storage on it. The storage must either reject with
- * `STORAGE_CORRUPT` or `STORAGE_VERSION`, or return the same data as from the intact disk.
- *
- * @param cluster - The cluster, while its nodes run: a storage that was closed can detect damage more easily.
- */
-async function checkDamage({ nodes, options, world }: RuntimeCluster, open: OpenStorage): Promise<void> {
-  for (const { id, machine } of nodes) {
-    const read = async (drive: SimulatedDrive) => {
-      const opening = { node: id, fileSystem: drive.boot(), settings: new Random(0), reach: () => undefined };
-      return digestOf(await open(opening), options.groups);
-    };
-    const intact = machine.drive.copyAsIs();
-    // The power losses empty the page cache, which may hold unsynced data, or the byte as it was before the flip.
-    intact.crash();
-    const damaged = intact.copyAsIs();
-    const bit = damaged.corruptBit();
-    if (bit === undefined) continue;
-    damaged.crash();
-    const expected = await read(intact).catch((error: unknown) =>
-      world.fail('nodes start', `${id} cannot read its disk after a power loss: ${describeError(error)}`),
-    );
-    const where = `${id}, with a flipped bit at offset ${bit.offset} of ${bit.path},`;
-    try {
-      if ((await read(damaged)) !== expected) world.fail('damage detected', `${where} recovers other data`);
-    } catch (error) {
-      if (isSynodError(error) && ['STORAGE_CORRUPT', 'STORAGE_VERSION'].includes(error.code))
-        world.reach('damaged storage refused');
-      else world.fail('damage detected', `${where} fails with the wrong error: ${describeError(error)}`);
-    }
-  }
-}
-
-/** Returns a digest of the logs and snapshots of all groups, and closes the storage. */
-async function digestOf(storage: NodeStorage, groups: number): Promise<string> {
-  const digest = new FingerprintBuilder().text(storage.incarnations.own);
-  for (let number = 0; number < groups; number++) {
-    const group = storage.group(number);
-    digest.plain(group.recover());
-    const snapshot = await group.openSnapshot();
-    if (snapshot === undefined) continue;
-    for (let offset = 0; offset < snapshot.bytesTotal; ) {
-      const chunk = await snapshot.read(offset, snapshot.bytesTotal - offset);
-      digest.bytes(chunk);
-      offset += chunk.length;
-    }
-    await snapshot.close();
-  }
-  await storage.close();
-  return digest.digest();
 }

@@ -1,123 +1,125 @@
 /** The nodes of a simulated cluster, with the functions that clients, operators and checks use. */
-import type { EngineMessage, GroupId, NodeId, Random, StateMachine } from '@synod/core';
+import type { GroupId, NodeId, Random } from '@synod/core';
+import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, ThrowingCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
-import { type OpenReplica, RuntimeNode } from './runtime-node.js';
-import {
-  NoAnswerError,
-  type RuntimeClient,
-  type RuntimeSubject,
-  type RuntimeWorkload,
-} from './runtime-subject.js';
+import { type OpenReplica, RuntimeNode, type Surroundings } from './runtime-node.js';
+import { NoAnswerError, type RuntimeClient, type RuntimeSubject } from './runtime-subject.js';
+import { SimulatedAddresses } from './simulated-addresses.js';
 import { SimulatedNetwork } from './simulated-network.js';
 import type { World } from './world.js';
 
+/** Timeouts of clients, in milliseconds. */
+const timeoutChoicesMs = [200, 1000, 5000];
+
 /** A simulated cluster. */
-export class RuntimeCluster {
+export class RuntimeCluster implements Surroundings {
+  readonly subject: RuntimeSubject;
   readonly world: World;
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
-  readonly nodes: readonly RuntimeNode[];
-  /** One workload for each group. */
-  readonly workloads: readonly RuntimeWorkload<StateMachine<unknown>, unknown>[];
-  /** The commands that were applied in each group. */
-  readonly commands: readonly AppliedCommands[];
+  readonly addresses: SimulatedAddresses | undefined;
+  readonly groups: Surroundings['groups'];
   readonly throwing = new ThrowingCommands();
-  /** Highest ordinal that was assigned to a member; 0 before the first membership change. Ordinals are never reused. */
-  lastOrdinal = 0;
+  /** The founding members, followed by the spare nodes. */
+  readonly nodes: readonly RuntimeNode[];
+  readonly founders: readonly RuntimeNode[];
+  /** The members, according to the changes that were reported as complete. */
+  members: readonly RuntimeNode[];
+  /** The members that have no vote. */
+  readonly learners = new Set<RuntimeNode>();
+  /** Whether a change of members is in progress. */
+  isChanging = false;
   /** Virtual time until which clients start no new operations, in milliseconds. */
   quietUntilMs = 0;
-  /** Whether the recovery phase has begun. */
-  haveFaultsEnded = false;
+  phase: RuntimeClient['phase'] = 'faults';
   readonly #faults = new Set<() => void>();
+  #haveFaultsEnded = false;
 
-  constructor(
-    subject: RuntimeSubject<EngineMessage, StateMachine<unknown>, unknown>,
-    world: World,
-    random: Random,
-    nodes?: number,
-  ) {
+  constructor(subject: RuntimeSubject, world: World, random: Random, nodes?: number) {
+    this.subject = subject;
     this.world = world;
-    this.options = drawClusterOptions(random.fork('options'), nodes);
-    // A real transport runs on TCP, which hides the loss of single packets.
-    const pace =
-      subject.transport === undefined ? this.options.network : { ...this.options.network, lossRate: 0 };
-    this.network = new SimulatedNetwork(world, random.fork('network'), pace);
-    const { founders, spares, groups } = this.options;
-    this.commands = Array.from({ length: groups }, () => new AppliedCommands());
-    this.workloads = Array.from({ length: groups }, (_, group) =>
-      subject.createWorkload((rule, message) => world.fail(rule, `group ${group}: ${message}`)),
-    );
-    const parts = {
-      subject,
-      world,
-      options: this.options,
-      network: this.network,
-      workloads: this.workloads,
-      commands: this.commands,
-      throwing: this.throwing,
-    };
-    this.nodes = [...founders, ...spares].map((id) => new RuntimeNode(id, random.fork(id), parts));
+    this.options = drawClusterOptions(random.fork('options'), subject, nodes);
+    const { founders, spares, groups, network, hasAddresses } = this.options;
+    this.network = new SimulatedNetwork(world, random.fork('network'), network);
+    this.addresses = hasAddresses ? new SimulatedAddresses(this.network) : undefined;
+    this.groups = Array.from({ length: groups }, (_, group) => ({
+      workload: subject.createWorkload((rule, message) => world.fail(rule, `group ${group}: ${message}`)),
+      commands: new AppliedCommands(),
+    }));
+    this.nodes = [...founders, ...spares].map((id) => new RuntimeNode(id, random.fork(id), this));
+    this.founders = this.nodes.slice(0, founders.length);
+    this.members = this.founders;
+  }
+
+  /** Whether the recovery phase has begun. */
+  get haveFaultsEnded(): boolean {
+    return this.#haveFaultsEnded;
   }
 
   /** Ends all faults: every {@link RuntimeCluster.pause} resolves immediately. */
   endFaults(): void {
-    this.haveFaultsEnded = true;
-    const waiting = [...this.#faults];
-    this.#faults.clear();
-    for (const end of waiting) end();
+    this.#haveFaultsEnded = true;
+    for (const end of this.#faults) end();
   }
 
   /** Resolves after some virtual time, or when all faults end. */
   pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const end = () => {
-        this.#faults.delete(end);
-        resolve();
-      };
-      this.#faults.add(end);
-      this.world.after(delayMs * 1000, end);
+      this.#faults.add(resolve);
+      this.world.after(this.#haveFaultsEnded ? 0 : delayMs * 1000, resolve);
     });
   }
 
-  /** The founding members. */
-  get founders(): readonly RuntimeNode[] {
-    return this.nodes.slice(0, this.options.founders.length);
+  /** Returns a node. */
+  node(id: NodeId | undefined): RuntimeNode | undefined {
+    return this.nodes.find((node) => node.id === id);
   }
 
-  /** Returns a node. */
-  node(id: NodeId): RuntimeNode | undefined {
-    return this.nodes.find((node) => node.id === id);
+  /** Returns the members of a group. Those of the groups from 1 never change. */
+  membersOf(group: GroupId): readonly RuntimeNode[] {
+    return group === 0 ? this.members : this.founders;
   }
 
   /** Returns the replica that leads a group; the one with the highest term if there are several. */
   leaderOf(group: GroupId): OpenReplica | undefined {
-    let leader: OpenReplica | undefined;
-    let greatest = -1;
-    for (const { groups } of this.nodes) {
-      const open = groups.get(group);
-      if (open === undefined || !open.replica.isLeader) continue;
-      const { role, term } = open.replica.status().engine;
-      if (role !== 'leader' || term <= greatest) continue;
-      leader = open;
-      greatest = term;
-    }
-    return leader;
+    const termOf = ({ replica }: OpenReplica) => replica.status().engine.term;
+    return this.nodes
+      .flatMap(({ groups }) => groups.get(group) ?? [])
+      .filter(({ replica }) => replica.isLeader)
+      .sort((left, right) => termOf(right) - termOf(left))[0];
   }
 
   /** Creates a client of a group. */
-  client(number: number, group: GroupId, random: Random): RuntimeClient<StateMachine<unknown>, unknown> {
+  client(number: number, group: GroupId, random: Random): RuntimeClient {
+    const cluster = this;
     return {
       number,
       group,
       random,
-      nodes: this.nodes.map(({ id }) => id).slice(0, this.options.founders.length),
+      get nodes() {
+        return cluster.membersOf(group).map(({ id }) => id);
+      },
+      get phase() {
+        return cluster.phase;
+      },
       nowMs: () => this.world.nowMs,
       pause: (delayMs) => this.world.pause(delayMs),
       call: (id, run) => {
-        const node = this.node(id);
-        if (node === undefined) return Promise.reject(new NoAnswerError(id, 'none'));
-        return node.call(group, random, ({ replica, machine }) => run(replica, machine));
+        const target = this.node(id);
+        if (target === undefined) return Promise.reject(new NoAnswerError(id, 'none'));
+        const timeoutMs = this.options.isTuned ? pick(random, timeoutChoicesMs) : undefined;
+        const outcome = target.call(
+          group,
+          ({ replica, machine, node }) => run(replica, machine, node),
+          timeoutMs,
+        );
+        if (this.phase === 'healthy')
+          outcome.catch((error: unknown) => {
+            if (target.state === 'up' && !(error instanceof NoAnswerError))
+              this.world.fail('smooth failover', `a call at ${id} failed: ${String(error)}`);
+          });
+        return outcome;
       },
     };
   }

@@ -30,7 +30,7 @@ export const runtimeFaultKinds = [
   'fullDisks',
   /** A sync fails: the node must stop, and is started again. */
   'diskError',
-  /** The members of a group change. */
+  /** A node is added, removed, replaced, or moved to another address. */
   'members',
   /** The leadership is transferred. */
   'transfer',
@@ -38,7 +38,7 @@ export const runtimeFaultKinds = [
   'campaign',
   /** A replica requests a snapshot from the leader. */
   'snapshot',
-  /** A replica of one group is closed and opened again. */
+  /** A replica of a further group is closed and opened again. For the node's own group, this is a restart. */
   'closeGroup',
   /** A node is started with an empty disk, so its peers must refuse it. It is then restarted with its original disk. */
   'emptyDisk',
@@ -54,7 +54,7 @@ export const runtimeFaultKinds = [
 
 /** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */
 export const misconfigurationKinds = [
-  /** A node is started with other `membershipIds`. */
+  /** A node is started with other founding members. */
   'wrongMembers',
   /** Two nodes are started with each other's disk. */
   'swappedDisks',

@@ -4,6 +4,7 @@ import {
   type ConsensusEngine,
   type Defer,
   type Effect,
+  type EngineKind,
   type EngineMessage,
   type EngineStart,
   type FileSystem,
@@ -16,7 +17,8 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import type { openReplicaHost, Replica } from '@synod/replica';
+import type { ClusterNode, openNode } from '@synod/node';
+import type { Replica } from '@synod/replica';
 import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeRule } from './world.js';
@@ -44,11 +46,6 @@ export interface RuntimeEngine<Message extends EngineMessage> {
   readonly codec: MessageCodec<Message>;
 }
 
-/** Hides an engine's message type. The function passes the engine to `use`, which must accept any message type. */
-export type AnyRuntimeEngine = <Value>(
-  use: <Message extends EngineMessage>(engine: RuntimeEngine<Message>) => Value,
-) => Value;
-
 /** Reports a violated rule, which ends the run. */
 export type ReportFailure = (rule: RuntimeRule, message: string) => void;
 
@@ -72,15 +69,20 @@ export interface TransportEnvironment {
 export type RuntimeTransport = (environment: TransportEnvironment) => Transport;
 
 /** A simulated client. It uses the public interface of the nodes, as over a network. */
-export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
+export interface RuntimeClient<
+  Machine extends StateMachine<unknown> = StateMachine<unknown>,
+  Result = unknown,
+> {
   /** Number of the client, from 0. */
   readonly number: number;
   /** Number of its group. */
   readonly group: GroupId;
   /** Random generator. */
   readonly random: Random;
-  /** Nodes that the client may call. */
+  /** The current members. */
   readonly nodes: readonly NodeId[];
+  /** `healthy`: at most one node ends, so that calls at the others must succeed. `over`: the client should end soon. */
+  readonly phase: 'faults' | 'healthy' | 'over';
   /** Virtual time in milliseconds. */
   readonly nowMs: () => number;
   /** Resolves after some virtual time. */
@@ -88,18 +90,21 @@ export interface RuntimeClient<Machine extends StateMachine<Result>, Result> {
   /**
    * Calls a node.
    *
-   * @param run - Function that runs on the node. It may use only `replica` and `machine`.
+   * @param run - Function that runs on the node. It may use only its arguments. `node` belongs to group 0.
    * @returns The result of `run`. Rejects with the error that `run` throws, or with {@link NoAnswerError} when the node
    * is down or its process ended before it answered.
    */
   readonly call: <Value>(
     node: NodeId,
-    run: (replica: Replica<Result>, machine: Machine) => Promise<Value>,
+    run: (replica: Replica<Result>, machine: Machine, node: ClusterNode<Result>) => Promise<Value>,
   ) => Promise<Value>;
 }
 
 /** State machine and client operations of one group in one run. */
-export interface RuntimeWorkload<Machine extends StateMachine<Result>, Result> {
+export interface RuntimeWorkload<
+  Machine extends StateMachine<unknown> = StateMachine<unknown>,
+  Result = unknown,
+> {
   /** Creates an empty state machine. */
   readonly createMachine: () => Machine;
   /**
@@ -109,6 +114,10 @@ export interface RuntimeWorkload<Machine extends StateMachine<Result>, Result> {
    * @param node - The node that uses it.
    */
   inspect?(machine: Machine, node: NodeId): StateMachine<Result>;
+  /** Starts what runs on a node beside the state machine, such as a server. It is closed with the node. */
+  serve?(node: ClusterNode<Result>, machine: Machine): { close(): void };
+  /** Returns the leases in a state. They must expire once the clients have ended. */
+  leases?(machine: Machine): readonly unknown[];
   /** Returns a digest of the state. Equal states must have equal digests. */
   hash(machine: Machine): string;
   /** Executes one operation of a client, with all its retries. Must not reject. */
@@ -170,13 +179,18 @@ export function drawnWal(open: (options: WalOptions) => Promise<NodeStorage> = o
 }
 
 /** Components of a simulation of the runtime. */
-export interface RuntimeSubject<Message extends EngineMessage, Machine extends StateMachine<Result>, Result> {
-  /** The engine of all groups. */
-  readonly engine: RuntimeEngine<Message>;
+export interface RuntimeSubject<
+  Message extends EngineMessage = EngineMessage,
+  Machine extends StateMachine<unknown> = StateMachine<unknown>,
+  Result = unknown,
+> {
   /**
-   * A second engine, for the fault that starts a node with the wrong engine. Default: none.
+   * The engine of all groups, which then run with random limits and timing. With the name of a protocol, there is one
+   * group with the node's defaults, and the run also checks that clients do not notice a failover.
    */
-  readonly otherEngine?: AnyRuntimeEngine;
+  readonly engine: RuntimeEngine<Message> | EngineKind;
+  /** A second engine, for the fault that starts a node with the wrong engine. Default: none. */
+  readonly otherEngine?: EngineKind;
   /** Opens a node's storage. Default: the write-ahead log of `@synod/storage-wal`, with small limits. */
   readonly storage?: OpenStorage;
   /**
@@ -185,10 +199,10 @@ export interface RuntimeSubject<Message extends EngineMessage, Machine extends S
    * @param report - Reports failures that clients or state machines detect.
    */
   readonly createWorkload: (report: ReportFailure) => RuntimeWorkload<Machine, Result>;
-  /** Transport under test. Default: hosts use the simulated network directly. */
-  readonly transport?: RuntimeTransport;
-  /** Opens hosts. Default: `openReplicaHost`. */
-  readonly openHost?: typeof openReplicaHost;
+  /** Transport under test. Default: nodes use the simulated network directly. */
+  readonly transport?: RuntimeTransport | undefined;
+  /** Opens nodes. Default: `openNode` of `@synod/node`. */
+  readonly openNode?: typeof openNode | undefined;
 }
 
 /** The node did not answer: it is down, or its process ended before it answered. */

@@ -1,14 +1,20 @@
 import { Random } from '@synod/core';
 import { expect, it } from 'vitest';
-import { drawClusterOptions, drawMachinePace } from './cluster-options.js';
+import { drawMachinePace } from './cluster-options.js';
 import { Machine } from './machine.js';
 import { SimulatedNetwork } from './simulated-network.js';
-import { promiseSettler, World } from './world.js';
+import { World } from './world.js';
 
 it('connects again when a short cut has interrupted the handshake', async () => {
   const random = new Random(1);
-  const world = new World(promiseSettler(), undefined);
-  const network = new SimulatedNetwork(world, random, drawClusterOptions(random).network);
+  const world = new World();
+  const limits = { laneBytesMax: 1 << 20, payloadBytesMax: 1 << 20, bytesPerMs: 1000 };
+  const network = new SimulatedNetwork(world, random, {
+    delayUs: 500,
+    lossRate: 0,
+    duplicateRate: 0,
+    ...limits,
+  });
   const ends = ['a', 'b'].map((id) =>
     network.transport(new Machine(id, world, random, drawMachinePace(random, 0))),
   );

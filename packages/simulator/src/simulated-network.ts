@@ -25,6 +25,8 @@ export interface NetworkPace {
   readonly delayUs: number;
   /** Fraction of payloads that are lost. */
   readonly lossRate: number;
+  /** Fraction of payloads that arrive twice, as the contract of a transport allows. */
+  readonly duplicateRate: number;
   /** Maximum number of bytes in flight in one lane of one direction. */
   readonly laneBytesMax: number;
   /** Maximum size of a payload in bytes. */
@@ -38,6 +40,7 @@ const silenceMs = 1500;
 
 /** The transport of one process. It is the local end of all that process's connections. */
 class End implements Transport {
+  readonly clusterId = 'simulation';
   readonly local: NodeId;
   readonly machine: Machine;
   readonly connections = new Map<NodeId, Connection>();
@@ -62,7 +65,12 @@ class End implements Transport {
 
   send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
     checkPayload(to, group, payload, lane, this.payloadBytesMax);
-    return this.connections.get(to)?.send(this, group, payload, lane) ?? false;
+    const { pace, random } = this.#network;
+    const connection = this.connections.get(to);
+    const isSent = connection?.send(this, group, payload, lane) ?? false;
+    if (isSent && pace.duplicateRate > 0 && random.chance(pace.duplicateRate))
+      connection?.send(this, group, payload, lane);
+    return isSent;
   }
 
   connected(): readonly NodeId[] {
@@ -249,6 +257,11 @@ export class SimulatedNetwork {
   /** Ends all cuts. */
   healAll(): void {
     this.#cuts.clear();
+  }
+
+  /** Ends the random loss of payloads. */
+  endLoss(): void {
+    this.pace = { ...this.pace, lossRate: 0 };
   }
 
   /** Breaks the connection between two nodes. They reconnect. */

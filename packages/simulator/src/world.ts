@@ -50,13 +50,13 @@ export type RuntimeRule =
   | 'user check'
   /** Every call of the public interface settles. */
   | 'calls settle'
-  /** Whole nodes: a lease does not expire before its time, and expires if it is not renewed. */
+  /** A lease does not expire before its time, and expires if it is not renewed. */
   | 'leases'
-  /** Whole nodes: a change of members completes, and the members are then the requested ones. */
+  /** A change of members completes, and the voters are then the requested ones. */
   | 'members'
-  /** Whole nodes: in a healthy cluster, a broken connection causes no change of the leader. */
+  /** In a healthy cluster, a broken connection causes no change of the leader. */
   | 'stable leader'
-  /** Whole nodes: when one node of a healthy cluster ends, another leads at once, and no call at the others fails. */
+  /** When one node of a healthy cluster ends, another leads at once, and no call at the others fails. */
   | 'smooth failover'
   /** Every `close()` resolves. */
   | 'closes end';
@@ -71,17 +71,13 @@ export class World {
   /** Number of injected faults, by kind. */
   readonly faults = new Coverage();
   readonly #queue = new EventQueue();
-  readonly #settle: Settle;
+  readonly #settle = promiseSettler();
   readonly #log: LogListener | undefined;
   #finding: RuntimeFinding | undefined;
   #isPassed = false;
 
-  /**
-   * @param settle - Calls back when all promises that can settle have settled.
-   * @param log - Receives the log. Without it, no lines are formatted.
-   */
-  constructor(settle: Settle, log: LogListener | undefined) {
-    this.#settle = settle;
+  /** @param log - Receives the log. Without it, no lines are formatted. */
+  constructor(log?: LogListener) {
     this.#log = log;
   }
 
@@ -120,6 +116,20 @@ export class World {
     return new Promise((resolve) => this.#queue.after(delayMs * 1000, resolve));
   }
 
+  /** Waits until `whyNot` returns no reason. If that takes longer than the limit, the rule is violated. */
+  async until(rule: RuntimeRule, whyNot: () => string | false, limitMs = 60_000): Promise<void> {
+    const endMs = this.nowMs + limitMs;
+    for (let reason = whyNot(); reason !== false; reason = whyNot()) {
+      if (this.nowMs >= endMs) this.fail(rule, `after ${limitMs} ms without faults, ${reason}`);
+      await this.pause(20);
+    }
+  }
+
+  /** Lets a task run in the background. Its rejection ends the run. */
+  spawn(task: Promise<unknown>): void {
+    task.catch((error: unknown) => this.fail('no uncaught exception', describeError(error)));
+  }
+
   /** Adds a number to the trace hash. */
   trace(value: number): void {
     this.#queue.trace(value);
@@ -155,11 +165,10 @@ export class World {
   /** Runs events until a task has ended or a rule was violated. */
   runUntil(task: Promise<void>): Promise<void> {
     let isOver = false;
-    task.then(
-      () => {
+    this.spawn(
+      task.then(() => {
         isOver = true;
-      },
-      (error: unknown) => this.fail('no uncaught exception', describeError(error)),
+      }),
     );
     return new Promise((resolve) => {
       const goOn = () => {
@@ -196,7 +205,7 @@ export function describeError(error: unknown): string {
 const settlesPerTurn = 1000;
 
 /** Calls a function after all promises that can settle have settled. */
-export type Settle = (callback: () => void) => void;
+type Settle = (callback: () => void) => void;
 
 /**
  * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
@@ -204,7 +213,7 @@ export type Settle = (callback: () => void) => void;
  *
  * @throws InvalidArgumentError when the platform has none of them.
  */
-export function promiseSettler(): Settle {
+function promiseSettler(): Settle {
   const turn = platformTurn();
   const nextTick = platformNextTick();
   if (nextTick === undefined) return turn;

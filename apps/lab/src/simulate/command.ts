@@ -8,7 +8,6 @@ import { searchBugs } from './bugs/bug-search.js';
 import { bugNamed } from './bugs/planted-bug.js';
 import { exploreCommand } from './exploration/explore.js';
 import { exploreSynodCommand } from './exploration/explore-synod.js';
-import { nodeFaultKinds } from './node/node-faults.js';
 import { allRuntimeFaults } from './runtime/runtime-simulation.js';
 import { type BatchOptions, bugsFor, runBatch, simulationFor, withPlantedBug } from './seed-runner.js';
 import { engineNames, type RunOptions } from './simulation.js';
@@ -41,17 +40,15 @@ export async function run(argv: readonly string[]): Promise<number> {
 }
 
 function readFlags(argv: readonly string[]): Flags {
-  const isRuntime = argv.includes('--runtime');
-  const isNode = argv.includes('--node');
-  const ownKinds = isNode ? nodeFaultKinds : faultKinds;
-  const kinds: readonly string[] = isRuntime ? allRuntimeFaults : ownKinds;
+  const isRuntime = argv.includes('--runtime') || argv.includes('--node');
+  const kinds: readonly string[] = isRuntime ? allRuntimeFaults : faultKinds;
   const program = new Command('npm run sim --')
     .description('runs simulated clusters under random faults and checks all rules')
     .option(
       '--runtime',
-      'simulates the real runtime, log and store instead of the engine alone; has its own --help',
+      'simulates real nodes with the log and the store instead of the engine alone; has its own --help',
     )
-    .option('--node', "simulates whole nodes with etcd's keys and leases; has its own --help")
+    .option('--node', "like --runtime, with etcd's keys and leases and the node's defaults")
     .option('--explore', 'explores all states of a small cluster instead; has its own --help')
     .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
     .addOption(
@@ -80,9 +77,7 @@ function readFlags(argv: readonly string[]): Flags {
   if (isRuntime)
     program
       .option('--misconfigured', 'also starts nodes with wrong members, disks and engines')
-      .option('--transport', 'also runs the real WebSocket transport, on simulated sockets');
-  if (isRuntime || isNode)
-    program
+      .option('--transport', 'also runs the real WebSocket transport, on simulated sockets')
       .option('--duration <seconds>', 'virtual seconds with faults; default: 5 to 30', parseCount)
       .option('--log <file>', 'runs --script or the first seed, and logs all events to a file');
   else

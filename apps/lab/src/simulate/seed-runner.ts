@@ -13,8 +13,7 @@ import { bugBank } from './bugs/bug-bank.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
 import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
 import { engineSimulation } from './engine-simulation.js';
-import { nodeBugs } from './node/node-bugs.js';
-import { nodeSimulation } from './node/node-simulation.js';
+import { nodeBugs } from './runtime/node-bugs.js';
 import { runtimeBugs } from './runtime/runtime-bugs.js';
 import { runtimeSimulation } from './runtime/runtime-simulation.js';
 import type { Parts, RunOptions, RunResult, Simulation } from './simulation.js';
@@ -74,8 +73,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
 
 /** Returns the simulation that the options select. */
 export function simulationFor(options: RunOptions): Simulation {
-  if (options.node) return nodeSimulation(options);
-  return options.runtime ? runtimeSimulation(options) : engineSimulation(options);
+  return options.runtime || options.node ? runtimeSimulation(options) : engineSimulation(options);
 }
 
 /** Returns the planted bugs of the simulation that the options select. */

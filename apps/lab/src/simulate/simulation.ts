@@ -4,7 +4,6 @@ import type { KvStateMachine } from '@synod/kv';
 import type { openNode } from '@synod/node';
 import type { createMultiPaxosEngine } from '@synod/paxos';
 import type { createRaftEngine } from '@synod/raft';
-import type { openReplicaHost } from '@synod/replica';
 import type { openWal } from '@synod/storage-wal/portable';
 import type { RegisterMachine, RunCounts } from '@synod/testing/simulation';
 import type { createSocketTransport } from '@synod/transport-ws/portable';
@@ -36,7 +35,6 @@ export interface Parts {
   readonly createRaft?: typeof createRaftEngine;
   readonly createPaxos?: typeof createMultiPaxosEngine;
   readonly createRegisters?: () => RegisterMachine;
-  readonly openHost?: typeof openReplicaHost;
   readonly openNode?: typeof openNode;
   readonly EtcdServer?: typeof EtcdServer;
   readonly openWal?: typeof openWal;

@@ -54,6 +54,7 @@ export async function joinCluster(
     founders: identity?.founders,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
+    running?.ended.throwIfAborted();
     try {
       const answer = await (running?.leader === undefined || joinNeedsAdd === true
         ? network.askToJoin(join, request)

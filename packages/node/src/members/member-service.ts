@@ -14,7 +14,7 @@ import {
   SynodError,
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/internal';
-import { ConflictError, NotLeaderError, type Replica, type ReplicaHost } from '@synod/replica';
+import { ConflictError, NotLeaderError, NotReadyError, type Replica, type ReplicaHost } from '@synod/replica';
 import type { PeerCalls } from '../peer-calls.js';
 import type { Platform } from '../platform.js';
 import type { Retries } from '../retries.js';
@@ -224,7 +224,7 @@ export class MemberService {
     if (request.type === 'list') return this.known();
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
     const endMs = platform.clock.now() + timeoutMs;
-    const { membership, membershipIndex = 0 } = replica.status().engine;
+    const { membership, membershipIndex } = await this.#committedMembers(endMs);
     const { ifIndex = membershipIndex } = request;
     if (ifIndex !== membershipIndex)
       throw new ConflictError(
@@ -235,6 +235,24 @@ export class MemberService {
     const record = this.#record.bind(this);
     const waitsFor = await changeMembers(plan, { replica, platform, record, membershipIndex, endMs });
     return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
+  }
+
+  /**
+   * Waits until the last change is committed. A plan must not start from members that may be replaced: a request that is
+   * repeated would seem complete, or be refused as invalid.
+   */
+  async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
+    const { replica, platform, retries } = this.#parts;
+    for (; replica.isLeader; await retries.pause(pauseMs / 5)) {
+      const { membership, membershipIndex = 0, commitIndex } = replica.status().engine;
+      if (membershipIndex <= commitIndex && membership.outgoingVoters.length === 0)
+        return { membership, membershipIndex };
+      if (platform.clock.now() >= endMs)
+        throw new NotReadyError(
+          'the previous change of members is not committed yet: check that a majority is running',
+        );
+    }
+    throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);
   }
 
   async #transfer(

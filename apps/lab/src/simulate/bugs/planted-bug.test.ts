@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nodeBugs } from '../node/node-bugs.js';
+import { nodeBugs } from '../runtime/node-bugs.js';
 import { runtimeBugs } from '../runtime/runtime-bugs.js';
 import { bugBank } from './bug-bank.js';
 import { paxosBugs } from './paxos-bugs.js';

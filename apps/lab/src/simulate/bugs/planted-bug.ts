@@ -41,6 +41,24 @@ export function bugNamed<Bug extends { readonly name: string }>(name: string, ba
   throw new Error(`unknown bug ${name}; choose from ${bank.map((known) => known.name).join(', ')}`);
 }
 
+/**
+ * Restricts the runs for some bugs to the faults that reveal them, so that the search finds them sooner.
+ *
+ * @param duration - Virtual seconds with faults in these runs. Short runs reach the recovery phase more often.
+ * @param faults - Kinds of faults by the name of the bug.
+ */
+export function withFaults(
+  bugs: readonly PlantedBug[],
+  duration: number,
+  faults: Readonly<Record<string, readonly string[]>>,
+): readonly PlantedBug[] {
+  for (const name of Object.keys(faults)) bugNamed(name, bugs);
+  return bugs.map((bug) => {
+    const kinds = faults[bug.name];
+    return kinds === undefined ? bug : { ...bug, options: { ...bug.options, faults: kinds, duration } };
+  });
+}
+
 /** A replacement in one source file. */
 export interface SourceChange {
   /** Package and file, such as `raft/election.ts`. */
@@ -76,6 +94,11 @@ export function bugsIn<Module>(
 /** Defines a bug in Raft, or in a package that it imports. */
 export const inRaft = bugsIn<typeof import('@synod/raft')>('@synod/raft', 'index.ts', (changed) => ({
   createRaft: changed.createRaftEngine,
+}));
+
+/** Defines a bug in the node, or in a package that it imports. */
+export const inNode = bugsIn<typeof import('@synod/node')>('@synod/node', 'index.ts', ({ openNode }) => ({
+  openNode,
 }));
 
 /**

@@ -104,14 +104,11 @@ export const storageBugs: readonly PlantedBug[] = [
     from: 'else await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);',
     to: '',
   }),
-  {
-    ...inWal('held-write-overtaken', 'lets later writes overtake a write that is waiting for disk space', {
-      file: 'storage-wal/log/group-commit.ts',
-      from: 'this.#waiting.unshift(batch);',
-      to: 'this.#waiting.push(batch);',
-    }),
-    options: { faults: ['fullDisk', 'fullDisks', 'slowDisk'], duration: 5 },
-  },
+  inWal('held-write-overtaken', 'lets later writes overtake a write that is waiting for disk space', {
+    file: 'storage-wal/log/group-commit.ts',
+    from: 'this.#waiting.unshift(batch);',
+    to: 'this.#waiting.push(batch);',
+  }),
   inWal('zeros-left-behind', 'leaves preallocated zeros at the end of a completed segment', {
     file: 'storage-wal/log/segment-chain.ts',
     from: 'await this.#truncateZeros(this.#last.lengthBytes + batch.length);',

@@ -62,21 +62,23 @@ export function kvWorkload(
 ): RuntimeWorkload<KvStateMachine, KvResult> {
   const clients = new KvClients();
   return {
-    createMachine: () => {
-      const machine = createMachine();
-      machine.load({
-        revision: machine.revision,
-        compactRevision: machine.compactRevision,
-        versions: [],
-        historyLimit,
-      });
-      return machine;
-    },
+    createMachine: () => withShortHistory(createMachine()),
     hash: (machine) => String(machine.hash()),
     operate: (client) => clients.operate(client),
     answered: () => clients.answered,
     checkHistory: () => clients.checkHistory(),
   };
+}
+
+/** Limits the history of a new store, and returns the store. */
+export function withShortHistory(store: KvStateMachine): KvStateMachine {
+  store.load({
+    revision: store.revision,
+    compactRevision: store.compactRevision,
+    versions: [],
+    historyLimit,
+  });
+  return store;
 }
 
 class KvClients {

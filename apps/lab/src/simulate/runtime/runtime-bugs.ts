@@ -4,13 +4,9 @@
  * would prove nothing.
  */
 
-import { misconfigurationKinds, type RuntimeFaultKind } from '@synod/simulator';
-import { bugsIn, inRaft, type PlantedBug } from '../bugs/planted-bug.js';
+import { misconfigurationKinds } from '@synod/simulator';
+import { bugsIn, inNode, inRaft, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
 import { storageBugs } from '../bugs/storage-bugs.js';
-
-const inRuntime = bugsIn<typeof import('@synod/replica')>('@synod/replica', 'index.ts', (changed) => ({
-  openHost: changed.openReplicaHost,
-}));
 
 const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
   '@synod/transport-ws',
@@ -23,37 +19,33 @@ const inStore = bugsIn<typeof import('@synod/kv')>('@synod/kv', 'index.ts', (cha
   createStore: () => new changed.KvStateMachine(),
 }));
 
-/** All planted bugs. */
-export const runtimeBugs: readonly PlantedBug[] = [
-  inRuntime('send-before-save', 'sends messages before the save that they rely on is durable', {
+const bugs: readonly PlantedBug[] = [
+  inNode('send-before-save', 'sends messages before the save that they rely on is durable', {
     file: 'core/engine/effect-executor.ts',
     from: 'const save: PendingSave<Message> = { write, messages };',
     to: 'this.#handlers.send(messages); const save: PendingSave<Message> = { write, messages: [] };',
   }),
-  inRuntime('read-before-apply', 'answers reads before the state machine has reached the barrier', {
+  inNode('read-before-apply', 'answers reads before the state machine has reached the barrier', {
     file: 'replica/calls/reads.ts',
     from: 'if (index === undefined || index > appliedIndex) continue;',
     to: 'if (index === undefined) continue;',
   }),
-  inRuntime('read-without-barrier', 'answers reads without waiting for their barrier', {
+  inNode('read-without-barrier', 'answers reads without waiting for their barrier', {
     file: 'replica/calls/reads.ts',
     from: 'if (index === undefined || index > appliedIndex) continue;',
     to: '',
   }),
-  {
-    ...inRuntime('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
-      file: 'replica/group/group-replica.ts',
-      from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
-      to: '',
-    }),
-    options: { faults: ['pause'] },
-  },
-  inRuntime('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
+  inNode('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
+    file: 'replica/group/group-replica.ts',
+    from: 'if (this.#reads.trustsTime) this.#driver.reportTime();',
+    to: '',
+  }),
+  inNode('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
     file: 'replica/calls/proposals.ts',
     from: 'if (submitted) return new OutcomeUnknownError(`',
     to: 'if (submitted && !submitted) return new OutcomeUnknownError(`',
   }),
-  inRuntime(
+  inNode(
     'close-called-definite',
     'reports on close that commands had no effect although the engine has them',
     {
@@ -62,124 +54,115 @@ export const runtimeBugs: readonly PlantedBug[] = [
       to: 'reject(submitted ? error : error);',
     },
   ),
-  inRuntime('snapshot-index-ahead', 'labels a snapshot with an index that it does not cover yet', {
+  inNode('snapshot-index-ahead', 'labels a snapshot with an index that it does not cover yet', {
     file: 'replica/group/apply-loop.ts',
     from: 'return { index: this.#index, term: this.#term, membership: this.#membership };',
     to: 'return { index: Math.min(this.#queuedIndex, this.#index + 1), term: this.#term, membership: this.#membership };',
   }),
-  inRuntime('reads-left-open', 'does not end reads when the replica is closed', {
+  inNode('reads-left-open', 'does not end reads when the replica is closed', {
     file: 'replica/calls/reads.ts',
     from: 'for (const { reject } of this.#calls.takeAll()) reject(error);',
     to: 'this.#calls.takeAll(); void error;',
   }),
-  inRuntime('fresh-by-answer', 'measures staleness from the answer of a read barrier, not from its request', {
+  inNode('fresh-by-answer', 'measures staleness from the answer of a read barrier, not from its request', {
     file: 'replica/calls/reads.ts',
     from: 'if (askedMs > this.#freshMs) this.#freshMs = askedMs;',
     to: 'if (askedMs > this.#freshMs) this.#freshMs = this.#clock.now() + 50;',
   }),
-  inRuntime('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
+  inNode('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
     file: 'replica/host/admission.ts',
     from: "if (known === hello.incarnation) return 'accept';",
     to: "if (known !== '') return 'accept';",
   }),
-  atRecovery(
-    ['kill', 'isolate'],
-    inRuntime(
-      'snapshot-failure-unreported',
-      'does not tell the sender that there was no disk space for its snapshot',
-      {
-        file: 'replica/snapshots/snapshot-receiver.ts',
-        from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
-        to: 'this.#emitEnd(incoming.peer, cause.message);',
-      },
-      {
-        file: 'replica/snapshots/snapshot-sender.ts',
-        from: 'transfer.retries > 0 && offset < transfer.acknowledged',
-        to: 'false',
-      },
-    ),
+  inNode(
+    'snapshot-failure-unreported',
+    'does not tell the sender that there was no disk space for its snapshot',
+    {
+      file: 'replica/snapshots/snapshot-receiver.ts',
+      from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
+      to: 'this.#emitEnd(incoming.peer, cause.message);',
+    },
+    {
+      file: 'replica/snapshots/snapshot-sender.ts',
+      from: 'transfer.retries > 0 && offset < transfer.acknowledged',
+      to: 'false',
+    },
   ),
-  inRuntime('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
+  inNode('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'replica/snapshots/snapshot-sender.ts',
     from: 'this.#parts.ended(peer, delivered);',
     to: 'if (delivered) this.#parts.ended(peer, delivered);',
   }),
-  inRuntime('restored-after-close', 'finishes a restore although the replica was closed', {
+  inNode('restored-after-close', 'finishes a restore although the replica was closed', {
     file: 'replica/snapshots/snapshot-store.ts',
     from: 'if (isWanted()) restore.finish();',
     to: 'restore.finish();',
   }),
-  inRuntime('receipt-lost', 'removes an applied proposal without answering its caller', {
+  inNode('receipt-lost', 'removes an applied proposal without answering its caller', {
     file: 'replica/calls/proposals.ts',
     from: 'call.resolve({ index, term, result });',
     to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
   }),
-  inRuntime('skipped-alone', 'skips a command without asking the other nodes', {
+  inNode('skipped-alone', 'skips a command without asking the other nodes', {
     file: 'replica/group/skip-agreement.ts',
     from: "if (vote !== 'won') return;",
     to: "if (vote === 'lost') return;",
   }),
-  inRuntime('query-error-escapes', 'lets the exception of a query end the process', {
+  inNode('query-error-escapes', 'lets the exception of a query end the process', {
     file: 'replica/calls/reads.ts',
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
     to: 'resolve(answerOf(query));\n        } catch (error) {\n          throw error;',
   }),
-  inRuntime('free-space-not-checked', 'does not notice that a full disk has space again', {
+  inNode('free-space-not-checked', 'does not notice that a full disk has space again', {
     file: 'replica/host/disk-space-watch.ts',
     from: 'space.retry().then(() => this.#shortenLogs(), this.#failed);',
     to: '',
   }),
-  inRuntime('payload-too-long', 'puts more messages into a payload than the transport accepts', {
+  inNode('payload-too-long', 'puts more messages into a payload than the transport accepts', {
     file: 'replica/group/payload.ts',
     from: 'if (writer.length > transport.payloadBytesMax && start > 1)',
     to: 'if (writer.length > 2 * transport.payloadBytesMax && start > 1)',
   }),
-  inRuntime('payload-not-copied', "keeps references to the transport's buffer in log entries", {
+  inNode('payload-not-copied', "keeps references to the transport's buffer in log entries", {
     file: 'replica/group/payload-intake.ts',
     from: 'const reader = new ByteReader(new Uint8Array(payload));\n    reader.u8();\n    while',
     to: 'const reader = new ByteReader(payload);\n    reader.u8();\n    while',
   }),
-  inRuntime('introduction-sent-once', 'does not request a lost identity message again', {
+  inNode('introduction-sent-once', 'does not request a lost identity message again', {
     file: 'replica/host/peer-identities.ts',
     from: 'if (++this.#ticks % askTicks !== 0) return;',
     to: 'if (++this.#ticks > 0) return;',
   }),
-  atWrongStarts(
-    inRuntime('other-members-accepted', 'starts with other founding members than recorded', {
+  inNode(
+    'other-members-accepted',
+    'starts with other founding members than recorded',
+    {
       file: 'replica/host/replica-host.ts',
       from: 'if (given.join() !== recorded.founders.join())',
       to: 'if (given.length > 0) return given; else',
-    }),
+    },
+    { file: 'node/open-node.ts', from: 'recorded ?? options.founders', to: 'options.founders ?? recorded' },
   ),
-  atWrongStarts(
-    inRuntime('other-disk-accepted', 'starts on the disk of another node', {
-      file: 'replica/host/replica-host.ts',
-      from: "if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);",
-      to: '',
-    }),
-  ),
-  atWrongStarts(
-    inRuntime('other-engine-accepted', 'opens a log with another engine than the one that wrote it', {
-      file: 'replica/host/group-identity.ts',
-      from: 'if (recorded === undefined || engine === undefined || recorded.engine === engine) return;',
-      to: 'if (recorded === undefined || engine !== undefined || recorded.engine === engine) return;',
-    }),
-  ),
-  atWrongStarts(
-    inRuntime('founders-not-compared', 'lets nodes of separately founded clusters work together', {
-      file: 'replica/host/peer-identities.ts',
-      from: 'if (own.join() === theirs.join()) return undefined;',
-      to: 'if (theirs.length >= 0) return undefined;',
-    }),
-  ),
-  atRecovery(
-    ['members', 'kill', 'isolate'],
-    inRaft('removed-voter-campaigns', 'lets a voter that was removed while it was down campaign forever', {
-      file: 'raft/election.ts',
-      from: 'if (wasRemoved(state)) return tickRemoved(state);',
-      to: '',
-    }),
-  ),
+  inNode('other-disk-accepted', 'starts on the disk of another node', {
+    file: 'replica/host/replica-host.ts',
+    from: "if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);",
+    to: '',
+  }),
+  inNode('other-engine-accepted', 'opens a log with another engine than the one that wrote it', {
+    file: 'replica/host/group-identity.ts',
+    from: 'if (recorded === undefined || engine === undefined || recorded.engine === engine) return;',
+    to: 'if (recorded === undefined || engine !== undefined || recorded.engine === engine) return;',
+  }),
+  inNode('founders-not-compared', 'lets nodes of separately founded clusters work together', {
+    file: 'replica/host/peer-identities.ts',
+    from: 'if (own.join() === theirs.join()) return undefined;',
+    to: 'if (theirs.length >= 0) return undefined;',
+  }),
+  inRaft('removed-voter-campaigns', 'lets a voter that was removed while it was down campaign forever', {
+    file: 'raft/election.ts',
+    from: 'if (wasRemoved(state)) return tickRemoved(state);',
+    to: '',
+  }),
   ...storageBugs,
   inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
     file: 'transport-ws/handshake/handshake.ts',
@@ -242,13 +225,25 @@ export const runtimeBugs: readonly PlantedBug[] = [
   }),
 ];
 
-/** Marks a bug that shows only when nodes are started with wrong options. */
-function atWrongStarts(bug: PlantedBug): PlantedBug {
-  // Enable only a few other faults, so that nodes are often started with wrong options.
-  return { ...bug, options: { faults: [...misconfigurationKinds, 'kill', 'restart', 'isolate'] } };
-}
+const wrongStarts = [...misconfigurationKinds, 'kill', 'restart', 'isolate'];
 
-/** Marks a bug that shows only in the recovery phase after certain faults. Short runs reach this phase more often. */
-function atRecovery(faults: readonly RuntimeFaultKind[], bug: PlantedBug): PlantedBug {
-  return { ...bug, options: { faults, duration: 5 } };
-}
+/** All planted bugs. */
+export const runtimeBugs = withFaults(bugs, 5, {
+  'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
+  'clock-not-passed': ['pause'],
+  'snapshot-failure-unreported': ['kill', 'isolate'],
+  'other-members-accepted': wrongStarts,
+  'other-disk-accepted': wrongStarts,
+  'other-engine-accepted': wrongStarts,
+  'founders-not-compared': wrongStarts,
+  'removed-voter-campaigns': ['members', 'kill', 'isolate'],
+  'send-before-save': ['powerLoss', 'powerLosses', 'slowDisk'],
+  'read-before-apply': ['slowDisk', 'kill', 'isolate'],
+  'empty-disk-accepted': ['emptyDisk'],
+  'transfer-failure-unreported': ['brokenSnapshot'],
+  'restored-after-close': ['restart'],
+  'skipped-alone': ['throwingCommand'],
+  'free-space-not-checked': ['fullDisk', 'fullDisks'],
+  'failed-sync-ignored': ['diskError', 'powerLosses'],
+  'tail-cut-too-far': ['powerLoss', 'powerLosses'],
+});

@@ -1,63 +1,45 @@
 /**
- * The simulation of the real runtime for the seed runner: an engine with random limits, the real write-ahead log and the
- * real key-value store.
+ * The simulation of real nodes for the seed runner, on the real write-ahead log: the key-value store on an engine with
+ * random limits, or etcd's services on nodes with their defaults.
  */
 import { writeFile } from 'node:fs/promises';
-import type { EngineLimits, Random } from '@synod/core';
-import { createMultiPaxosEngine, type MultiPaxosMessage, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, type RaftMessage, raftMessageCodec } from '@synod/raft';
+import type { EngineMessage } from '@synod/core';
+import type { KvResult, KvStateMachine } from '@synod/kv';
+import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
+import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {
-  type ClusterTiming,
   drawnWal,
   drawRuntimeScript,
   explainRuntime,
   misconfigurationKinds,
   parseRuntimeScript,
   type RuntimeEngine,
-  type RuntimeFaultKind,
   type RuntimeReport,
-  type RuntimeRunOptions,
   type RuntimeScript,
+  type RuntimeSubject,
   runRuntime,
   runtimeFaultKinds,
   shrinkRuntime,
 } from '@synod/simulator';
 import { pick } from '@synod/testing/simulation';
 import { createSocketTransport } from '@synod/transport-ws/portable';
-import type { EngineName, Parts, Run, RunnableScript, RunOptions, Simulation } from '../simulation.js';
+import type { Parts, Run, RunnableScript, RunOptions, Simulation } from '../simulation.js';
+import { etcdWorkload } from './etcd-workload.js';
 import { kvWorkload } from './kv-workload.js';
 import { onSimulatedSockets } from './simulated-sockets.js';
 
 /** All kinds of faults, including those that start nodes with wrong options. */
 export const allRuntimeFaults = [...runtimeFaultKinds, ...misconfigurationKinds];
 
-/** Returns the simulation of the real runtime. */
+/** Returns the simulation of real nodes, with the key-value store or with etcd's services. */
 export function runtimeSimulation(options: RunOptions): Simulation {
-  const { engine, misconfigured, transport } = options;
+  const { misconfigured, nodes, duration, log } = options;
   const names = [...(options.faults ?? runtimeFaultKinds), ...(misconfigured ? misconfigurationKinds : [])];
   const faults = names.flatMap((name) => allRuntimeFaults.filter((kind) => kind === name));
-  // Without a transport, hosts use the simulated network directly, which is faster.
-  const own = transport ? { createTransport: createSocketTransport } : {};
-  return scriptedSimulation(options, faults, (script, logging, parts) =>
-    runRuntimeOn(script, engine, logging, { ...own, ...parts }),
-  );
-}
-
-/**
- * Returns a simulation that draws, explains and reduces the scripts of `@synod/simulator`.
- *
- * @param faults - Kinds of faults to draw.
- * @param run - Runs one script.
- */
-export function scriptedSimulation(
-  { nodes, duration, log }: RunOptions,
-  faults: readonly RuntimeFaultKind[],
-  run: (script: RuntimeScript, logging: RuntimeRunOptions, parts: Parts) => Promise<RuntimeReport>,
-): Simulation {
   const durationMs = duration === undefined ? undefined : duration * 1000;
   const runOf = (report: RuntimeReport, parts: Parts): Run => {
     const { script, finding, virtualMs, ...counts } = report;
-    const rerun = (smaller: RuntimeScript) => run(smaller, {}, parts);
+    const rerun = (smaller: RuntimeScript) => runRuntime(smaller, subjectFor(options, parts));
     return {
       result: { ...counts, seed: script.seed, rule: finding?.rule, virtualUs: virtualMs * 1000 },
       script,
@@ -72,7 +54,7 @@ export function scriptedSimulation(
     run: async (parts = {}) => {
       const lines: string[] = [];
       const logging = log === undefined ? {} : { log: (line: string) => lines.push(line) };
-      const report = await run(script, logging, parts);
+      const report = await runRuntime(script, subjectFor(options, parts), logging);
       if (log !== undefined) await writeFile(log, `${lines.join('\n')}\n`);
       return runOf(report, parts);
     },
@@ -85,70 +67,48 @@ export function scriptedSimulation(
 }
 
 /**
- * Runs a script.
+ * Returns what the options simulate.
  *
  * @param parts - Components that replace the shipped ones.
  */
-export function runRuntimeOn(
-  script: RuntimeScript,
-  engine: EngineName,
-  options: RuntimeRunOptions = {},
+export function subjectFor(
+  { engine, node, transport }: RunOptions,
   parts: Parts = {},
-): Promise<RuntimeReport> {
-  const rest = {
+): RuntimeSubject<EngineMessage, KvStateMachine, KvResult> {
+  return {
+    engine: node ? engine : withDrawnLimits(engine, parts),
+    otherEngine: engine === 'raft' ? 'paxos' : 'raft',
     storage: drawnWal(parts.openWal),
-    createWorkload: () => kvWorkload(parts.createStore),
-    ...(parts.openHost === undefined ? {} : { openHost: parts.openHost }),
-    ...(parts.createTransport === undefined ? {} : { transport: onSimulatedSockets(parts.createTransport) }),
+    createWorkload: (report) =>
+      node ? etcdWorkload(report, parts.EtcdServer) : kvWorkload(parts.createStore),
+    openNode: parts.openNode,
+    // Without a transport, nodes use the simulated network directly, which is faster.
+    transport: transport ? onSimulatedSockets(parts.createTransport ?? createSocketTransport) : undefined,
   };
-  const raft = raftEngine(parts.createRaft);
-  return engine === 'paxos'
-    ? runRuntime(script, { ...rest, engine: paxos, otherEngine: (use) => use(raft) }, options)
-    : runRuntime(script, { ...rest, engine: raft, otherEngine: (use) => use(paxos) }, options);
 }
 
-const paxos: RuntimeEngine<MultiPaxosMessage> = {
-  codec: multiPaxosMessageCodec,
-  create: (start, timing, random) => {
-    const { messageBytesMax, inFlightMax, ...limits } = drawLimits(timing, random, start.limits);
-    return createMultiPaxosEngine({
-      ...start,
-      ...limits,
-      acceptBytesMax: messageBytesMax,
-      acceptsInFlightMax: inFlightMax,
-    });
-  },
-};
-
-function raftEngine(create = createRaftEngine): RuntimeEngine<RaftMessage> {
+function withDrawnLimits(
+  engine: RunOptions['engine'],
+  { createRaft = createRaftEngine }: Parts,
+): RuntimeEngine<EngineMessage> {
   return {
-    codec: raftMessageCodec,
-    create: (start, timing, random) => {
-      const { messageBytesMax, inFlightMax, ...limits } = drawLimits(timing, random, start.limits);
-      return create({
+    codec: engine === 'paxos' ? multiPaxosMessageCodec : raftMessageCodec,
+    create: (start, { heartbeatTicks, electionTicks, leaseDriftTicks }, random) => {
+      const bytesMax = Math.min(pick(random, [1, 300, 1 << 20]), start.limits?.messageBytesMax ?? 1 << 20);
+      const inFlightMax = pick(random, [1, 4, 64]);
+      const options = {
         ...start,
-        ...limits,
-        appendBytesMax: messageBytesMax,
-        appendsInFlightMax: inFlightMax,
-      });
+        heartbeatTicks,
+        electionTicks,
+        ...(leaseDriftTicks === undefined ? {} : { lease: { driftTicks: leaseDriftTicks } }),
+        retainedEntries: pick(random, [0, 3, 50, 5000]),
+        bytesInFlightMax: pick(random, [1000, 16 << 20]),
+        promotionLagEntriesMax: pick(random, [10, 1000]),
+        priority: pick(random, [10, 10, 8]),
+      };
+      return engine === 'paxos'
+        ? createMultiPaxosEngine({ ...options, acceptBytesMax: bytesMax, acceptsInFlightMax: inFlightMax })
+        : createRaft({ ...options, appendBytesMax: bytesMax, appendsInFlightMax: inFlightMax });
     },
-  };
-}
-
-function drawLimits(
-  { heartbeatTicks, electionTicks, leaseDriftTicks }: ClusterTiming,
-  random: Random,
-  limits: EngineLimits | undefined,
-) {
-  return {
-    heartbeatTicks,
-    electionTicks,
-    ...(leaseDriftTicks === undefined ? {} : { lease: { driftTicks: leaseDriftTicks } }),
-    retainedEntries: pick(random, [0, 3, 50, 5000]),
-    messageBytesMax: Math.min(pick(random, [1, 300, 1 << 20]), limits?.messageBytesMax ?? 1 << 20),
-    inFlightMax: pick(random, [1, 4, 64]),
-    bytesInFlightMax: pick(random, [1000, 16 << 20]),
-    promotionLagEntriesMax: pick(random, [10, 1000]),
-    priority: pick(random, [10, 10, 8]),
   };
 }

@@ -3,16 +3,26 @@
  * for planted bugs.
  */
 
-import { drawRuntimeScript, misconfigurationKinds, runtimeFaultKinds } from '@synod/simulator';
-import { createSocketTransport } from '@synod/transport-ws/portable';
+import {
+  drawRuntimeScript,
+  misconfigurationKinds,
+  type RuntimeRunOptions,
+  type RuntimeScript,
+  runRuntime,
+  runtimeFaultKinds,
+} from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { bugRow, searchBug } from '../bugs/bug-search.js';
 import { bugNamed } from '../bugs/planted-bug.js';
 import { run as simulateCommand } from '../command.js';
 import { runtimeBugs } from './runtime-bugs.js';
-import { allRuntimeFaults, runRuntimeOn } from './runtime-simulation.js';
+import { allRuntimeFaults, subjectFor } from './runtime-simulation.js';
 
 const runtime = { runtime: true, engine: 'raft' } as const;
+
+function runRuntimeOn(script: RuntimeScript, engine: 'raft' | 'paxos', options: RuntimeRunOptions = {}) {
+  return runRuntime(script, subjectFor({ engine }), options);
+}
 
 describe('the real runtime in virtual time', () => {
   it.each(['raft', 'paxos'] as const)(
@@ -66,12 +76,7 @@ describe('the real runtime in virtual time', () => {
     'violates no rule with the real transport and %s, reproducibly',
     async (engine) => {
       const run = () =>
-        runRuntimeOn(
-          drawRuntimeScript(1001, { durationMs: 5000 }),
-          engine,
-          {},
-          { createTransport: createSocketTransport },
-        );
+        runRuntime(drawRuntimeScript(1001, { durationMs: 5000 }), subjectFor({ engine, transport: true }));
       const report = await run();
       expect(report.finding).toBeUndefined();
       expect(report.answered).toBeGreaterThan(0);
@@ -97,12 +102,18 @@ describe('the real runtime in virtual time', () => {
   });
 
   it('recovers if one node is told to skip a command that the snapshots of the others cover', async () => {
-    const script = drawRuntimeScript(100_067, { faults: allRuntimeFaults });
-    const lines: string[] = [];
-    const { finding } = await runRuntimeOn(script, 'raft', { log: (line) => lines.push(line) });
-    expect(finding).toBeUndefined();
-    expect(lines.some((line) => line.includes('cover the command at index'))).toBe(true);
-  });
+    const faults = ['throwingCommand', 'kill', 'isolate'] as const;
+    let isReached = false;
+    const log = (line: string) => {
+      isReached ||= line.includes('cover the command at index');
+    };
+    for (let seed = 10; seed <= 300 && !isReached; seed++) {
+      const script = drawRuntimeScript(seed, { durationMs: 8000, nodes: 3, faults });
+      if (script.faults.length === 0) continue;
+      expect((await runRuntimeOn(script, 'raft', { log })).finding, `seed ${seed}`).toBeUndefined();
+    }
+    expect(isReached).toBe(true);
+  }, 120_000);
 
   it('completes a snapshot transfer that has lost many chunks, once the loss ends', async () => {
     const script = drawRuntimeScript(102_424, { faults: allRuntimeFaults });
@@ -129,12 +140,12 @@ describe('bugs planted into the runtime', () => {
   // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
   it.each([
     ['read-without-barrier', 'history', 2],
-    ['retry-applied-twice', 'history', 4],
-    ['close-called-definite', 'history', 6],
-    ['segment-not-named', 'nodes start', 4],
-    ['tail-cut-too-far', 'nodes start', 52],
-    ['tail-cut-at-damage', 'damage detected', 5],
-    ['held-write-overtaken', 'saves in order', 30],
+    ['retry-applied-twice', 'history', 7],
+    ['close-called-definite', 'history', 8],
+    ['segment-not-named', 'hosts keep running', 5],
+    ['tail-cut-too-far', 'nodes start', 61],
+    ['tail-cut-at-damage', 'damage detected', 13],
+    ['held-write-overtaken', 'saves in order', 34],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {

@@ -1,0 +1,221 @@
+/** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
+import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
+import { EtcdServer, type EtcdServices, etcdError } from '@synod/etcd-server';
+import { encodePut, type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { checkHistory, History, type RevisionKeyValueOutput, revisionKeyValue } from '@synod/linearizability';
+import type { ClusterNode } from '@synod/node';
+import type { ReportFailure, RuntimeClient, RuntimeWorkload } from '@synod/simulator';
+import { pick } from '@synod/testing/simulation';
+import { withShortHistory } from './kv-workload.js';
+
+type Client = RuntimeClient<KvStateMachine, KvResult>;
+type Call = Parameters<EtcdServices['KV']['Put']>[1];
+
+/** What is known about a lease, in virtual milliseconds. */
+interface Lease {
+  /** Time until which the cluster has promised to keep it. */
+  promisedMs: number;
+  /** Time at which it was first seen to have expired. */
+  expiredMs: number;
+}
+
+const keys = ['a', 'b', 'c'];
+const ttlSeconds = 2;
+/** Maximum deviation of a node's clock rate from 1. */
+const clockDrift = 0.04;
+/** Maximum number of search steps of the history check. */
+const stepsMax = 300_000;
+const signal = new AbortController().signal;
+const rangeDefaults = {
+  rangeEnd: new Uint8Array(),
+  limit: 0,
+  revision: 0,
+  sortOrder: 0,
+  sortTarget: 0,
+  serializable: false,
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+};
+const putDefaults = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
+
+/**
+ * Creates the servers and clients of one run.
+ *
+ * @param Server - The shipped `EtcdServer`, or one with a planted bug.
+ */
+export function etcdWorkload(
+  report: ReportFailure,
+  Server = EtcdServer,
+): RuntimeWorkload<KvStateMachine, KvResult> {
+  const clients = new EtcdClients(report);
+  return {
+    createMachine: () => clients.watch(withShortHistory(new KvStateMachine(widestKvLimits))),
+    serve: (node, machine) => {
+      const server = new Server({ node, machine, settings: { electionTimeoutMs: 500 } });
+      clients.services.set(node, server.services);
+      return server;
+    },
+    leases: (machine) => [...machine.leaseIds()],
+    hash: (machine) => String(machine.hash()),
+    operate: (client) => clients.operate(client),
+    answered: () => clients.answered,
+    checkHistory: () => clients.checkHistory(),
+  };
+}
+
+class EtcdClients {
+  answered = 0;
+  readonly services = new WeakMap<object, EtcdServices>();
+  readonly #report: ReportFailure;
+  readonly #model = revisionKeyValue();
+  readonly #history = History.for(this.#model);
+  readonly #leases = new Map<bigint, Lease>();
+  #written = 0;
+  #nowMs = () => 0;
+
+  constructor(report: ReportFailure) {
+    this.#report = report;
+  }
+
+  /** Observes the expiry of leases in a store, and returns the store. */
+  watch(store: KvStateMachine): KvStateMachine {
+    store.subscribe({
+      onLease: (id, ttl) => {
+        if (ttl === undefined) this.#observe(id, { expiredMs: this.#nowMs() });
+      },
+    });
+    return store;
+  }
+
+  async operate(client: Client): Promise<void> {
+    this.#nowMs = client.nowMs;
+    await (client.number < 2 ? this.#holdLease(client) : this.#useKey(client));
+    // Few concurrent writes with unknown outcomes keep the history check short.
+    await client.pause(client.random.integer(0, 300));
+  }
+
+  /** Checks linearizability. Every write raises the revision, so one that is applied twice, or after it failed, shows. */
+  checkHistory(): string | undefined {
+    const { verdict, failure } = checkHistory(this.#model, this.#history.operations(), { stepsMax });
+    if (verdict === 'linearizable' || verdict === 'unknown') return undefined;
+    return `no order explains ${JSON.stringify(failure?.operation)}`;
+  }
+
+  async #useKey(client: Client): Promise<void> {
+    const { random, nowMs } = client;
+    const [key, value] = [pick(random, keys), `${++this.#written}`];
+    // Commands are also submitted directly, because etcd's write path would hide a wrong `effect` of the node.
+    const type = pick(random, ['get', 'get', 'put', 'put', client.phase === 'healthy' ? 'put' : 'submit']);
+    const input = type === 'get' ? ({ type, key } as const) : ({ type: 'put', key, value } as const);
+    const entry = this.#history.invoke(client.number, input, nowMs());
+    const outcome = await this.#call(client, async ({ KV }, call, node): Promise<RevisionKeyValueOutput> => {
+      if (type === 'submit') {
+        await node.retry(() => node.submit(encodePut({ key, value })), {
+          timeoutMs: call.timeoutMs ?? 5000,
+        });
+        return {};
+      }
+      if (type === 'put') {
+        const { header } = await KV.Put(
+          { ...putDefaults, key: encodeUtf8(key), value: encodeUtf8(value) },
+          call,
+        );
+        return { revision: header?.revision ?? 0 };
+      }
+      const { header, kvs: [found] = [] } = await KV.Range({ ...rangeDefaults, key: encodeUtf8(key) }, call);
+      return {
+        revision: header?.revision ?? 0,
+        value: found?.value === undefined ? null : decodeUtf8(found.value),
+      };
+    });
+    if (typeof outcome !== 'string') this.#history.ok(entry, outcome, nowMs());
+    else if (outcome === 'none' || type === 'get') this.#history.fail(entry);
+    else this.#history.info(entry);
+  }
+
+  /** Gets a lease, renews it a few times, sometimes too late, and then abandons it. */
+  async #holdLease(client: Client): Promise<void> {
+    const { random, nowMs } = client;
+    const ID = BigInt(this.#leases.size + 1);
+    this.#leases.set(ID, { promisedMs: 0, expiredMs: Number.POSITIVE_INFINITY });
+    const steps = random.integer(1, 10);
+    for (let step = 0; step < steps && client.phase !== 'over'; step++) {
+      const sentMs = nowMs();
+      const ttl = await this.#call(client, async (services, call) => {
+        if (step > 0) return await renew(services, ID, call);
+        return (await services.Lease.LeaseGrant({ ID, TTL: ttlSeconds }, call)).TTL ?? 0;
+      });
+      if (ttl === 0) return this.#observe(ID, { expiredMs: nowMs() });
+      if (typeof ttl === 'number')
+        this.#observe(ID, { promisedMs: sentMs + (1000 * ttl) / (1 + clockDrift) });
+      else if (step === 0) return;
+      await client.pause(random.integer(0, 1100 * ttlSeconds));
+    }
+  }
+
+  #observe(id: bigint, { promisedMs = 0, expiredMs = Number.POSITIVE_INFINITY }: Partial<Lease>): void {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return;
+    lease.promisedMs = Math.max(lease.promisedMs, promisedMs);
+    lease.expiredMs = Math.min(lease.expiredMs, expiredMs);
+    if (lease.expiredMs < lease.promisedMs)
+      this.#report(
+        'leases',
+        `lease ${id} was promised until ${lease.promisedMs} ms, but expired at ${lease.expiredMs} ms`,
+      );
+  }
+
+  /** Calls a random member. Returns the answer, or the effect of the failed call. */
+  async #call<Value>(
+    { random, nodes, phase, call }: Client,
+    run: (services: EtcdServices, call: Call, node: ClusterNode<KvResult>) => Promise<Value>,
+  ): Promise<Value | 'none' | 'unknown'> {
+    const timeoutMs = phase === 'healthy' ? 10_000 : pick(random, [300, 2000, 10_000]);
+    const context = {
+      metadata: () => undefined,
+      commonName: undefined,
+      timeoutMs,
+      requestBytes: 100,
+      signal,
+    };
+    try {
+      const value = await call(pick(random, nodes), async (_replica, _machine, node) => {
+        const services = this.services.get(node);
+        if (services === undefined) throw new Error(`${node.id} runs no server`);
+        return await run(services, context, node);
+      });
+      this.answered++;
+      return value;
+    } catch (error) {
+      if (isSynodError(error)) return error.effect;
+      // Recognized by its text, because a server with a planted bug has its own copy of RpcError.
+      if (!(error instanceof Error) || !error.message.startsWith('etcdserver: ')) throw error;
+      return error.message === etcdError('timeout').message ? 'unknown' : 'none';
+    }
+  }
+}
+
+/** Renews a lease once. Returns its TTL in seconds; 0 if it has expired. */
+function renew({ Lease }: EtcdServices, ID: bigint, call: Call): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const stream = Lease.LeaseKeepAlive(
+      {
+        write: ({ TTL = 0 }) => {
+          resolve(TTL);
+          return true;
+        },
+        end: (error) => {
+          stream.onClose?.();
+          if (error !== undefined) reject(error);
+        },
+      },
+      call,
+    );
+    void stream.onMessage({ ID });
+    stream.onHalfClose?.();
+  });
+}

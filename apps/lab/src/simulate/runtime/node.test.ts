@@ -1,0 +1,33 @@
+/** Runs whole nodes with etcd's services in virtual time: a few short runs, and the search for planted bugs. */
+import { expect, it } from 'vitest';
+import { searchBug } from '../bugs/bug-search.js';
+import { bugNamed } from '../bugs/planted-bug.js';
+import { nodeBugs } from './node-bugs.js';
+import { runtimeSimulation } from './runtime-simulation.js';
+
+it.each(['raft', 'paxos'] as const)(
+  'whole nodes violate no rule with %s, reproducibly',
+  async (engine) => {
+    const script = runtimeSimulation({ node: true, engine, duration: 3, nodes: 3 }).draw(6);
+    const { result, explanation } = await script.run();
+    expect(result.rule, explanation).toBeUndefined();
+    expect(result.answered).toBeGreaterThan(0);
+    expect(script.faults).toBeGreaterThan(0);
+    expect((await script.run()).result).toEqual(result);
+  },
+  60_000,
+);
+
+// Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
+// It counts a seed only if the shipped code passes it.
+it.each([
+  ['introduction-ignored', /members|recovery/, 8],
+  ['renewal-not-recorded', /leases/, 1],
+])(
+  'the planted bug %s is found',
+  async (name, rule, seed) => {
+    const { run } = await searchBug(bugNamed(name, nodeBugs), { node: true, engine: 'raft' }, seed);
+    expect(run?.result.rule).toMatch(rule);
+  },
+  120_000,
+);

@@ -1,0 +1,143 @@
+/** Checks of a cluster whose faults have ended. */
+import {
+  FingerprintBuilder,
+  type GroupId,
+  isSynodError,
+  type NodeStorage,
+  Random,
+  votersOf,
+} from '@synod/core';
+import type { SimulatedDrive } from '@synod/testing';
+import type { RuntimeCluster } from './runtime-cluster.js';
+import { drawnWal } from './runtime-subject.js';
+import { describeError } from './world.js';
+
+/** Maximum time in which a cluster without faults must recover, in virtual milliseconds. */
+export const recoveryMsMax = 10_000;
+
+/**
+ * Waits until every group has a leader, and every member is ready and has applied all entries. Then checks that all
+ * members of a group have the same state as the leader.
+ */
+export async function recover(cluster: RuntimeCluster): Promise<void> {
+  const { world, groups } = cluster;
+  const whyNot = () => {
+    for (const group of groups.keys()) {
+      const reason = whyNotRecovered(cluster, group);
+      if (reason !== undefined) return `group ${group}: ${reason}`;
+    }
+    return whyNotReady(cluster);
+  };
+  await world.until('recovery', whyNot, recoveryMsMax);
+  for (const [group, { workload }] of groups.entries()) {
+    const leader = cluster.leaderOf(group);
+    if (leader === undefined) continue;
+    const expected = workload.hash(leader.machine);
+    for (const { id, groups: open } of cluster.membersOf(group)) {
+      const machine = open.get(group)?.machine;
+      if (machine !== undefined && workload.hash(machine) !== expected)
+        world.fail(
+          'equal states',
+          `group ${group}: ${id} has a different state than its leader ${leader.replica.id}`,
+        );
+    }
+  }
+}
+
+function whyNotRecovered(cluster: RuntimeCluster, group: GroupId): string | undefined {
+  const leader = cluster.leaderOf(group)?.replica.status();
+  if (leader === undefined) return 'no replica leads';
+  const { commitIndex, lastIndex, term, id, membership } = leader.engine;
+  if (membership.outgoingVoters.length > 0) return `${id} has not completed a membership change`;
+  if (commitIndex !== lastIndex) return `${id} has committed ${commitIndex} of ${lastIndex} entries`;
+  for (const member of cluster.membersOf(group)) {
+    const replica = member.groups.get(group)?.replica.status();
+    if (replica === undefined) return `${member.id} has no open replica`;
+    if (replica.appliedIndex !== commitIndex)
+      return `${member.id} has applied ${replica.appliedIndex} of ${commitIndex} entries (${replica.explanation})`;
+    if (replica.engine.term !== term)
+      return `${member.id} is in term ${replica.engine.term}, its leader in ${term}`;
+  }
+  return undefined;
+}
+
+function whyNotReady({ members }: RuntimeCluster): string | false {
+  for (const { id, running } of members) {
+    const { isReady, reason, host } = running?.status() ?? {};
+    if (isReady !== true) return `${id} is not ready: ${reason}`;
+    const missing = members.find((other) => other.id !== id && !host?.connected.includes(other.id));
+    if (missing !== undefined) return `${id} is not connected to ${missing.id}`;
+  }
+  return false;
+}
+
+/** Waits until no removed node that knows the leader has campaigned for longer than an election timeout. */
+export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> {
+  const { world, nodes, members, options } = cluster;
+  const silenceMs = 2.5 * options.timing.electionTicks * options.tickMs;
+  const whoCampaigns = () => {
+    const leader = cluster.leaderOf(0)?.replica.id ?? '';
+    for (const { groups } of nodes.filter((node) => !members.includes(node))) {
+      const open = groups.get(0);
+      if (open === undefined || world.nowMs - (open.campaignedMs ?? -silenceMs) >= silenceMs) continue;
+      const { host, replica } = open.node.status();
+      if (votersOf(replica.engine.membership).includes(leader) && host.connected.includes(leader))
+        return `${host.id} still campaigns`;
+    }
+    return false;
+  };
+  await world.until('removed nodes stay silent', whoCampaigns, recoveryMsMax);
+}
+
+/**
+ * Flips one bit on a copy of each node's disk, and reads the storage on it. The storage must either reject with
+ * `STORAGE_CORRUPT` or `STORAGE_VERSION`, or return the same data as from the intact disk.
+ *
+ * @param cluster - The cluster, while its nodes run: a storage that was closed can detect damage more easily.
+ */
+export async function checkDamage({ nodes, options, world, subject }: RuntimeCluster): Promise<void> {
+  const open = subject.storage ?? drawnWal();
+  for (const { id, machine } of nodes) {
+    const read = async (drive: SimulatedDrive) => {
+      const opening = { node: id, fileSystem: drive.boot(), settings: new Random(0), reach: () => undefined };
+      return digestOf(await open(opening), options.groups);
+    };
+    const intact = machine.drive.copyAsIs();
+    // The power losses empty the page cache, which may hold unsynced data, or the byte as it was before the flip.
+    intact.crash();
+    const damaged = intact.copyAsIs();
+    const bit = damaged.corruptBit();
+    if (bit === undefined) continue;
+    damaged.crash();
+    const expected = await read(intact).catch((error: unknown) =>
+      world.fail('nodes start', `${id} cannot read its disk after a power loss: ${describeError(error)}`),
+    );
+    const where = `${id}, with a flipped bit at offset ${bit.offset} of ${bit.path},`;
+    try {
+      if ((await read(damaged)) !== expected) world.fail('damage detected', `${where} recovers other data`);
+    } catch (error) {
+      if (isSynodError(error) && ['STORAGE_CORRUPT', 'STORAGE_VERSION'].includes(error.code))
+        world.reach('damaged storage refused');
+      else world.fail('damage detected', `${where} fails with the wrong error: ${describeError(error)}`);
+    }
+  }
+}
+
+/** Returns a digest of the logs and snapshots of all groups, and closes the storage. */
+async function digestOf(storage: NodeStorage, groups: number): Promise<string> {
+  const digest = new FingerprintBuilder().text(storage.incarnations.own);
+  for (let number = 0; number < groups; number++) {
+    const group = storage.group(number);
+    digest.plain(group.recover());
+    const snapshot = await group.openSnapshot();
+    if (snapshot === undefined) continue;
+    for (let offset = 0; offset < snapshot.bytesTotal; ) {
+      const chunk = await snapshot.read(offset, snapshot.bytesTotal - offset);
+      digest.bytes(chunk);
+      offset += chunk.length;
+    }
+    await snapshot.close();
+  }
+  await storage.close();
+  return digest.digest();
+}
