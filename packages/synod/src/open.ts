@@ -198,7 +198,11 @@ export async function open<State, Commands, Views>(
   });
   const { replica } = await node.open();
   if (isChecked) replay.snapshotOften(replica);
-  node.failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
+  node.failed.catch(({ message }: Error) => {
+    const advice =
+      replica.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';
+    warn(`${id} has stopped: ${message}${advice}`);
+  });
   try {
     if (options.serve !== undefined) await node.serve(options.serve);
     return node;

@@ -357,3 +357,50 @@ class LosingSocket extends WebSocket {
     });
   }
 }
+
+it('a watch that falls behind its node throws, and a quick one is not delayed by it', async () => {
+  const [realNow, time] = [performance.now.bind(performance), { extraMs: 0 }];
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + time.extraMs);
+  onTestFinished(() => now.mockRestore());
+  const counter = machine({
+    initial: { n: 0 },
+    commands: { add: (state) => ++state.n },
+    views: {
+      quick: (state) => state.n,
+      slow(state) {
+        time.extraMs += 5000;
+        return state.n;
+      },
+    },
+  });
+  const serve = { port, views: ['quick', 'slow'] } as const;
+  await using node = await open({ machine: counter, id: 'n1', directory, serve });
+  const client = connect<typeof counter>(`ws://127.0.0.1:${port}`, { WebSocket });
+  onTestFinished(() => client.close());
+  const [quick, slow] = [client.watch('quick'), client.watch('slow', { staleMs: 300 })];
+  for (const value of [0, 1]) {
+    expect([(await quick.next()).value, (await slow.next()).value]).toEqual([value, value]);
+    await node.commands.add();
+  }
+  expect((await quick.next()).value).toBe(2);
+  await expect(slow.next()).rejects.toMatchObject({ code: 'STALE' });
+});
+
+it("a token in the address reaches authorize on the application's server, and a refusal names its status", async () => {
+  const server = createServer((_, response) => response.writeHead(404).end()).listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await using _node = await open({
+    machine: numbers,
+    id: 'n1',
+    directory,
+    serve: { server, path: '/state', ...offer, authorize: ({ url }) => url === '/state?token=right' },
+  });
+  await numbersClient(WebSocket, '/state?token=right').commands.append(1);
+  for (const [path, status] of [
+    ['/state?token=wrong', /401.*authorize/],
+    ['/other', /404.*path/],
+  ] as const) {
+    const client = numbersClient(WebSocket, path);
+    await expect.poll(() => client.read('log', { timeoutMs: 20 }).catch(String)).toMatch(status);
+  }
+});

@@ -1,4 +1,5 @@
 /** Restarts with other code than the one that produced the state. */
+import { cpSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -85,6 +86,27 @@ it('in development, a handler can be edited although the node was not closed', a
   await crash();
   await using edited = await start('crashed', 5);
   expect(await edited.commands.deposit(100)).toBe(195);
+});
+
+it('in development, a handler can be edited although the node was killed right after a command', async () => {
+  const { root, node, start } = await deposited('raft', 'development');
+  const filter = (path: string) => !/lock/i.test(path.slice(root.length));
+  cpSync(join(root, 'first'), join(root, 'killed'), { recursive: true, filter });
+  await node.close();
+  await using edited = await start('killed', 5);
+  expect(await edited.commands.deposit(100)).toBe(195);
+});
+
+it('a node that is closed while commands arrive can start with an edited handler', async () => {
+  const { node, start } = await deposited('raft', 'production');
+  let balance = 0;
+  const depositing = (async () => {
+    for (;;) balance = await node.commands.deposit(100);
+  })().catch(() => undefined);
+  await expect.poll(() => balance).toBeGreaterThan(300);
+  await Promise.all([node.close(), depositing]);
+  await using edited = await start('first', 5);
+  expect(await edited.read((state) => state.balance)).toBeGreaterThanOrEqual(balance);
 });
 
 it('a test cluster refuses an edited handler too', async () => {

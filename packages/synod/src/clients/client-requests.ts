@@ -17,7 +17,7 @@ interface Subscription extends WatchSettings {
   readonly input: unknown;
 }
 
-/** A watch asks this many times per `staleMs` whether its node is up to date, and throws if it never got a yes. */
+/** A watch asks this many times per `staleMs` whether it is up to date, and throws if it never got a yes. */
 const pingsPerStaleMs = 5;
 
 /** Calls a command. */
@@ -108,7 +108,7 @@ export async function* watch(
     received: (value, answer) => {
       // Skip duplicates: after a reconnect, the node sends the newest value again.
       if (last !== undefined && compareBytes(answer, last) === 0) return;
-      if (last === undefined) freshness.reset();
+      if (last === undefined) freshness.confirm(0);
       last = answer;
       newest = { value };
       wake();
@@ -117,6 +117,7 @@ export async function* watch(
       failure = error;
       wake();
     },
+    confirmed: (lagMs) => freshness.confirm(lagMs),
     sent: 0,
   });
   const freshness = new Freshness(connection, staleMs, end);
@@ -208,34 +209,30 @@ function ask(
  * tab do not end a watch whose node answers.
  */
 class Freshness {
-  readonly #connection: ClientConnection;
   readonly #timer: ReturnType<typeof setInterval> | undefined;
-  #confirmations = 0;
-  /** Number of periods since the last confirmation. */
+  readonly #periodMs: number;
+  /** Number of periods since the watch was last known to be up to date. */
   #periods = 0;
 
   /** @param checked - Called after each period. */
   constructor(connection: ClientConnection, staleMs: number, checked: () => void) {
-    this.#connection = connection;
-    this.reset();
+    this.#periodMs = staleMs / pingsPerStaleMs;
     if (!Number.isFinite(staleMs)) return;
     this.#timer = setInterval(() => {
-      if (this.#confirmations !== connection.confirmations) this.reset();
       this.#periods++;
       if (connection.isClosed) this.stop();
       connection.ping();
       checked();
-    }, staleMs / pingsPerStaleMs);
+    }, this.#periodMs);
   }
 
   get isStale(): boolean {
-    return this.#periods >= pingsPerStaleMs && this.#confirmations === this.#connection.confirmations;
+    return this.#periods >= pingsPerStaleMs;
   }
 
-  /** Notes that the watch is up to date now. */
-  reset(): void {
-    this.#confirmations = this.#connection.confirmations;
-    this.#periods = 0;
+  /** Notes that the watch was up to date `lagMs` ago. */
+  confirm(lagMs: number): void {
+    if (lagMs < this.#periods * this.#periodMs) this.#periods = Math.round(lagMs / this.#periodMs);
   }
 
   stop(): void {

@@ -46,7 +46,7 @@ export interface ServeOptions<Commands, Views> {
    */
   readonly connectionsMax?: number;
   /**
-   * Decides whether a client may connect, for example by checking a cookie.
+   * Decides whether a client may connect, for example by checking a cookie, or a token in the query of `request.url`.
    *
    * @param request - The HTTP request that opens the connection.
    */

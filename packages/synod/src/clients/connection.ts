@@ -29,6 +29,8 @@ export interface OpenRequest {
   readonly isCall: boolean;
   readonly received: (value: unknown, answer: Uint8Array) => void;
   readonly failed: (error: SynodError) => void;
+  /** A node that is up to date has confirmed that a subscription is at most this many milliseconds behind. */
+  readonly confirmed?: (lagMs: number) => void;
   /** Number of connections on which the message was sent. */
   sent: number;
 }
@@ -50,6 +52,12 @@ const pingMs = 2000;
 const silentPingsMin = 3;
 const silentPingsMax = 30;
 
+const optionByStatus: Readonly<Record<string, string>> = {
+  401: 'the credentials, which serve.authorize has refused',
+  403: 'serve.origins',
+  500: 'serve.authorize, which may have thrown',
+};
+
 /** The connection. */
 export class ClientConnection {
   readonly #urls: readonly string[];
@@ -59,8 +67,6 @@ export class ClientConnection {
    * browsers offer `randomUUID` only in secure contexts.
    */
   readonly token = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(15))));
-  /** Number of times that a node has confirmed that it is up to date. */
-  confirmations = 0;
   /** Requests that are sent on each new connection, by number. */
   readonly #open = new Map<number, OpenRequest>();
   /** Numbers of the calls and reads among them, ascending, and the size of their inputs. */
@@ -86,6 +92,8 @@ export class ClientConnection {
   /** Gives up the current connection. */
   #drop: () => void = () => undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
+  /** The HTTP status with which the last attempt to connect was refused, if the platform tells it. */
+  #status: string | undefined;
   #isClosed = false;
 
   /**
@@ -113,9 +121,11 @@ export class ClientConnection {
 
   /** Why the node does not answer. Browsers do not tell why a connection failed, so this names the usual reasons. */
   get problem(): string {
-    return this.#socket === undefined
-      ? 'no node is connected. Check the address, serve.origins and serve.authorize'
-      : 'the node is silent or has no leader';
+    if (this.#socket !== undefined) return 'the node is silent, is overloaded or has no leader';
+    const status = this.#status;
+    if (status === undefined)
+      return 'no node is connected. Check the address, serve.origins and serve.authorize';
+    return `the connection was refused with HTTP status ${status}. Check ${optionByStatus[status] ?? 'the address and serve.path'}`;
   }
 
   /** Returns the number for a new request. */
@@ -214,6 +224,7 @@ export class ClientConnection {
     socket.addEventListener('open', () => {
       if (isOver) return;
       this.#socket = socket;
+      this.#status = undefined;
       for (const request of this.#open.values()) this.#send(request);
       this.ping();
     });
@@ -221,7 +232,11 @@ export class ClientConnection {
       if (!isOver && 'data' in event && event.data instanceof ArrayBuffer)
         this.#receive(new Uint8Array(event.data));
     });
-    socket.addEventListener('error', lost);
+    socket.addEventListener('error', (event) => {
+      // The package ws reports "Unexpected server response: 401".
+      if (!isOver) this.#status = /response: (\d+)/.exec(String(Reflect.get(event, 'message')))?.[1];
+      lost();
+    });
     socket.addEventListener('close', lost);
   }
 
@@ -248,7 +263,8 @@ export class ClientConnection {
     }
     if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) this.#silentPings = 0;
     if (message[0] === 0) {
-      if (message[2] === true) this.confirmations++;
+      if (message[1] === 'value' && message[2] === true)
+        for (const [number, lagMs] of message[3] ?? []) this.#open.get(number)?.confirmed?.(lagMs);
       this.#attempts = 0;
       this.#silentPingsMax = silentPingsMin;
     }

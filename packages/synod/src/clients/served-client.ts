@@ -8,6 +8,7 @@ import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
 import { checkDecodedSize } from '../machine/input-size.js';
 import { validateInput } from '../machine/validate-input.js';
+import type { Progress } from '../node/query.js';
 import { parseCursor, parseKey, parseTimeout } from '../options.js';
 import { noticeData } from '../state/built-ins.js';
 import { encode } from '../state/codec.js';
@@ -60,7 +61,9 @@ export class ServedClient {
   readonly #reads = new Turns();
   /** So are the first values of watches, so that each is counted before the next is made. */
   readonly #watchStarts = new Turns();
-  readonly #pace = { readyMs: 0 };
+  readonly #paces = { quick: { readyMs: 0 }, slow: { readyMs: 0 } };
+  /** The progress of each open watch, by its number. */
+  readonly #watches = new Map<number, Progress>();
   /** The token of the first call. A connection cannot get further shares of memory by changing it. */
   #token: string | undefined;
   #isAnsweringPing = false;
@@ -122,9 +125,11 @@ export class ServedClient {
   async #answerPing(number: number): Promise<void> {
     if (this.#isAnsweringPing) return;
     this.#isAnsweringPing = true;
-    const isCurrent = await this.#offer.node.reads.read(() => true, pingRead).catch(() => false);
+    const { reads } = this.#offer.node;
+    const isCurrent = await reads.read(() => true, pingRead).catch(() => false);
     this.#isAnsweringPing = false;
-    await this.#send([number, 'value', isCurrent]);
+    const lags = [...this.#watches].map(([watch, progress]) => [watch, reads.lagOf(progress)] as const);
+    await this.#send([number, 'value', isCurrent, new Map(lags)]);
   }
 
   async #answer(message: CallMessage | ReadMessage | WatchMessage, signal: AbortSignal): Promise<void> {
@@ -192,7 +197,9 @@ export class ServedClient {
       return cursor === undefined ? value : reads.page(value, cursor);
     };
     const id = Buffer.from(encode([name, input, cursor])).toString('latin1');
-    const values = reads.watchView(id, select, this.#pace, signal);
+    const progress = { paces: this.#paces, behindMs: Number.NEGATIVE_INFINITY };
+    this.#watches.set(number, progress);
+    const values = reads.watchView(id, select, progress, signal);
     // All clients share one query of a view without an input. Of the others, a client can create any number.
     const isShared = input === undefined && from === undefined;
     const { watches } = this.#offer;
@@ -210,6 +217,7 @@ export class ServedClient {
         if (from !== undefined && Array.isArray(value) && value.length > 0) return;
       }
     } finally {
+      this.#watches.delete(number);
       watches.add(this, -heldBytes);
       await values.return(undefined);
     }

@@ -202,7 +202,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = this.#opened();
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#stopTasks();
-    const snapshot = () => this.#parts.replay?.snapshot(node.replica);
+    const snapshot = () => {
+      const saved = this.#parts.replay?.snapshot(node.replica);
+      // Later entries are not in the snapshot, so nobody may see their effects here.
+      this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
+      return saved;
+    };
     await node.close({ drain: () => this.#calls.idle(drainMs).then(snapshot) });
     await this.stop();
   }
@@ -305,7 +310,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #checkReplay(index: number): void {
-    const error = this.#parts.replay?.applied(index, this.#machine.state);
+    const error = this.#parts.replay?.applied(index, this.#machine);
     if (error === undefined) return;
     this.#fail(error);
     // Also stops the replica, so that it never takes a snapshot of this state.

@@ -76,7 +76,10 @@ export interface Node<State, Commands> {
   readonly isReady: boolean;
   /** Lists and changes the members of the cluster. */
   readonly members: Members;
-  /** Never resolves. Rejects when this node can no longer take part, for example because its disk failed. */
+  /**
+   * Never resolves. Rejects when this node stops answering, for example because its disk failed. With the code
+   * `STATE_DIVERGED`, keep the process running until the node is repaired or replaced, because it still votes.
+   */
   readonly failed: Promise<never>;
 
   /**

@@ -19,6 +19,14 @@ export interface Pace {
   readyMs: number;
 }
 
+/** What a watch shares with the one who runs it. */
+export interface Progress {
+  /** The pace of queries that are quick, and that of the others, which therefore cannot delay them. */
+  readonly paces: { readonly quick: Pace; readonly slow: Pace };
+  /** Time since which the last value may be outdated; `undefined` while it is up to date. */
+  behindMs: number | undefined;
+}
+
 /** A query that has run for one millisecond pauses for this many, so that it takes at most a fifth of the time. */
 const pauseFactor = 4;
 /** Pauses begin when they add up to this many milliseconds, so that a cheap query reports each change at once. */

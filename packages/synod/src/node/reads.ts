@@ -14,13 +14,15 @@ import {
   type WatchSettings,
 } from '../options.js';
 import type { EventOptions, ReadOptions, WatchOptions } from './node.js';
-import { type Pace, Queries, Query, type Selected } from './query.js';
+import { type Progress, Queries, Query, type Selected } from './query.js';
 
 /**
  * A watch checks this many times per `staleMs` that the state is fresh. The state can be two such periods old when a
  * check begins, and the rest of `staleMs` is the time limit of the check.
  */
 const checksPerStaleMs = 10;
+/** Duration up to which a query counts as quick, in milliseconds. */
+const quickMs = 5;
 
 /** Implements `Node.read`, `Node.watch` and `Node.events`. */
 export class Reads {
@@ -71,7 +73,7 @@ export class Reads {
     const query = new Query(parseFunction(select, 'the query'));
     // The body of the consumer's loop may change a variable that its query uses.
     const yielding = () => this.#queries.outdateSoon(query);
-    const values = this.#watch(query, parseWatchOptions(options), { readyMs: 0 }, yielding);
+    const values = this.#watch(query, parseWatchOptions(options), ownProgress(), yielding);
     return values as AsyncGenerator<Value, undefined>;
   }
 
@@ -88,23 +90,28 @@ export class Reads {
    * Watches a view for a client, which checks by itself that this node is up to date.
    *
    * @param id - Identifies the view and its input.
-   * @param pace - Shared by all watches of the client.
+   * @param progress - Its paces are shared by all watches of the client.
    * @returns Each value, with the approximate memory that its query holds, in bytes.
    */
   async *watchView(
     id: string,
     select: (state: never) => unknown,
-    pace: Pace,
+    progress: Progress,
     signal: AbortSignal,
   ): AsyncGenerator<{ readonly value: unknown; readonly bytes: number }, undefined> {
     const query = this.#views.get(id) ?? new Query(select);
     this.#views.set(id, query);
     try {
-      for await (const value of this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, pace))
+      for await (const value of this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, progress))
         yield { value, bytes: query.bytes };
     } finally {
       if (query.watches === 0) this.#views.delete(id);
     }
+  }
+
+  /** Returns for how many milliseconds the last value of a watch may have been outdated. */
+  lagOf({ behindMs }: Progress): number {
+    return behindMs === undefined ? 0 : this.#clock.now() - behindMs;
   }
 
   /** Returns the next events of a log. Call it within a query. */
@@ -131,8 +138,8 @@ export class Reads {
   ): AsyncGenerator<LoggedEvent<unknown>, undefined> {
     let cursor = first;
     const query = new Query((state) => this.page(select(state), cursor));
-    const pace = { readyMs: 0 };
-    for await (const page of this.#watch(query, settings, pace)) {
+    const progress = ownProgress();
+    for await (const page of this.#watch(query, settings, progress)) {
       for (const logged of page as readonly LoggedEvent<unknown>[]) {
         if (settings.signal?.aborted === true) return;
         cursor = { from: logged.position + 1, epoch: logged.epoch };
@@ -140,17 +147,18 @@ export class Reads {
         yield logged;
       }
       // Each event is read only once, so a pause would save nothing.
-      pace.readyMs = 0;
+      progress.paces.quick.readyMs = 0;
     }
   }
 
   async *#watch(
     query: Query,
     { signal, staleMs }: WatchSettings,
-    pace: Pace,
+    progress: Progress,
     yielding?: () => void,
   ): AsyncGenerator<unknown, undefined> {
-    const run = () => this.#queries.run(query, pace);
+    const paceOf = () => progress.paces[query.costMs <= quickMs ? 'quick' : 'slow'];
+    const run = () => this.#queries.run(query, paceOf());
     let last: Uint8Array | undefined;
     query.watches++;
     try {
@@ -161,11 +169,14 @@ export class Reads {
         const isNew =
           last === undefined || (selected.bytes !== last && Buffer.compare(selected.bytes, last) !== 0);
         last = selected.bytes;
+        progress.behindMs = undefined;
         if (isNew) {
           yielding?.();
           yield selected.value;
         }
         if (query.selected === selected) await this.#sleep(checkMs, signal, query);
+        progress.behindMs = this.#clock.now();
+        const pace = paceOf();
         // Another watch with the same pace may have run meanwhile, which extends the pause.
         do await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
         while (Math.min(checkMs, pace.readyMs) >= this.#clock.now() + 1 && !this.#isOver(signal));
@@ -249,6 +260,12 @@ export class Reads {
       throw error;
     });
   }
+}
+
+/** Returns the progress of a watch that shares its pace with no other. */
+function ownProgress(): Progress {
+  const pace = { readyMs: 0 };
+  return { paces: { quick: pace, slow: pace }, behindMs: undefined };
 }
 
 function outcomeOf<Value>(query: () => Value): () => Value {

@@ -1,7 +1,8 @@
 /**
  * Ensures that a restart gives the state that was acknowledged. A node replays the commands after its last snapshot with
  * whatever code it has now. So it avoids the replay with a snapshot when it closes, and in case it cannot close, it
- * records the digest of its state after each entry and compares it when the replay gets there.
+ * records the digest of its state after each entry and compares it when the replay gets there. In development
+ * the record also holds the state if it is small, which then replaces the result of a replay with edited handlers.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { type LogIndex, SynodError } from '@synod/core';
 import type { Replica } from '@synod/replica';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
+import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { digestOf } from '../state/digest.js';
 import { copyPlain } from '../state/plain-data.js';
 import { warn } from './node-warnings.js';
@@ -23,6 +25,8 @@ interface ReplayRecord {
   readonly nowMs: number;
   readonly digest: number;
   readonly setup: Setup;
+  /** A snapshot in Base64, or an empty text. It has its own line, so that a partial write cannot damage the rest. */
+  readonly state: string;
 }
 
 /** Where the record is kept. */
@@ -41,6 +45,11 @@ export interface ReplayFile {
 const snapshotAfterMs = 100;
 /** Ratio of the pause after such a snapshot to its duration. It limits the cost for a large state. */
 const pauseFactor = 20;
+/** Maximum size of a state that is recorded, in bytes. */
+const recordedBytesMax = 256 * 1024;
+/** Recording the state takes at most one part in this many of the time, apart from a burst, in milliseconds. */
+const recordingShare = 5;
+const recordingBurstMs = 1000;
 
 /** Checks the replay of one node, and takes the snapshots that avoid it. */
 export class ReplayGuard {
@@ -53,6 +62,8 @@ export class ReplayGuard {
   #replica: Replica<unknown> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = snapshotAfterMs;
+  /** Time before which the state is not recorded. */
+  #recordingMs = 0;
   #handlerIndex = 0;
   #isClosed = false;
 
@@ -79,17 +90,20 @@ export class ReplayGuard {
    *
    * @returns An error with the code `STATE_DIVERGED` if a replay gave another state.
    */
-  applied(index: LogIndex, state: MachineState): SynodError | undefined {
+  applied(index: LogIndex, machine: ReplicatedMachine): SynodError | undefined {
     if (this.#isClosed) return undefined;
-    const { nowMs, digest } = state;
+    const { state } = machine;
+    const { nowMs } = state;
     const expected = this.#expected;
     if (expected !== undefined) {
       if (index < expected.index && nowMs <= expected.nowMs) return undefined;
-      if (index === expected.index && nowMs === expected.nowMs && digest !== expected.digest)
-        return this.#error();
+      const differs =
+        index === expected.index && nowMs === expected.nowMs && state.digest !== expected.digest;
+      if (differs && !restore(machine, expected)) return this.#error();
       this.#expected = undefined;
     }
-    this.#file.write(`{"index":${index},"nowMs":${nowMs},"digest":${digest},"setup":${this.#setupText}}`);
+    const record = `{"index":${index},"nowMs":${nowMs},"digest":${state.digest},"setup":${this.#setupText}}`;
+    this.#file.write(`${record}\n${this.#recordState(state)}\n`);
     if (state.index !== this.#handlerIndex) this.#planSnapshot();
     this.#handlerIndex = state.index;
     return undefined;
@@ -112,6 +126,23 @@ export class ReplayGuard {
     clearTimeout(this.#timer);
     if (isStateWrong && this.#expected === undefined) this.#file.write('');
     this.#file.close();
+  }
+
+  #recordState(state: MachineState): string {
+    if (this.#replica === undefined) return '';
+    const startMs = performance.now();
+    if (startMs < this.#recordingMs) return '';
+    let bytes = Buffer.alloc(0);
+    for (const piece of state.snapshot()) {
+      bytes = Buffer.concat([bytes, piece]);
+      if (bytes.length <= recordedBytesMax) continue;
+      this.#recordingMs = Number.POSITIVE_INFINITY;
+      return '';
+    }
+    this.#recordingMs =
+      Math.max(this.#recordingMs, startMs - recordingBurstMs) +
+      recordingShare * (performance.now() - startMs);
+    return bytes.toString('base64');
   }
 
   #planSnapshot(): void {
@@ -165,10 +196,23 @@ export function setupOf({ version, initial, commands, timers }: Machine<unknown,
   };
 }
 
+/** Replaces the state with the recorded one. Returns `false` if there is none, or if it is damaged. */
+function restore(machine: ReplicatedMachine, { state, digest }: ReplayRecord): boolean {
+  try {
+    const reader = machine.restore();
+    reader.write(Buffer.from(state, 'base64'));
+    reader.finish();
+    return machine.digest() === digest;
+  } catch {
+    return false;
+  }
+}
+
 /** Returns `undefined` if there is no record, or if a power failure has damaged it. */
 function parseRecord(text: string): ReplayRecord | undefined {
   try {
-    const record: ReplayRecord = JSON.parse(text);
+    const [first = '', state = ''] = text.split('\n');
+    const record: ReplayRecord = { ...JSON.parse(first), state };
     return typeof record.index === 'number' && Object.keys(record.setup).length > 0 ? record : undefined;
   } catch {
     return undefined;
@@ -185,7 +229,7 @@ export function memoryReplayFile(records: Map<string, string>, id: string): Repl
   };
 }
 
-/** Size of the file. Each write overwrites all of it, and fits into one sector. */
+/** Minimum size of a write. It covers the first line, and fits into one sector. */
 const fileBytes = 384;
 
 /**

@@ -13,7 +13,7 @@ import { parseServer } from '../options.js';
 export interface Mount {
   /** Answers a request for the path, or for one below it. Without it, the application gets these requests. */
   respond?(request: IncomingMessage, response: ServerResponse): void;
-  /** Takes over the connection of a request for an upgrade at exactly the path. */
+  /** Takes over the connection of a request for an upgrade at exactly the path, with any query. */
   upgrade(request: IncomingMessage, head: Buffer): void;
 }
 
@@ -63,7 +63,8 @@ function wrapEmit(server: Server): Map<string, Mount> {
   const mountFor = (event: string, request: IncomingMessage): Mount | undefined => {
     for (const [path, mount] of mounts) {
       const url = urlBelow(path, request.url);
-      if (event === 'upgrade' ? url === '/' : url !== undefined && mount.respond !== undefined) return mount;
+      if (event === 'upgrade' ? url?.split('?')[0] === '/' : url !== undefined && mount.respond !== undefined)
+        return mount;
     }
     return undefined;
   };
