@@ -168,17 +168,14 @@ export class Hedging {
         `quantile is ${describeValue(quantile)}: it must be a number above 0 and below 1`,
       );
     parseInteger(samples, 'samples', 1);
-    parseInteger(samplesLeast, 'samplesLeast', 1);
+    this.#samplesLeast = parseInteger(samplesLeast, 'samplesLeast', 1);
     if (samplesLeast > samples)
       throw new InvalidArgumentError(
         `samplesLeast is ${samplesLeast}: it must be at most samples, which is ${samples}`,
       );
-    checkDelay('waitLeastMs', waitLeastMs);
-    parseFunctions(budget, 'budget', ['tryRetry']);
-    this.#budget = budget;
+    this.#budget = parseFunctions(budget, 'budget', ['tryRetry']);
     this.#quantile = quantile;
-    this.#samplesLeast = samplesLeast;
-    this.#waitLeastMs = waitLeastMs;
+    this.#waitLeastMs = checkDelay('waitLeastMs', waitLeastMs);
     this.#latencies = new Float64Array(samples);
   }
 

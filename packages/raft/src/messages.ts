@@ -3,7 +3,7 @@
  * §6.4). A refusal is a normal answer, not an error.
  */
 import type { EngineMessage, Entry, LogIndex, SnapshotMeta, Term } from '@synod/core';
-import { type FieldChecks, field } from '@synod/core/engine-parts';
+import { field, messageCheck } from '@synod/core/engine-parts';
 
 /** Maximum number of entries in one append. */
 export const appendEntriesMax = 1_000_000;
@@ -191,8 +191,8 @@ export type RaftMessage =
 
 const { boolean, entries, integer, optionalBoolean, optionalInteger, snapshot } = field;
 
-/** The checks of a received message's fields. */
-export const messageFields: FieldChecks<RaftMessage> = {
+/** Throws an `InvalidArgumentError` unless a received message has the fields of its type. */
+export const checkMessage = messageCheck<RaftMessage>('raftMessageCodec', {
   requestVote: {
     term: integer,
     preVote: boolean,
@@ -228,4 +228,4 @@ export const messageFields: FieldChecks<RaftMessage> = {
   readRequest: { term: integer, startNumber: integer, request: integer },
   readAnswer: { term: integer, startNumber: integer, request: integer, index: optionalInteger },
   timeoutNow: { term: integer },
-};
+});

@@ -23,7 +23,6 @@ import {
 import {
   type CheckpointFormat,
   checkInput,
-  checkMessage,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -63,7 +62,7 @@ import {
   tickHeartbeat,
 } from './leading.js';
 import { RaftLog } from './log.js';
-import { messageFields, type RaftMessage } from './messages.js';
+import { checkMessage, type RaftMessage } from './messages.js';
 import { NumberPairs } from './number-pairs.js';
 import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
@@ -293,7 +292,7 @@ function snapshotSaved(state: RaftState, meta: SnapshotMeta, retainsNothing = fa
 }
 
 function receive(state: RaftState, message: RaftMessage): void {
-  checkMessage(message, messageFields, 'raftMessageCodec');
+  checkMessage(message);
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (!isAccepted(state, message)) return ignore(state, message, 'its sender is not a member of the group');

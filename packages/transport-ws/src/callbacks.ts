@@ -113,15 +113,7 @@ export function completeHandler(given: TransportCallbacks, guard: CallbackGuard)
     parseKnown(given, 'handler', callbackNames);
   for (const name of callbackNames)
     if (given[name] !== undefined) parseFunction(given[name], `handler.${name}`);
-  const complete: TransportHandler = {
-    admit: async (hello) => given.admit?.(hello),
-    onPeerUp: (peer) => given.onPeerUp?.(peer),
-    onPeerDown: (peer, reason) => given.onPeerDown?.(peer, reason),
-    onRefused: (peer, refusal) => given.onRefused?.(peer, refusal),
-    incarnationOf: (peer) => given.incarnationOf?.(peer),
-    onPayload: (from, group, payload) => given.onPayload?.(from, group, payload),
-  };
-  const guarded = guardHandler(complete, guard);
+  const guarded = guardHandler(given, guard, []);
   if (given.onMessage === undefined) return guarded;
   return {
     ...guarded,

@@ -25,11 +25,7 @@ export interface PowerOfChoicesOptions extends FailurePenaltyOptions {
 }
 
 /** Settings of {@link PeakEwma}. */
-export interface PeakEwmaOptions {
-  /** Random source that draws the endpoints to compare. Default: a random seed. */
-  readonly random?: Random;
-  /** Number of endpoints to compare, 1 to 100. Default 2. */
-  readonly choices?: number;
+export interface PeakEwmaOptions extends Pick<PowerOfChoicesOptions, 'random' | 'choices'> {
   /**
    * Time constant of the average, in milliseconds, greater than 0. After this time, the weight of a latency sample has
    * decayed to 1/e. Default 10,000.
@@ -178,10 +174,8 @@ export class PeakEwma extends Sampling {
   constructor(options: PeakEwmaOptions = {}) {
     parseKnown(options, 'options', ['random', 'choices', 'decayMs', 'failureMs']);
     super(options.random, options.choices);
-    const { decayMs = 10_000, failureMs = 10_000 } = options;
-    checkTime('decayMs', decayMs);
-    this.#decayMs = decayMs;
-    this.#failureMs = parseNumber(failureMs, 'failureMs', 0);
+    this.#decayMs = checkTime('decayMs', options.decayMs ?? 10_000);
+    this.#failureMs = parseNumber(options.failureMs ?? 10_000, 'failureMs', 0);
   }
 
   /** {@inheritDoc Strategy.update} */

@@ -7,16 +7,11 @@ import { parseKnown } from '@synod/core/internal';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
+import type { RoundRobinOptions } from './round-robin.js';
 import type { Strategy } from './strategy.js';
 
 /** Settings of {@link SmoothWeightedRoundRobin}. */
-export interface SmoothWeightedRoundRobinOptions {
-  /**
-   * Chooses a random starting point in the cycle, so that clients do not all pick the same endpoints at the same time.
-   * Pass `new Random(seed)` for picks that repeat exactly. Default: a random seed.
-   */
-  readonly random?: Random;
-}
+export type SmoothWeightedRoundRobinOptions = RoundRobinOptions;
 
 /**
  * Maximum number of turns that a random start skips. It is high enough to desynchronize clients, and it bounds the cost

@@ -67,30 +67,32 @@ export function checkLane(lane: Lane): void {
  *
  * @param handler - Handler provided by the user.
  * @param guard - Reports failures.
+ * @param required - The functions that the handler must have. Others default to doing nothing.
  * @returns A handler whose functions never throw. Only `admit` can reject. It rejects with the code `ADMISSION_FAILED`
  *   if the user's function fails or returns neither `undefined` nor a refusal. The peer must then not be admitted.
  * @throws {@link InvalidArgumentError} when a function is missing.
  */
-export function guardHandler(handler: TransportHandler, guard: CallbackGuard): TransportHandler {
-  const guarded: TransportHandler = {
+export function guardHandler(
+  handler: Partial<TransportHandler>,
+  guard: CallbackGuard,
+  required: readonly string[] = ['admit', 'onPeerUp', 'onPeerDown', 'onRefused', 'onPayload'],
+): TransportHandler {
+  parseFunctions(handler, 'handler', required);
+  return {
     async admit(hello) {
       try {
-        return parseRefusal(await handler.admit(hello));
+        return parseRefusal(await handler.admit?.(hello));
       } catch (error) {
         guard.report('admit', error);
         const message = `the handler's admit() failed: ${describeThrown(error)}`;
         throw new SynodError({ code: 'ADMISSION_FAILED', message, retryable: true, cause: error });
       }
     },
-    onPeerUp: (peer) => void guard.run('onPeerUp', () => handler.onPeerUp(peer)),
-    onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown(peer, reason)),
-    onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused(peer, refusal)),
+    onPeerUp: (peer) => void guard.run('onPeerUp', () => handler.onPeerUp?.(peer)),
+    onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown?.(peer, reason)),
+    onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused?.(peer, refusal)),
     onPayload: (from, group, payload) =>
-      void guard.run('onPayload', () => handler.onPayload(from, group, payload)),
-  };
-  parseFunctions(handler, 'handler', Object.keys(guarded));
-  return {
-    ...guarded,
+      void guard.run('onPayload', () => handler.onPayload?.(from, group, payload)),
     incarnationOf: (peer) => guard.run('incarnationOf', () => handler.incarnationOf?.(peer)),
   };
 }

@@ -160,6 +160,8 @@ export class ByteWriter {
 
   /** Returns the written bytes as a view, without copying. Valid until the next write or {@link clear}. */
   view(): Bytes {
+    // A view of a short array would move its bytes off the heap, which is slow.
+    if (this.#length === this.#buffer.length) return this.#buffer;
     if (this.#view.length !== this.#length) this.#view = this.#buffer.subarray(0, this.#length);
     return this.#view;
   }

@@ -7,7 +7,7 @@
 
 export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
 export { type CheckpointFormat, readCheckpoint, writeCheckpoint } from './checkpoint.js';
-export { checkInput, checkMessage, type FieldChecks, field } from './inputs.js';
+export { checkInput, type FieldChecks, field, messageCheck } from './inputs.js';
 export {
   isBoundByLease,
   Lease,

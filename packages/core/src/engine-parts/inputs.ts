@@ -100,8 +100,10 @@ const inputFields: FieldChecks<EngineInput<EngineMessage>, never> = {
   retime: { timing: (timing, name) => parseKnown(timing, name, ['electionTicks', 'heartbeatTicks']) },
 };
 
+const checkInputFields = fieldsCheck(inputFields);
+
 /**
- * Checks that an input has the fields of its type. The content of a message is left to {@link checkMessage}.
+ * Checks that an input has the fields of its type. The content of a message is left to {@link messageCheck}.
  *
  * @throws InvalidArgumentError that names the first wrong field.
  */
@@ -113,38 +115,48 @@ export function checkInput(input: EngineInput<EngineMessage>): void {
   if (type === 'saved') return checkReceipt(input.receipt);
   if (type === 'applied') return void parseInteger(input.through, 'through', 0);
   if (type === 'propose') return checkCommands(input.commands);
-  checkFields(input, inputFields);
+  checkInputFields(input);
   for (const name in input)
     if (name !== 'type' && !(name in inputFields[type]))
       parseKnown(input, 'input', ['type', ...Object.keys(inputFields[type])]);
 }
 
 /**
- * Checks that a message has a sender, a receiver and the fields of its type. Whatever a codec decodes passes.
+ * Creates the check that a message has a sender, a receiver and the fields of its type. Whatever a codec decodes passes.
  *
  * @param codec - Name of the codec that the error recommends.
- * @throws InvalidArgumentError that names the first wrong field.
+ * @returns A function that throws an `InvalidArgumentError` that names the first wrong field.
  */
-export function checkMessage<Message extends EngineMessage & { readonly type: string }>(
-  message: Message,
-  fields: FieldChecks<Message>,
+export function messageCheck<Message extends EngineMessage & { readonly type: string }>(
   codec: string,
-): void {
-  try {
-    parseString(parseObject(message, 'it').from, 'from');
-    parseString(message.to, 'to');
-    checkFields(message, fields);
-  } catch (error) {
-    throw new InvalidArgumentError(
-      `the message is malformed: ${describeThrown(error)}. Encode and decode messages with ${codec}`,
-    );
-  }
+  fields: FieldChecks<Message>,
+): (message: Message) => void {
+  const checkFields = fieldsCheck(fields);
+  return (message) => {
+    try {
+      parseString(parseObject(message, 'it').from, 'from');
+      parseString(message.to, 'to');
+      checkFields(message);
+    } catch (error) {
+      throw new InvalidArgumentError(
+        `the message is malformed: ${describeThrown(error)}. Encode and decode messages with ${codec}`,
+      );
+    }
+  };
 }
 
-function checkFields(value: { readonly type: string }, table: FieldTable): void {
-  const checks = table[value.type];
-  if (typeof checks !== 'object') parseChoice(value.type, 'type', Object.keys(table));
-  for (const name in checks) checks[name]?.(value[name as never], name);
+function fieldsCheck(table: FieldTable): (value: { readonly type: string }) => void {
+  const listOf = (type: string) =>
+    Object.entries(table[type] ?? {}).map(([name, check]) => ({ name, check }));
+  const lists = new Map(Object.keys(table).map((type) => [type, listOf(type)]));
+  return (value) => {
+    const list = lists.get(value.type) ?? listOf(parseChoice(value.type, 'type', Object.keys(table)));
+    for (const { name, check } of list) {
+      const given = value[name as never];
+      // Most fields are integers. Testing them here saves an indirect call.
+      if (check !== field.integer || !Number.isInteger(given)) check(given, name);
+    }
+  };
 }
 
 function checkCommands(commands: readonly ProposedCommand[]): void {

@@ -78,17 +78,13 @@ export function readRecording(
  */
 export function groupByCluster(runs: readonly RecordedRun[]): RecordedRun[][] {
   parseArray(runs, 'runs');
-  const groups = new Map<string, { readonly runs: RecordedRun[]; latestUs: number }>();
+  const groups = new Map<string, RecordedRun[]>();
   for (const run of runs) {
     const key = `${run.engine} ${run.cluster}`;
-    const group = groups.get(key) ?? { runs: [], latestUs: 0 };
-    group.runs.push(run);
-    group.latestUs = Math.max(group.latestUs, run.atUs);
-    groups.set(key, group);
+    groups.set(key, [...(groups.get(key) ?? []), run]);
   }
-  return [...groups.values()]
-    .sort((left, right) => left.latestUs - right.latestUs)
-    .map((group) => group.runs);
+  const latestUs = (group: readonly RecordedRun[]) => Math.max(...group.map(({ atUs }) => atUs));
+  return [...groups.values()].sort((left, right) => latestUs(left) - latestUs(right));
 }
 
 function runOf(

@@ -4,7 +4,7 @@
  * is voted for in later ballots.
  */
 import type { EngineMessage, Entry, LogIndex, SnapshotMeta, Term } from '@synod/core';
-import { type FieldChecks, field } from '@synod/core/engine-parts';
+import { field, messageCheck } from '@synod/core/engine-parts';
 import { parseArray, parseObject } from '@synod/core/internal';
 import type { SlotRange } from './slot-ranges.js';
 
@@ -268,8 +268,8 @@ export type MultiPaxosMessage =
 
 const { boolean, entries, integer, optionalInteger, snapshot } = field;
 
-/** The checks of a received message's fields. */
-export const messageFields: FieldChecks<MultiPaxosMessage> = {
+/** Throws an `InvalidArgumentError` unless a received message has the fields of its type. */
+export const checkMessage = messageCheck<MultiPaxosMessage>('multiPaxosMessageCodec', {
   probe: { ballot: integer, probe: integer, decided: integer },
   probeAnswer: { ballot: integer, probe: integer, willing: boolean, decided: integer, last: integer },
   nominate: { ballot: integer, transfer: boolean },
@@ -300,7 +300,7 @@ export const messageFields: FieldChecks<MultiPaxosMessage> = {
   readAnswer: { ballot: integer, startNumber: integer, request: integer, index: optionalInteger },
   votesRequest: { ballot: integer, startNumber: integer, request: integer },
   votesAnswer: { ballot: integer, startNumber: integer, request: integer, last: integer },
-};
+});
 
 function checkVotes(votes: readonly Vote[]): void {
   for (const vote of parseArray(votes, 'votes')) {

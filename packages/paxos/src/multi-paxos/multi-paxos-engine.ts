@@ -21,7 +21,6 @@ import {
 import {
   type CheckpointFormat,
   checkInput,
-  checkMessage,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -52,7 +51,7 @@ import {
   replicate,
   tickLeader,
 } from './leading.js';
-import { type Accepted, type HeartbeatAnswer, type MultiPaxosMessage, messageFields } from './messages.js';
+import { type Accepted, checkMessage, type HeartbeatAnswer, type MultiPaxosMessage } from './messages.js';
 import type { MultiPaxosOptions } from './options.js';
 import { Progress } from './progress.js';
 import { establish, proposeNext, receiveNack, receivePromise, requestPromises } from './proposing.js';
@@ -314,7 +313,7 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
 }
 
 function receive(state: PaxosState, message: MultiPaxosMessage): void {
-  checkMessage(message, messageFields, 'multiPaxosMessageCodec');
+  checkMessage(message);
   if (message.to !== state.id) return ignore(state, message, `it is addressed to ${message.to}`);
   if (state.dataLoss !== undefined) return ignore(state, message, state.dataLoss);
   if (message.ballot !== 0 && (!isBallot(message.ballot) || roundOf(message.ballot) > roundMax / 2))

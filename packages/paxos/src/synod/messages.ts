@@ -1,6 +1,6 @@
 /** The messages of single-decree Synod (Paxos Made Simple §2.2, §2.3). */
 import type { EngineMessage, Term } from '@synod/core';
-import { type FieldChecks, field } from '@synod/core/engine-parts';
+import { field, messageCheck } from '@synod/core/engine-parts';
 import { parseObject } from '@synod/core/internal';
 
 /** An acceptor's vote for the value of a ballot. */
@@ -70,15 +70,15 @@ export type SynodMessage =
 
 const { bytes, integer } = field;
 
-/** The checks of a received message's fields. */
-export const messageFields: FieldChecks<SynodMessage> = {
+/** Throws an `InvalidArgumentError` unless a received message has the fields of its type. */
+export const checkMessage = messageCheck<SynodMessage>('synodMessageCodec', {
   prepare: { ballot: integer },
   promise: { ballot: integer, vote: checkVote },
   accept: { ballot: integer, value: bytes },
   accepted: { ballot: integer },
   refused: { ballot: integer, promised: integer },
   decided: { value: bytes },
-};
+});
 
 function checkVote(vote: SynodVote | undefined): void {
   if (vote === undefined) return;

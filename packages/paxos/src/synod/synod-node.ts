@@ -19,7 +19,7 @@ import {
   type Term,
   votersOf,
 } from '@synod/core';
-import { checkMessage, type Founders, resolveFounders } from '@synod/core/engine-parts';
+import { type Founders, resolveFounders } from '@synod/core/engine-parts';
 import {
   invariant,
   parseBytes,
@@ -36,7 +36,7 @@ import { Acceptor } from './acceptor.js';
 import { decodeSynodRecord, encodeSynodRecord } from './codec.js';
 import { Learner } from './learner.js';
 import {
-  messageFields,
+  checkMessage,
   type SynodAccept,
   type SynodMessage,
   type SynodPrepare,
@@ -396,7 +396,7 @@ export class SynodNode {
   }
 
   #receive(message: SynodMessage): void {
-    checkMessage(message, messageFields, 'synodMessageCodec');
+    checkMessage(message);
     invariant(
       message.to === this.id,
       `a message passed to ${this.id} must be addressed to it, not to ${message.to}`,

@@ -105,23 +105,11 @@ export function readItem(tag: number, body: Uint8Array): ExchangeItem | undefine
 }
 
 function readBody(tag: number, id: number, reader: ByteReader): ExchangeItem {
-  switch (tag) {
-    case itemTag.call: {
-      const method = readName(reader);
-      const remainingMs = reader.varint();
-      return { type: 'call', id, method, remainingMs, payload: rest(reader) };
-    }
-    case itemTag.reply:
-      return { type: 'reply', id, payload: rest(reader) };
-    case itemTag.failure:
-      return { type: 'failure', id, failure: readFailure(reader) };
-    default:
-      return { type: 'cancel', id };
-  }
-}
-
-function rest(reader: ByteReader): Uint8Array {
-  return reader.raw(reader.remaining);
+  if (tag === itemTag.reply) return { type: 'reply', id, payload: reader.raw(reader.remaining) };
+  if (tag === itemTag.failure) return { type: 'failure', id, failure: readFailure(reader) };
+  if (tag === itemTag.cancel) return { type: 'cancel', id };
+  const [method, remainingMs] = [readName(reader), reader.varint()];
+  return { type: 'call', id, method, remainingMs, payload: reader.raw(reader.remaining) };
 }
 
 function readName(reader: ByteReader): string {

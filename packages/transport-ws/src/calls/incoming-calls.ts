@@ -91,7 +91,7 @@ export class IncomingCalls {
         failure: error instanceof ExchangeError ? { ...failure, effect: 'unknown' } : failure,
       };
     }
-    call.release();
+    call.stopTimer();
     if (!call.aborted) await this.#answer(id, answer);
     this.#open.delete(id);
     this.#openBytes -= call.payload.length;
@@ -127,7 +127,7 @@ class ServedCall implements IncomingCall {
   /** Why the caller has stopped waiting; `undefined` while it still waits. */
   #failure: Failure | undefined;
   #controller: AbortController | undefined;
-  readonly #stopTimer: () => void;
+  readonly stopTimer: () => void;
   readonly #guard: CallbackGuard;
   readonly #onAborted: () => void;
 
@@ -144,7 +144,7 @@ class ServedCall implements IncomingCall {
     this.#guard = callbacks.guard;
     const timeoutMs = timerDelayMs(remainingMs);
     this.deadline = clock.now() + timeoutMs;
-    this.#stopTimer = clock.after(timeoutMs, () =>
+    this.stopTimer = clock.after(timeoutMs, () =>
       this.abort(indefiniteFailure('DEADLINE_EXCEEDED', 'the deadline of the call has passed')),
     );
   }
@@ -165,13 +165,9 @@ class ServedCall implements IncomingCall {
   abort(failure: Failure): void {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
-    this.release();
+    this.stopTimer();
     this.#controller?.abort(this.#reason(failure));
     this.#onAborted();
-  }
-
-  release(): void {
-    this.#stopTimer();
   }
 
   #reason(failure: Failure): ExchangeError {

@@ -44,7 +44,10 @@ export class Outbox {
     snapshot: [],
   };
   readonly #itemHead = new ByteWriter(256);
-  readonly #onAccepted = (): void => this.#afterAccepted();
+  /** Called when the operating system has accepted a frame, or when the socket failed and is being closed. */
+  readonly #onAccepted = (): void => {
+    if (this.#waitsForRoom && !this.#closed) this.pump();
+  };
   readonly #onTurnEnd = (): void => {
     this.#flushes = false;
     if (!this.#closed) this.pump();
@@ -193,7 +196,7 @@ export class Outbox {
     this.#socket.send(batch.frame, (error) => {
       // Node.js reports no error for the write that was in progress when the socket was destroyed.
       if (error || this.tcp?.destroyed) this.#counters.payloadsLost += payloads;
-      this.#afterAccepted();
+      this.#onAccepted();
     });
   }
 
@@ -207,10 +210,5 @@ export class Outbox {
 
   #isOpen(lane: OutboxLane): boolean {
     return !this.#closed && (lane === 'calls' || this.#acceptsPayloads);
-  }
-
-  /** Called when the operating system has accepted a frame, or when the socket failed and is being closed. */
-  #afterAccepted(): void {
-    if (this.#waitsForRoom && !this.#closed) this.pump();
   }
 }
