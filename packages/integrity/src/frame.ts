@@ -192,8 +192,8 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
  * range.
  */
 export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameExpectation): OpenedFrame {
-  if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   checkExpectation(expectation);
+  if (!(bytes instanceof Uint8Array)) parseBytes(bytes, 'bytes');
   parseInteger(offset, 'offset', 0);
   const needed = neededBytes(bytes, offset, bytes.length, expectation);
   if (typeof needed === 'string') return damaged[needed];

@@ -79,8 +79,9 @@ export class ByteWriter {
    */
   varint(value: number): void {
     // Most values fit into one byte. This path is short enough for V8 to inline.
-    if (typeof value === 'number' && (value & 0x7f) === value) this.u8(value);
-    else this.#longVarint(value);
+    if (typeof value !== 'number' || (value & 0x7f) !== value) return this.#longVarint(value);
+    this.#reserve(1);
+    this.#buffer[this.#length++] = value;
   }
 
   #longVarint(value: number): void {

@@ -125,18 +125,21 @@ export function checkInput(input: EngineInput<EngineMessage>): void {
  * Creates the check that a message has a sender, a receiver and the fields of its type. Whatever a codec decodes passes.
  *
  * @param codec - Name of the codec that the error recommends.
+ * @param isFrequent - Recognizes well-formed messages of the types that every command causes. They skip the table,
+ * which takes about 80 ns.
  * @returns A function that throws an `InvalidArgumentError` that names the first wrong field.
  */
 export function messageCheck<Message extends EngineMessage & { readonly type: string }>(
   codec: string,
   fields: FieldChecks<Message>,
+  isFrequent?: (message: Message) => boolean,
 ): (message: Message) => void {
   const checkFields = fieldsCheck(fields);
   return (message) => {
     try {
       parseString(parseObject(message, 'it').from, 'from');
       parseString(message.to, 'to');
-      checkFields(message);
+      if (isFrequent?.(message) !== true) checkFields(message);
     } catch (error) {
       throw new InvalidArgumentError(
         `the message is malformed: ${describeThrown(error)}. Encode and decode messages with ${codec}`,

@@ -269,38 +269,49 @@ export type MultiPaxosMessage =
 const { boolean, entries, integer, optionalInteger, snapshot } = field;
 
 /** Throws an `InvalidArgumentError` unless a received message has the fields of its type. */
-export const checkMessage = messageCheck<MultiPaxosMessage>('multiPaxosMessageCodec', {
-  probe: { ballot: integer, probe: integer, decided: integer },
-  probeAnswer: { ballot: integer, probe: integer, willing: boolean, decided: integer, last: integer },
-  nominate: { ballot: integer, transfer: boolean },
-  prepare: { ballot: integer, slot: integer, transferBallot: integer },
-  promise: {
-    ballot: integer,
-    slot: integer,
-    first: integer,
-    decided: integer,
-    votes: checkVotes,
-    next: optionalInteger,
+export const checkMessage = messageCheck<MultiPaxosMessage>(
+  'multiPaxosMessageCodec',
+  {
+    probe: { ballot: integer, probe: integer, decided: integer },
+    probeAnswer: { ballot: integer, probe: integer, willing: boolean, decided: integer, last: integer },
+    nominate: { ballot: integer, transfer: boolean },
+    prepare: { ballot: integer, slot: integer, transferBallot: integer },
+    promise: {
+      ballot: integer,
+      slot: integer,
+      first: integer,
+      decided: integer,
+      votes: checkVotes,
+      next: optionalInteger,
+    },
+    nack: { ballot: integer, refused: integer },
+    accept: { ballot: integer, entries, decided: integer },
+    accepted: { ballot: integer, decided: integer, ranges: checkRanges },
+    heartbeat: { ballot: integer, decided: integer, held: integer, round: integer },
+    heartbeatAnswer: {
+      ballot: integer,
+      decided: integer,
+      accepted: integer,
+      received: integer,
+      round: integer,
+    },
+    installSnapshot: { ballot: integer, meta: snapshot },
+    learn: { ballot: integer, slot: integer },
+    learned: { ballot: integer, entries, decided: integer },
+    readRequest: { ballot: integer, startNumber: integer, request: integer },
+    readAnswer: { ballot: integer, startNumber: integer, request: integer, index: optionalInteger },
+    votesRequest: { ballot: integer, startNumber: integer, request: integer },
+    votesAnswer: { ballot: integer, startNumber: integer, request: integer, last: integer },
   },
-  nack: { ballot: integer, refused: integer },
-  accept: { ballot: integer, entries, decided: integer },
-  accepted: { ballot: integer, decided: integer, ranges: checkRanges },
-  heartbeat: { ballot: integer, decided: integer, held: integer, round: integer },
-  heartbeatAnswer: {
-    ballot: integer,
-    decided: integer,
-    accepted: integer,
-    received: integer,
-    round: integer,
-  },
-  installSnapshot: { ballot: integer, meta: snapshot },
-  learn: { ballot: integer, slot: integer },
-  learned: { ballot: integer, entries, decided: integer },
-  readRequest: { ballot: integer, startNumber: integer, request: integer },
-  readAnswer: { ballot: integer, startNumber: integer, request: integer, index: optionalInteger },
-  votesRequest: { ballot: integer, startNumber: integer, request: integer },
-  votesAnswer: { ballot: integer, startNumber: integer, request: integer, last: integer },
-});
+  isFrequent,
+);
+
+function isFrequent(message: MultiPaxosMessage): boolean {
+  if (message.type === 'accept') entries(message.entries, 'entries');
+  else if (message.type === 'accepted') checkRanges(message.ranges);
+  else return false;
+  return Number.isInteger(message.ballot) && Number.isInteger(message.decided);
+}
 
 function checkVotes(votes: readonly Vote[]): void {
   for (const vote of parseArray(votes, 'votes')) {
