@@ -20,7 +20,7 @@ const pure = [
 /** Exceptions for files and folders of pure packages, each with its reason. */
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
-  'packages/core/src/memory/': ['Promise'],
+  'packages/core/src/memory/': ['async', 'await', 'Promise'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
   'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
   // Draws the seed for callers that pass none.
