@@ -1,4 +1,5 @@
 import { createServer } from 'node:http';
+import { setTimeout } from 'node:timers/promises';
 import { machine, open } from 'synod';
 
 const { ID, DATA, PORT, PEERS, PEER_TOKEN, OPS_TOKEN } = process.env;
@@ -14,14 +15,25 @@ const node = await open({
 });
 const operate = await node.requestHandler({ token: OPS_TOKEN });
 
-const server = createServer((request, response) =>
+const pending = new Set();
+let isStopping = false;
+const server = createServer((request, response) => {
+  if (isStopping) response.setHeader('connection', 'close');
   // The function is called for all requests that are not for the node.
   operate(request, response, () => {
-    node.commands.add().then(
+    const answered = node.commands.add().then(
       (total) => response.end(String(total)),
       (error) => response.writeHead(503).end(error.message),
     );
-  }),
-).listen(Number(PORT), '127.0.0.1');
+    pending.add(answered);
+    void answered.then(() => pending.delete(answered));
+  });
+}).listen(Number(PORT), '127.0.0.1');
 
-process.once('SIGTERM', () => void node.close().finally(() => server.close()));
+process.once('SIGTERM', async () => {
+  isStopping = true;
+  await setTimeout(1000); // Clients close their connections, and the load balancer removes this node.
+  server.close();
+  await Promise.all(pending);
+  await node.close();
+});

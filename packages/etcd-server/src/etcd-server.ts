@@ -117,7 +117,7 @@ export class EtcdServer {
     await this.#repeat(async () => {
       await kv.barrier();
       if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
-        await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
+        await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY), { freesSpace: true });
       return true;
     });
   }

@@ -256,7 +256,9 @@ class Node implements EtcdNode {
       messageBytesMax,
     });
     const http = createServer((request, response) => {
-      if (!protocols.handleHttp(request, response) && !server.handleHttp(request, response))
+      // Only browsers send this header. Any page that the developer visits could otherwise change the data.
+      if (request.headers.origin !== undefined) response.writeHead(403).end('web pages are refused\n');
+      else if (!protocols.handleHttp(request, response) && !server.handleHttp(request, response))
         response.writeHead(404).end('404 page not found\n');
     });
     protocols.attach(http);

@@ -251,10 +251,12 @@ export class ClusterNode<Result> {
    */
   whileLeading(task: (signal: AbortSignal) => void): () => void {
     const own = (signal: AbortSignal) => task(signal);
+    this.#tasks.set(own, undefined);
     this.#restartTask(own);
     return () => {
-      this.#tasks.get(own)?.abort();
+      const run = this.#tasks.get(own);
       this.#tasks.delete(own);
+      run?.abort();
     };
   }
 
@@ -380,6 +382,8 @@ export class ClusterNode<Result> {
 
   #restartTask(task: (signal: AbortSignal) => void): void {
     this.#tasks.get(task)?.abort();
+    // A listener of this signal or of another task's may have stopped the task.
+    if (!this.#tasks.has(task)) return;
     const run =
       this.leader === this.id && this.replica.divergence === undefined ? new AbortController() : undefined;
     this.#tasks.set(task, run);

@@ -182,3 +182,18 @@ async function untilLeader(cluster: { readonly leader: string | undefined }): Pr
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
+
+it.each([true, false])('calls during close() complete or have no effect (leader: %s)', async (isLeader) => {
+  await using cluster = await openCluster(
+    machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } }),
+  );
+  const node = cluster.nodes.find(({ id }) => (id === cluster.leader) === isLeader);
+  let total = 0;
+  const callers = [1, 2, 3].map(async () => {
+    for (;;) total = Math.max(total, (await node?.commands.add()) ?? Number.NaN);
+  });
+  const ends = Promise.allSettled(callers);
+  await node?.close();
+  expect(await ends).toMatchObject(callers.map(() => ({ reason: { code: 'CLOSED', effect: 'none' } })));
+  expect(await cluster.nodes.find((other) => other !== node)?.read((state) => state.total)).toBe(total);
+});

@@ -60,3 +60,21 @@ it('a task that throws is reported, aborted and started again', async () => {
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, false]);
   expect(warning).toHaveBeenCalledWith(expect.stringContaining('the mail server is down'), expect.anything());
 });
+
+it('a task that is stopped by a listener of a signal never runs again', async () => {
+  await using cluster = await openCluster(fenced);
+  const node = cluster.node(cluster.leader ?? '');
+  const runs: string[] = [];
+  const stops = ['first', 'second'].map((name) =>
+    node.whileLeading(({ signal }) => {
+      runs.push(name);
+      signal.addEventListener('abort', () => stops.map((stop) => stop()));
+    }),
+  );
+  node.whileLeading(() => runs.push('other'));
+  await vi.waitUntil(() => runs.length === 3, 10_000);
+  await node.transferLeadership();
+  await node.transferLeadership(node.id);
+  await vi.waitUntil(() => runs.length > 3, 10_000);
+  expect(new Set(runs.slice(3))).toEqual(new Set(['other']));
+});

@@ -50,6 +50,19 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(await answers).toMatchObject([{ reason: { code: 'STORAGE_FULL' } }, { value: 2 }]);
   });
 
+  it('on full disks, timers fire and tasks start', async () => {
+    const { start, pass, space } = manualCluster(engine, ['n1']);
+    const node = await start('n1', locks);
+    await pass(1000);
+    await node.commands.acquire({ name: 'db', owner: 'a', ttlMs: 3000 });
+    space.isFull = true;
+    const tokens: number[] = [];
+    node.whileLeading(({ token }) => tokens.push(token));
+    await pass(4000);
+    expect(tokens).toHaveLength(1);
+    expect(await node.read(isHeld)).toBe(false);
+  });
+
   it.each([
     ['handler', 0, 2],
     ['initial state', 1, 1],

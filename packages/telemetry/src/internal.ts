@@ -30,7 +30,7 @@ export { describeEntry, LogTail } from './events/log-tail.js';
 export { lostDiskExitCode } from './explain/advice.js';
 export type { Observation } from './explain/cluster-view.js';
 export { explainer } from './explain/observe-cluster.js';
-export { ClientAccess, checkHost, checkListedHost, checkOrigin } from './http/client-access.js';
+export { ClientAccess, checkHost, checkListedHost, checkRebinding } from './http/client-access.js';
 export type { DownloadLimits } from './http/downloads.js';
 export { type BodyBudget, HttpRequest, readTimeoutMs } from './http/http-request.js';
 export {

@@ -54,6 +54,21 @@ describe('the HTTP server', () => {
     expect(response).toContain('"rest":"../%2e%2e/%FF//x"');
   });
 
+  it.each([
+    ['POST /v3/kv', 'host: 127.0.0.1\r\norigin: https://evil.example', 'ORIGIN_REFUSED'],
+    ['POST /v3/kv', 'host: 127.0.0.1\r\norigin: null', 'ORIGIN_REFUSED'],
+    ['POST /v3/kv', 'host: evil.example\r\norigin: http://evil.example', 'HOST_REFUSED'],
+    ['GET /v1/kv', 'host: evil.example', 'HOST_REFUSED'],
+    ['POST /v3/kv', 'host: localhost:1\r\norigin: http://localhost:1', '200 OK'],
+    ['POST /v3/kv', 'host: etcd.example', '200 OK'],
+    ['GET /health', 'host: etcd.example', '200 OK'],
+  ])('without a token, answers %s with %j by %s', async (target, headers, answer) => {
+    const handler = () => json({});
+    const port = await serve((['GET', 'POST'] as const).map((method) => ({ method, path: '/*', handler })));
+    const request = `${target} HTTP/1.1\r\n${headers}\r\nconnection: close\r\n\r\n`;
+    expect(await raw(port, request, 10_000)).toContain(answer);
+  });
+
   it('returns typed errors for unknown paths and wrong methods', async () => {
     const port = await serve([echo]);
     const unknown = await fetch(`http://127.0.0.1:${port}/unknown`);

@@ -8,10 +8,12 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import { isLoopback } from '@synod/node/system';
 import {
   type BodyBudget,
   ClientAccess,
   checkListedHost,
+  checkRebinding,
   closeWithConnection,
   errorDocument,
   findRoute,
@@ -52,6 +54,7 @@ export class HttpServer {
   /** Responses that stay open indefinitely, such as event streams. */
   readonly #streams = new Set<http.ServerResponse>();
   #isDraining = false;
+  #isOnlyOnLoopback = true;
   /** Resolves when the server has stopped listening and its last connection is closed. */
   #closed: Promise<unknown> | undefined;
 
@@ -149,6 +152,7 @@ export class HttpServer {
     kind: Pick<ListenAddress, 'path' | 'schemes'> = {},
   ): Promise<number> {
     const { schemes = [this.scheme] } = kind;
+    this.#isOnlyOnLoopback &&= kind.path !== undefined || isLoopback(host);
     const listener = await listenOn({ ...kind, host, port }, option, (socket) =>
       this.#accept(socket, schemes),
     );
@@ -252,8 +256,8 @@ export class HttpServer {
       const found = findRoute(this.#routes, incoming);
       request = new HttpRequest(outgoing, found, this.#budget);
       this.#access.check(request);
-      const { hosts } = this.#security;
-      if (hosts !== undefined && !('encrypted' in incoming.socket)) checkListedHost(request, hosts);
+      // With TLS, the certificate prevents DNS rebinding.
+      if (!('encrypted' in incoming.socket)) this.#checkHost(request);
       reply = await found.route.handler(request, outgoing);
       if (reply === 'streamed') this.#trackStream(outgoing);
       else if (reply !== 'delegated') sendAnswer(outgoing, reply, !this.#isDraining);
@@ -265,6 +269,12 @@ export class HttpServer {
       request?.release();
       if (reply !== 'delegated') this.#discardRest(incoming);
     }
+  }
+
+  #checkHost(request: HttpRequest): void {
+    const { hosts, tokens } = this.#security;
+    if (hosts !== undefined) checkListedHost(request, hosts);
+    else if (tokens === undefined && this.#isOnlyOnLoopback) checkRebinding(request);
   }
 
   #trackStream(outgoing: http.ServerResponse): void {

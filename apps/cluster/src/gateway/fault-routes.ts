@@ -4,7 +4,6 @@ import type { NodeId } from '@synod/core';
 import { isLoopback } from '@synod/node/system';
 import {
   checkHost,
-  checkOrigin,
   type EventFeed,
   type HttpAnswer,
   type HttpRequest,
@@ -36,7 +35,6 @@ export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void):
 
 /** If the gateway has tokens, the HTTP server has checked them already. */
 function authorize({ faults, host, security }: FaultParts, request: HttpRequest): FaultControl {
-  checkOrigin(request);
   if (faults === undefined) {
     const message =
       'fault injection is disabled: to enable it, start the cluster with `synod up --allow-faults`';

@@ -9,7 +9,6 @@ import { parseInteger } from '@synod/core/internal';
 import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import {
   checkHost,
-  checkOrigin,
   EventFeed,
   explainer,
   get,
@@ -156,10 +155,8 @@ export class Gateway {
   }
 
   #pass(request: HttpRequest, outgoing: ServerResponse): Promise<HttpReply> {
-    if (request.method !== 'GET' && request.method !== 'HEAD') {
-      checkOrigin(request);
-      if (this.#options.faults !== undefined) checkHost(request, this.#options.host);
-    }
+    if (request.method !== 'GET' && request.method !== 'HEAD' && this.#options.faults !== undefined)
+      checkHost(request, this.#options.host);
     const id = request.query.get('node');
     if (id !== null) return this.#proxy.passTo(this.#node(id), request, outgoing);
     if (!pathsOfOneNode.includes(request.path)) return this.#proxy.pass(request, outgoing);
@@ -260,7 +257,6 @@ export class Gateway {
   }
 
   async #setStrategy(request: HttpRequest): Promise<HttpAnswer> {
-    checkOrigin(request);
     const strategy = parseStrategy((await request.json('{"strategy": "maglev"}')).strategy, 'strategy');
     this.#balancer.setStrategy(strategy);
     this.#publish({ type: 'strategyChanged', strategy });

@@ -38,7 +38,7 @@ export interface ClientPortSecurity {
   readonly policy?: TlsPolicy;
   /** Accepted tokens. The other side must send one of them. */
   readonly tokens?: readonly string[] | undefined;
-  /** Host names that requests without TLS may use, as a protection against DNS rebinding. Default: any. */
+  /** Host names that requests without TLS may use, as a protection against DNS rebinding. */
   readonly hosts?: readonly string[];
 }
 

@@ -231,6 +231,6 @@ export class ClusterMembers {
 
   async #write(id: NodeId, values: { readonly [Name in Field]?: string | undefined }): Promise<void> {
     const entries = Object.entries(values).map(([field, value]) => [`member/${id}/${field}`, value] as const);
-    await this.#kv.write(() => encodeSetMetadata(entries));
+    await this.#kv.write(() => encodeSetMetadata(entries), { freesSpace: true });
   }
 }

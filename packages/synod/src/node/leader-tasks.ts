@@ -2,7 +2,7 @@
  * What the leader does besides consensus: it adds a timestamp to each request, fires timers, upgrades the machine, and
  * runs the tasks of the application.
  */
-import { type Clock, SynodError } from '@synod/core';
+import { type Clock, type StorageSpace, SynodError } from '@synod/core';
 import { describeThrown, sleep } from '@synod/core/internal';
 import type { Replica } from '@synod/replica';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
@@ -16,6 +16,7 @@ import { warn } from './node-warnings.js';
 export interface LeaderParts {
   readonly machine: Machine<unknown, unknown>;
   readonly clock: Clock;
+  readonly space?: StorageSpace | undefined;
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
   /** Whether handlers are checked for determinism. */
@@ -28,6 +29,11 @@ export interface LeaderParts {
  * cluster would restart all timers.
  */
 const tickEveryMs = 1000;
+/**
+ * Fraction of a full disk's reserve below which timers wait. Commands that delete data are accepted down to a quarter,
+ * so a timer that repeats forever cannot block them.
+ */
+const timerReserveMin = 3 / 8;
 /** Interval at which the leader checks whether all members have a newer version, in milliseconds. */
 const upgradeCheckMs = 200;
 /** Time after which a migration that failed is tried again, in milliseconds. */
@@ -79,7 +85,7 @@ export class LeaderTasks {
     const { clock } = this.#parts;
     for (let delayMs = retryMs; !leading.aborted; delayMs = Math.min(2 * delayMs, retryMsMax)) {
       const startMs = clock.now();
-      // A full disk or a migration can delay the token.
+      // A migration can delay the token.
       const token = await this.#issueToken().catch(() => undefined);
       if (leading.aborted || (token !== undefined && (await runOnce(task, token, leading)))) return;
       if (clock.now() - startMs > retryMsMax) delayMs = retryMs;
@@ -113,8 +119,10 @@ export class LeaderTasks {
     const delayMs = isRepeated ? tickEveryMs : Math.min(this.#time.until(atMs), tickEveryMs);
     const stop = this.#parts.clock.after(delayMs, () => {
       // If the machine's timer is due, this tick fires it, and the next tick is only a retry in case this one is lost.
-      this.#planTick(this.#time.stamp().uptimeMs >= atMs);
-      this.#submit({ type: 'tick' }).catch(() => undefined);
+      const isDue = this.#time.stamp().uptimeMs >= atMs;
+      this.#planTick(isDue);
+      const mayUseReserve = isDue && (this.#parts.space?.reserveLeft ?? 1) > timerReserveMin;
+      this.#submit({ type: 'tick' }, mayUseReserve).catch(() => undefined);
     });
     this.#timer = { atMs, stop };
   }
@@ -165,8 +173,9 @@ export class LeaderTasks {
     );
   }
 
-  async #submit(request: LogRequest): Promise<{ readonly result: unknown }> {
-    return await this.#replica.propose(this.prepare(encodeRequest(request)));
+  /** These requests are accepted on a full disk, because a timer, a task or a new version may be what deletes data. */
+  async #submit(request: LogRequest, freesSpace = true): Promise<{ readonly result: unknown }> {
+    return await this.#replica.propose(this.prepare(encodeRequest(request)), { freesSpace });
   }
 }
 

@@ -41,9 +41,6 @@ export interface NodeParts<State, Commands> extends Omit<LeaderParts, 'clock'> {
   readonly node: Omit<NodeOptions<unknown>, 'machine' | 'prepare'>;
 }
 
-/** Maximum time that a closing node waits for pending calls to finish, in milliseconds. */
-const drainMs = 1500;
-
 /** Implements {@link Node}. */
 export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly id: NodeId;
@@ -208,7 +205,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
       return saved;
     };
-    await node.close({ drain: () => this.#calls.idle(drainMs).then(snapshot) });
+    await node.close({ drain: () => this.#calls.drain().then(snapshot) });
     await this.stop();
   }
 
@@ -282,7 +279,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #lead({ replica, platform }: ClusterNode<unknown>, signal: AbortSignal): void {
     if (this.#isClosed) return;
-    const tasks = new LeaderTasks({ ...this.#parts, clock: platform.clock }, replica, this.#machine);
+    const { clock, storage } = platform;
+    const tasks = new LeaderTasks({ ...this.#parts, clock, space: storage.space }, replica, this.#machine);
     this.#tasks = tasks;
     signal.addEventListener('abort', () => {
       tasks.stop();

@@ -208,8 +208,8 @@ export interface Node<State, Commands> {
 
   /**
    * Transfers the leadership to another node if this one leads, waits up to 1.5 seconds for open calls, and closes the
-   * node. Calls that are still unanswered are rejected. The error's `effect` says whether such a call may still take
-   * effect.
+   * node. A call that is made meanwhile is completed, or refused with the code `CLOSED` and no effect. Calls that the
+   * cluster has not answered in time are rejected, and the error's `effect` says whether they may still take effect.
    */
   close(): Promise<void>;
 

@@ -65,6 +65,9 @@ const openAgainMs = 500;
 /** Number of checks without any answer after which the calls are sent to the same leader again. It doubles each time. */
 const silentChecksMin = 20;
 const silentChecksMax = 160;
+/** Maximum times for which a closing node still accepts calls, and then waits for them, in milliseconds. */
+const acceptingMs = 250;
+const finishingMs = 1250;
 /** Error codes for which a retry would not help. */
 const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
@@ -94,7 +97,9 @@ export class OpenCalls {
   #stopTimer: (() => void) | undefined;
   /** Called when no call is open any more. */
   #onIdle: (() => void) | undefined;
-  #ended: SynodError | undefined;
+  /** The error for new calls, once the node closes. */
+  #refusal: SynodError | undefined;
+  #hasEnded = false;
 
   constructor(parts: CallParts) {
     this.#parts = parts;
@@ -115,7 +120,7 @@ export class OpenCalls {
       input
         .then((valid) => this.#validated(number, valid))
         .catch((error: SynodError) => this.#take(number)?.reject(error));
-    if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     return new Promise((resolve, reject) => {
       this.#calls.set(number, {
         number,
@@ -193,12 +198,15 @@ export class OpenCalls {
     }
   }
 
-  /**
-   * Waits until no call is open.
-   *
-   * @param timeoutMs - Maximum time to wait.
-   */
-  idle(timeoutMs: number): Promise<void> {
+  /** Waits for the open calls. New calls are accepted only at first, so that all accepted calls have time to finish. */
+  async drain(): Promise<void> {
+    await this.#idle(acceptingMs);
+    this.#refusal ??= new ClosedError(`node ${this.#parts.id}`);
+    await this.#idle(finishingMs);
+  }
+
+  /** Waits until no call is open, or for the given time. */
+  #idle(timeoutMs: number): Promise<void> {
     if (this.#calls.size === 0) return Promise.resolve();
     return new Promise((resolve) => {
       const stop = this.#parts.clock.after(timeoutMs, resolve);
@@ -211,7 +219,8 @@ export class OpenCalls {
 
   /** Ends all calls, because the node is closed or has failed. */
   end(error: SynodError): void {
-    this.#ended ??= error;
+    if (!this.#hasEnded) this.#refusal = error;
+    this.#hasEnded = true;
     this.#stopTimer?.();
     for (const [number, { attempts }] of [...this.#calls]) {
       if (attempts > 0) this.#endUnknown(number, error);
@@ -318,7 +327,7 @@ export class OpenCalls {
   }
 
   #startTimer(): void {
-    if (this.#ended !== undefined) return;
+    if (this.#hasEnded) return;
     this.#stopTimer ??= this.#parts.clock.after(checkMs, () => {
       this.#stopTimer = undefined;
       this.#check();

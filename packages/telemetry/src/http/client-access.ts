@@ -13,7 +13,7 @@ const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health']);
 export class ClientAccess {
   readonly #digests: readonly Buffer[];
 
-  /** @param tokens - Accepted tokens. With none, every request is accepted. */
+  /** @param tokens - Accepted tokens. With none, no token is needed. */
   constructor(tokens: readonly string[] = []) {
     this.#digests = tokens.map(digest);
   }
@@ -26,7 +26,7 @@ export class ClientAccess {
    * because a browser that knows it also adds it to requests that other pages send.
    */
   check(request: HttpRequest): void {
-    if (this.#digests.length === 0 || openPaths.has(request.path)) return;
+    if (openPaths.has(request.path)) return;
     this.checkToken(request.header('authorization'));
     if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
   }
@@ -72,7 +72,7 @@ function unauthorized(what: string): RestError {
   return new RestError({ code: 'UNAUTHORIZED', message });
 }
 
-// Protects a local gateway from requests sent by web pages of other origins. A page can make a visitor's browser send
+// Protects a local node or gateway from requests sent by web pages of other origins. A page can make a visitor's browser send
 // requests to 127.0.0.1. Such requests are detected by their `Origin` header. With DNS rebinding, the page's own host
 // name resolves to this machine; those requests are detected by their `Host` header.
 
@@ -81,28 +81,43 @@ function unauthorized(what: string): RestError {
  *
  * @throws {@link RestError} `ORIGIN_REFUSED`.
  */
-export function checkOrigin(request: HttpRequest): void {
+function checkOrigin(request: HttpRequest): void {
   const origin = request.header('origin');
   if (origin === undefined) return;
   const host = request.header('host') ?? '';
   if (origin === `http://${host}` || origin === `https://${host}`) return;
   throw new RestError({
     code: 'ORIGIN_REFUSED',
-    message: `writes from the origin ${origin.slice(0, 100)} are refused: only pages served by this gateway may write`,
+    message: `writes from the origin ${origin.slice(0, 100)} are refused: only pages served by this server may write`,
   });
 }
 
 /**
- * Refuses a request whose `Host` header is not a name of this gateway.
+ * Protects a server on loopback that needs no credentials from DNS rebinding. Only requests that a page could use are
+ * checked, so that etcd clients and monitoring may use any name: a browser sends `Origin` with all methods except GET
+ * and HEAD, and with these methods only the REST API reveals data.
+ *
+ * @throws {@link RestError} `HOST_REFUSED`.
+ */
+export function checkRebinding(request: HttpRequest): void {
+  const { method, path } = request;
+  const readsData =
+    (method === 'GET' || method === 'HEAD') && path.startsWith('/v1/') && !openPaths.has(path);
+  if (readsData || request.header('origin') !== undefined) checkHost(request, 'localhost');
+}
+
+/**
+ * Refuses a request whose `Host` header is a name that the owner of a web page could control.
  *
  * @throws {@link RestError} `HOST_REFUSED`.
  */
 export function checkHost(request: HttpRequest, boundHost: string): void {
   const host = hostNameOf(request);
-  if (isAddress(host) || host === 'localhost' || host === boundHost.toLowerCase()) return;
+  // Names without a dot, such as `localhost`, are not resolved by the public DNS.
+  if (isAddress(host) || !host.includes('.') || host === boundHost.toLowerCase()) return;
   throw new RestError({
     code: 'HOST_REFUSED',
-    message: `while fault injection is enabled, this gateway accepts writes only with the host name localhost, ${boundHost} or an IP address: use one of these`,
+    message: `the host name ${host.slice(0, 100)} is refused, because a web page could use it for DNS rebinding: use ${boundHost} or an IP address`,
   });
 }
 
