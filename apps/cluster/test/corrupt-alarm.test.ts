@@ -6,6 +6,7 @@ import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testi
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readEtcdFlags } from '../src/config/etcd-flags.js';
 import { readEtcdOptions } from '../src/config/etcd-options.js';
+import { startGateway } from '../src/gateway/gateway.js';
 import { startNode } from '../src/node/node-host.js';
 
 const key = btoa('key');
@@ -57,6 +58,19 @@ test.each(engines)(
     authorization = String((await call('auth/authenticate', root)).token);
     for (const route of ['kv/range', 'kv/put', 'lease/grant', 'election/leader'])
       expect(await call(route, { key }), route).toMatchObject({ message: 'etcdserver: corrupt cluster' });
+    const rest = (path: string, method = 'GET') =>
+      fetch(`${member?.url}/v1/${path}`, { method, headers: { authorization } });
+    for (const response of [await rest('health'), await rest('backup'), await rest('sessions', 'POST')])
+      expect([response.status, await response.text()]).toEqual([503, expect.stringContaining('CORRUPT')]);
+
+    const nodes = [{ id: member?.name ?? '', url: member?.url ?? '' }];
+    const gateway = await startGateway({ nodes, host: '127.0.0.1', port: 0, strategy: 'round-robin' });
+    onTestFinished(() => gateway.close());
+    await waitFor('the first poll', () => gateway.directory.nodes().some(({ reachable }) => reachable));
+    const explained = await fetch(`${gateway.url}/v1/explain`, { headers: { authorization } });
+    expect(await explained.text()).toContain('ALARM_CORRUPT');
+    expect((await fetch(`${gateway.url}/v1/explain`)).status).toBe(401);
+    expect((await fetch(`${gateway.url}/v1/balancer`, { method: 'POST', body: '{}' })).status).toBe(401);
 
     await waitFor('the removal', async () => (await call('cluster/member/remove', { ID })).members);
     await call('maintenance/alarm', { action: 'DEACTIVATE', ...alarms[0] });
@@ -84,7 +98,7 @@ async function startMembers(engine: string) {
     const node = await startNode(options);
     onTestFinished(() => node.close());
     await node.etcd.publish(`m${n}`, [node.clientUrl]);
-    return { ID: String(numericIdOf(options.id)), url: node.clientUrl };
+    return { ID: String(numericIdOf(options.id)), name: `m${n}`, url: node.clientUrl };
   };
   return await Promise.all(numbers.map(start));
 }

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, createServer as createListener, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EngineKind, NodeId } from '@synod/core';
-import { parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
+import type { EngineKind, Membership, NodeId } from '@synod/core';
+import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
 import { type ClusterNode, memoryPlatform, openNode, timingDefaults } from '@synod/node';
@@ -31,9 +31,9 @@ export interface StartEtcdOptions {
 export interface Etcd {
   /** Client URL of the first node, such as `http://127.0.0.1:40123`, for gRPC and JSON. */
   readonly endpoint: string;
-  /** Client URLs of all nodes. */
+  /** Client URLs of all nodes, except those that were removed from the cluster. */
   readonly endpoints: string[];
-  /** The nodes, in the order of `endpoints`. */
+  /** The nodes, in the order of their first start. Removed nodes keep their position. */
   readonly nodes: readonly EtcdNode[];
   /**
    * Returns the leader, waiting for an election if necessary. Rejects if no running node knows a leader within 10
@@ -45,9 +45,10 @@ export interface Etcd {
    * not started yet, the node becomes that member. Otherwise it is added as a voter. To remove, update or promote a
    * member, use the client's API.
    *
+   * @param name - As in etcd, a member gets its name when it starts, because `MemberAdd` has none. Default: `n` and a number.
    * @throws RpcError when the cluster refuses the addition, for example because a voter is stopped.
    */
-  addNode(): Promise<EtcdNode>;
+  addNode(name?: string): Promise<EtcdNode>;
   /** Stops all nodes and discards the data. */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
@@ -56,7 +57,7 @@ export interface Etcd {
 
 /** One node of an {@link Etcd}. */
 export interface EtcdNode {
-  /** `n1`, `n2` and so on. */
+  /** `n1`, `n2` and so on, or the name given to {@link Etcd.addNode}. */
   readonly name: string;
   /** Client URL. It stays the same after a restart. */
   readonly endpoint: string;
@@ -114,6 +115,8 @@ class Cluster implements Etcd {
     laneBytesMax: Number.POSITIVE_INFINITY,
   });
   isClosed = false;
+  /** The newest membership that any node has seen. */
+  newest: { readonly index: number; readonly membership: Membership } | undefined;
   readonly #port: number;
 
   constructor(length: number, port: number, engine: EngineKind, settings: EtcdSettings) {
@@ -133,7 +136,10 @@ class Cluster implements Etcd {
   }
 
   get endpoints(): string[] {
-    return this.nodes.map(({ endpoint }) => endpoint);
+    const members = this.newest?.membership.members ?? this.founders;
+    return this.nodes
+      .filter((node) => members.some(({ id }) => id === node.id))
+      .map(({ endpoint }) => endpoint);
   }
 
   async open(): Promise<void> {
@@ -151,12 +157,13 @@ class Cluster implements Etcd {
     throw new NotReadyError(`no leader was elected in ${leaderTimeoutMs} ms: start a majority of the nodes`);
   }
 
-  async addNode(): Promise<EtcdNode> {
+  async addNode(name?: string): Promise<EtcdNode> {
+    if (name !== undefined) parseString(name, 'name');
     const members = (await this.leader()).running?.server.members;
     if (members === undefined) throw new ClosedError('the leader');
     const waiting = members.list().find(({ ID }) => !this.nodes.some(({ id }) => id === nodeIdOf(ID)));
     const memberId = waiting?.ID ?? (await members.add([peerUrlOf(this.nodes.length)], false));
-    const node = this.#createNode(nodeIdOf(memberId), this.nodes.length);
+    const node = this.#createNode(nodeIdOf(memberId), this.nodes.length, name);
     this.nodes.push(node);
     await node.start();
     await node.publish();
@@ -172,8 +179,8 @@ class Cluster implements Etcd {
     return this.close();
   }
 
-  #createNode(id: NodeId, position: number): Node {
-    return new Node(this, id, `n${position + 1}`, this.#port === 0 ? 0 : this.#port + position);
+  #createNode(id: NodeId, position: number, name = `n${position + 1}`): Node {
+    return new Node(this, id, name, this.#port === 0 ? 0 : this.#port + position);
   }
 }
 
@@ -248,6 +255,10 @@ class Node implements EtcdNode {
       founders: founders.map(({ id }) => id),
       timing: { tickMs: Math.ceil(settings.electionTimeoutMs / timingDefaults.electionTicks) },
       limits: { commandBytesMax },
+      onEvent: ({ event }) => {
+        if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
+          this.#cluster.newest = event;
+      },
     });
     const server = new EtcdServer({ node, machine, settings, initialMembers: founders });
     const protocols = new ClientProtocols({

@@ -41,16 +41,26 @@ describe('startEtcd', () => {
     await etcd.addNode();
     const added = await call('cluster/member/add', { peerURLs: ['http://new:2380'], isLearner: true });
     const { ID } = added.member as { ID: string };
-    const third = jsonClient(await etcd.addNode());
+    const third = jsonClient(await etcd.addNode('third'));
     expect(await third('kv/range', { key })).toMatchObject({
       header: { member_id: ID },
       kvs: [{ value: name }],
     });
     expect(await call('cluster/member/promote', { ID })).not.toHaveProperty('message');
     const { members } = await third('cluster/member/remove', { ID: '1' });
-    expect((members as { name: string }[]).map((member) => member.name).sort()).toEqual(['n2', 'n3']);
+    expect((members as { name: string }[]).map((member) => member.name).sort()).toEqual(['n2', 'third']);
+    expect(etcd.endpoints).toEqual(etcd.nodes.slice(1).map(({ endpoint }) => endpoint));
     await etcd.nodes[0]?.stop();
     expect(await third('kv/put', { key })).toHaveProperty('header.revision', '3');
+  });
+
+  test('refuses web pages', async () => {
+    const init = {
+      method: 'POST',
+      headers: { origin: 'https://evil.example' },
+      body: JSON.stringify({ key }),
+    };
+    expect((await fetch(`${(await started({})).endpoint}/v3/kv/put`, init)).status).toBe(403);
   });
 
   test('a follower accepts a request as large as the settings allow', async () => {

@@ -220,6 +220,20 @@ describe('the lock of a directory', () => {
     await (await lockDirectory(directory, owner.hasKernelLock ? 1e9 : 100)).release();
   });
 
+  it.runIf(process.platform === 'linux')(
+    'of a container without flock is respected although it is not renewed (needs Linux)',
+    async () => {
+      vi.stubEnv('PATH', directory);
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const lock = await lockDirectory(directory);
+      const owner = JSON.parse(await readFile(join(directory, 'lock'), 'utf8'));
+      await writeFile(join(directory, 'lock'), JSON.stringify({ ...owner, namespace: 'other' }));
+      await expect(lockDirectory(directory, 0)).rejects.toBeInstanceOf(StorageLockedError);
+      await lock.release();
+      await (await lockDirectory(directory, 0)).release();
+    },
+  );
+
   it('of another machine is respected while it is renewed, and taken over afterwards', async () => {
     const path = join(directory, 'lock');
     await writeFile(path, JSON.stringify({ pid: 1, host: hostname(), started: '', kernel: 'other' }));

@@ -1,5 +1,5 @@
 /** Backups of nodes on the real disk. */
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -34,6 +34,20 @@ async function openRestored(name: string, engine?: 'paxos') {
   const restored = await restore({ file: at('backup'), directory: at(name), ids: ['a'], engine });
   return await open({ machine: notes, id: 'a', directory: at(name, 'a'), ...restored });
 }
+
+it('restores into an existing directory without replacing it, because it may be a volume', async () => {
+  await using old = await open({ machine: notes, id: 'n1', directory: at('old') });
+  await old.commands.add('kept');
+  await old.backup(at('backup'));
+  await mkdir(at('volume', 'lost+found'), { recursive: true });
+  const { ino } = await stat(at('volume'));
+  const restored = await restore({ file: at('backup'), directory: at('volume'), ids: ['a'] });
+  expect([(await stat(at('volume'))).ino, await readdir(at('volume'))]).toEqual([ino, ['a', 'lost+found']]);
+  const options = { machine: notes, id: 'a', directory: at('volume', 'a') };
+  await expect(open(options)).rejects.toThrow(`set cluster: '${restored.cluster}'`);
+  await using node = await open({ ...options, ...restored });
+  expect(await node.read((state) => [...state.notes])).toEqual(['kept']);
+});
 
 it('a restored cluster has the state, timers and keys, and never repeats a fencing token', async () => {
   await using old = await open({ machine: notes, id: 'n1', directory: at('old') });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineKind } from '@synod/core';
 import { reservePorts } from '@synod/testing/processes';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { type ClusterMember, machine, type Node, open } from '../src/index.js';
 import { openCluster } from '../src/testing.js';
 
@@ -86,6 +86,24 @@ describe('changes of members', () => {
 });
 
 describe.each<EngineKind>(['raft', 'paxos'])('a node on the network with %s', (engine) => {
+  it('becomes a member neither by a start that fails, nor by moving after its removal', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'synod-members-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const port = await reservePorts(3);
+    const addressOf = (at: number) => `ws://127.0.0.1:${port + at}`;
+    const optionsOf = (id: string) => ({ machine: counter, id, engine, directory: join(directory, id) });
+    await using first = await open({ ...optionsOf('n1'), address: addressOf(0) });
+    const joinFrom = (at: number) => open({ ...optionsOf('n2'), address: addressOf(at), join: addressOf(0) });
+    await expect(joinFrom(0)).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
+    expect(rolesOf(await first.members.list())).toEqual(['n1 voter']);
+    const second = await joinFrom(1);
+    await second.commands.add(1);
+    await second.close();
+    await first.members.remove('n2');
+    await expect(joinFrom(2)).rejects.toThrow('n2 was removed');
+    expect(rolesOf(await first.members.list())).toEqual(['n1 voter']);
+  });
+
   it('joins at any member, and finds all others after a restart', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'synod-members-'));
     const token = 'a token of the cluster';

@@ -348,7 +348,7 @@ export class NodeObserver {
     return {
       ...list,
       members: members.map(({ id, role, address, clientUrl: known }) => {
-        const clientUrl = this.#signals?.clientUrlOf(id) ?? known;
+        const clientUrl = this.#signals?.clientUrlOf(id) ?? known ?? this.#node?.urlsOf(id).client;
         return { id, role, ...(address && { peerUrl: address }), ...(clientUrl && { clientUrl }) };
       }),
     };

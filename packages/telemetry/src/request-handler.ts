@@ -66,7 +66,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
       if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
       else endWith(node.ended, outgoing);
     } catch (error) {
-      const refused = restErrorOf(error);
+      const refused = refusalOf(error, incoming);
       // Deferred, so that an error of the application is not turned into a rejected promise.
       if (refused.code === 'ROUTE_NOT_FOUND' && next !== undefined) return queueMicrotask(next);
       observer.traffic.refusal(refused.code);
@@ -76,6 +76,16 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
     }
   };
   return (incoming, outgoing, next) => void handle(incoming, outgoing, next);
+}
+
+/** Requests of the program `synod`, which have this header, are never meant for the application. */
+function refusalOf(error: unknown, { headers, url = '' }: IncomingMessage): RestError {
+  const refused = restErrorOf(error);
+  if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
+  if (!/\/v1\/(kv|sessions|log-level|faults)\b/.test(url)) return refused;
+  const message =
+    'this node is embedded in an application, so it has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
+  return new RestError({ code: 'UNSUPPORTED', message });
 }
 
 /** Returns the path without a final slash. */

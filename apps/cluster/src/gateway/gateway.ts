@@ -36,7 +36,7 @@ import { faultRoutes } from './fault-routes.js';
 import type { GatewayOptions } from './gateway-options.js';
 import { NodeBalancer, parseStrategy, readStrategies } from './node-balancer.js';
 import { type KnownNode, NodeDirectory } from './node-directory.js';
-import { NodeProxy } from './proxy.js';
+import { NodeProxy, withoutLocal } from './proxy.js';
 import { streamRecordings } from './recordings.js';
 
 /** Requests that change only the node that receives them, so the balancer must not choose the node. */
@@ -144,7 +144,7 @@ export class Gateway {
         streamRecordings(this.directory.nodes(), request, outgoing),
       ),
       get('/metrics', () => metricsAnswer(formatMetrics(this.#metrics()))),
-      get('/v1/explain', async () => json(await explain())),
+      get('/v1/explain', async (request) => (await this.#refusedLogin(request)) ?? json(await explain())),
       { method: 'POST', path: '/v1/balancer', handler: (request) => this.#setStrategy(request) },
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
       // Requests for keys have their own route only because traces are named after routes.
@@ -257,10 +257,30 @@ export class Gateway {
   }
 
   async #setStrategy(request: HttpRequest): Promise<HttpAnswer> {
+    const refusal = await this.#refusedLogin(request);
+    if (refusal !== undefined) return refusal;
     const strategy = parseStrategy((await request.json('{"strategy": "maglev"}')).strategy, 'strategy');
     this.#balancer.setStrategy(strategy);
     this.#publish({ type: 'strategyChanged', strategy });
     return json({ strategy });
+  }
+
+  /**
+   * Lets a node check for the role root, if etcd's authentication is enabled and the gateway has no token of its own.
+   * Returns the node's refusal, if there is one.
+   */
+  async #refusedLogin({ headers }: HttpRequest): Promise<HttpAnswer | undefined> {
+    const guarded = this.directory.nodes().filter(({ status }) => status?.needsLogin);
+    if (guarded.length === 0 || this.#options.security?.tokens !== undefined) return undefined;
+    // This route needs the role root, but no leader.
+    const check = { method: 'GET', target: '/v1/log-level', headers: withoutLocal(headers), timeoutMs: 2000 };
+    for (const { client } of guarded.filter(({ reachable }) => reachable)) {
+      const response = await client.send(check).catch(() => undefined);
+      if (response?.status === 200) return undefined;
+      if (response?.status === 401) return { ...response, headers: withoutLocal(response.headers) };
+    }
+    const message = 'no node can check the login at the moment: try again';
+    throw new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true });
   }
 
   #node(id: NodeId): KnownNode {

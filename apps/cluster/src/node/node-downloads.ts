@@ -22,6 +22,11 @@ export async function liveBackup(
   timeoutMs: number,
 ): Promise<Download> {
   const capture = () => {
+    if (machine.alarms.some(({ type }) => type === 'CORRUPT')) {
+      const message =
+        'the CORRUPT alarm is active, so a backup could contain wrong data: replace the member whose state differs, and clear the alarm';
+      throw new RestError({ code: 'CORRUPT', message });
+    }
     const { revision, keys } = machine.stats();
     return { revision, keys, content: machine.snapshot() };
   };

@@ -27,6 +27,11 @@ import { namesFile, namesNote } from './member-names.js';
 import { appliedFiles, liveBackup } from './node-downloads.js';
 import type { NodeOptions } from './node-options.js';
 
+const alarmMessages = {
+  NOSPACE: 'the alarm NOSPACE is active, so writes that add data are refused',
+  CORRUPT: 'the alarm CORRUPT is active, so all reads and writes of keys are refused',
+} as const;
+
 /** The observer of the program's node. */
 export class StoreObserver extends NodeObserver {
   readonly certificates = new CertificatesInUse((event) => this.publish(event));
@@ -99,12 +104,19 @@ export class StoreObserver extends NodeObserver {
     withClients = this.#etcd.server?.isAuthEnabled === false,
   }: StatusDetail = {}): NodeStatusDocument {
     const status = super.status({ withClients });
-    const problems = [...(status.problems ?? []), ...this.certificates.problems()];
+    const alarms = [...new Set(this.#machine.alarms.map(({ type }) => type))];
+    const problems = [
+      ...(status.problems ?? []),
+      ...alarms.map((type) => ({ code: `ALARM_${type}`, message: alarmMessages[type] })),
+      ...this.certificates.problems(),
+    ];
     const hash = withHash === true && { hash: this.#machine.hash() };
     return {
       ...status,
       ...this.#etcd.status(),
       ...(problems.length > 0 && { problems }),
+      // As with a full disk, a node stays ready under NOSPACE, because it must get the requests that delete data.
+      ...(alarms.includes('CORRUPT') && { ready: false, reason: alarmMessages.CORRUPT }),
       certificates: this.certificates.certificates(),
       addresses: { ...status.addresses, client: this.#ports?.urls[0] ?? '' },
       clients: { ...status.clients, connections: this.#ports?.server.connections ?? 0 },

@@ -81,7 +81,8 @@ export class ClusterFeed {
     if (response.type === 'problem')
       return this.#dispatch({ type: 'clusterLost', problem: response.message });
     const view = response.body;
-    const diagnosis = await read<ExplainDocument>('v1/explain');
+    const isAllowed = credentials.token !== undefined || !needsLogin(view);
+    const diagnosis = isAllowed ? await read<ExplainDocument>('v1/explain') : undefined;
     const { samples = [] } =
       (await read<{ samples: SampleDocument[] }>(`v1/cluster/samples?since=${this.#lastSampleMs}`)) ?? {};
     if (this.#stopping.signal.aborted) return;
@@ -94,8 +95,7 @@ export class ClusterFeed {
     this.#dispatch({ type: 'clusterRead', view, diagnosis, samples });
     // Dispatch events only after the first poll has returned the engine, because their descriptions depend on it.
     this.#batchTimer ??= setInterval(() => this.#dispatchEvents(), batchMs);
-    if (hasKeys(view) && (credentials.token !== undefined || !needsLogin(view)))
-      await this.#readLogIfCommitted(view);
+    if (hasKeys(view) && isAllowed) await this.#readLogIfCommitted(view);
   }
 
   async #readLogIfCommitted(view: ClusterDocument): Promise<void> {

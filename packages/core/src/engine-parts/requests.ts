@@ -53,7 +53,7 @@ export function explainPassive(state: LeaderView & ElectionTimer): string {
     return `follows ${state.leader}${absence === undefined ? '' : `, but ${absence}`}`;
   if (absence !== undefined) return absence;
   if (state.role === 'learner') return 'knows no leader, and does not campaign because it is not a voter';
-  return `knows no leader; may campaign in ${state.electionTimeout - state.electionElapsed} ticks`;
+  return 'knows no leader; starts an election unless one appears within its election timeout';
 }
 
 /** Says why this node is not a member. Returns `undefined` for a member, and while its removal may still be undone. */

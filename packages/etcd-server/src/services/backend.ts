@@ -58,10 +58,8 @@ export class Backend {
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
     const checkedQuery = () => {
       this.access.check(call, rule);
-      if (!this.kv.isCorrupt) return query();
-      const reason =
-        'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
-      throw new CommandRefusedError('CORRUPT', reason);
+      this.checkNotCorrupt();
+      return query();
     };
     return await this.pacer.run(call, checkedQuery, bytesOf);
   }
@@ -113,6 +111,12 @@ export class Backend {
         await this.raiseAlarm('NOSPACE');
       throw error;
     }
+  }
+
+  /** Throws while the alarm `CORRUPT` is active. */
+  checkNotCorrupt(): void {
+    const reason = 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
+    if (this.kv.isCorrupt) throw new CommandRefusedError('CORRUPT', reason);
   }
 
   exceedsQuota(additionalBytes: number): boolean {

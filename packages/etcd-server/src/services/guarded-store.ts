@@ -51,7 +51,9 @@ export class GuardedStore {
 
   /** Opens a session and returns its number. Needs the role `root`. */
   async openSession(caller: StoreCaller): Promise<number> {
-    return readSession(await this.#backend.write(callOf(caller), rootOnly, encodeOpenSession));
+    this.#backend.checkNotCorrupt();
+    // Deletions on a full disk may need a session too.
+    return readSession(await this.#backend.write(callOf(caller), rootOnly, encodeOpenSession, 'frees'));
   }
 
   /**

@@ -52,6 +52,7 @@ export async function joinCluster(
     cluster,
     engine,
     founders: identity?.founders,
+    wasMember: identity !== undefined && network.savedMembers !== undefined,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
     running?.ended.throwIfAborted();
@@ -132,10 +133,15 @@ export async function answerJoin(
       `${id} is not a member: add it with "synod member add" or "etcdctl member add" first`,
     );
   if (needsAdd) return known;
-  // Only a leader can confirm the join, because this list may be out of date. But the election may need the node's vote.
-  if (request.type === 'start' && member !== undefined && !reachesLeader(node))
-    return { ...known, waitsFor: 'a leader must confirm the join' };
-  const answer = await members.execute({ type: 'set', id, urls }, addMs);
+  // A node is added only once it runs, so that a start that fails leaves no learner behind.
+  if (request.type === 'start') return { ...known, waitsFor: 'a leader must confirm the join' };
+  const listed = request.wasMember === true ? await members.execute({ type: 'list' }, addMs) : undefined;
+  if (listed?.members.every((each) => each.id !== id))
+    throw refused(
+      'NODE_NOT_FOUND',
+      `${id} was removed from the cluster: add it again with "synod member add" or members.add, or join with a new id and an empty directory`,
+    );
+  const answer = await members.execute({ type: 'set', id, urls, ifIndex: listed?.index }, addMs);
   if (answer.waitsFor === undefined) return answer;
   throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
 }

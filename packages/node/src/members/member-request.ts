@@ -71,8 +71,8 @@ export type JoinRequest =
   /** Changes nothing. For a node that does not know the cluster's name or engine, or its own id, yet. */
   | { readonly type: 'describe'; readonly id?: NodeId | undefined }
   /**
-   * `join` adds the node as a learner, or changes its addresses. `start` does the same for a node that does not run yet,
-   * but a node that is already listed gets an answer with `waitsFor` at once, and must send `join` when it runs.
+   * `join` adds the node as a learner, or changes its addresses. `start` only checks a node that does not run yet.
+   * If the answer has `waitsFor`, the node must send `join` when it runs.
    * `introduce` only tells a member without a leader where the node is.
    */
   | {
@@ -84,6 +84,8 @@ export type JoinRequest =
       readonly engine: EngineKind;
       /** The founding members that the node's storage has recorded, if it was used before. */
       readonly founders?: readonly NodeId[] | undefined;
+      /** Whether the node has been a member before. If it was removed since, it is not added again. */
+      readonly wasMember?: boolean | undefined;
     };
 
 /** The fields of parsed JSON. */

@@ -5,7 +5,9 @@
  * 1. The kernel's lock (flock(2)), which works across containers and ends with the process. Node.js cannot call it, so
  *    the program `flock` locks a descriptor that it inherits. The lock stays with the descriptor after `flock` exits.
  * 2. The process table, if the owner ran in the same process namespace.
- * 3. The modification time of the file, which the owner renews every second. This works across machines.
+ * 3. The Unix socket `lock.socket`, on which an owner listens if it lacks `flock`. The kernel accepts connections even
+ *    while the owner is blocked or paused. A refusal proves nothing, because the owner may be on another machine.
+ * 4. The modification time of the file, which the owner renews every second. This works across machines.
  *
  * To take the lock, a process appends one line to the file. The line contains the length that the file had when the
  * process examined it, and is valid only if it starts there. So only one of several processes succeeds, and a crash at
@@ -13,8 +15,10 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { type FileHandle, open, readFile, readlink, rm } from 'node:fs/promises';
+import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -69,12 +73,17 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     const content = await file.readFile('latin1');
     const own = await describeProcess(content.length, kernelLock === 'taken');
     const owner = ownerOf(content);
-    if (owner !== undefined && (isRunning(owner, own) ?? (await isRenewed(path, silenceMs))))
+    // The path of a socket is limited to 107 bytes, so it is reached through the descriptor of the directory.
+    const socket = folder && `/proc/self/fd/${folder.fd}/lock.socket`;
+    const respondsOrRenews = async () => (await isListening(socket)) || (await isRenewed(path, silenceMs));
+    if (owner !== undefined && (isRunning(owner, own) ?? (await respondsOrRenews())))
       throw lockedBy(owner, directory);
     await file.write(`\n${JSON.stringify(own)}`);
     const { ino } = await file.stat();
     if (!isOwnedBy(path, ino, own)) throw lockedBy(undefined, directory);
-    return hold(path, file, folder, () => isOwnedBy(path, ino, own));
+    if (socket !== undefined) await rm(socket, { force: true });
+    const server = socket === undefined || kernelLock === 'taken' ? undefined : await listen(socket);
+    return hold(path, file, folder, server, () => isOwnedBy(path, ino, own));
   } catch (error) {
     await Promise.all([file?.close(), folder?.close()]);
     throw error;
@@ -136,6 +145,25 @@ function isRunning(owner: Owner, own: Owner): boolean | undefined {
   return started === '' || startedNow === '' || started === startedNow;
 }
 
+/** Listens if the file system supports sockets. */
+async function listen(path: string): Promise<Server> {
+  const server = createServer((connection) => connection.destroy()).on('error', () => undefined);
+  await once(server.listen({ path, exclusive: true }).unref(), 'listening').catch(() => undefined);
+  return server;
+}
+
+async function isListening(path: string | undefined): Promise<boolean> {
+  if (path === undefined) return false;
+  const connection = connect(path);
+  // EAGAIN means that the queue of a paused owner is full.
+  return await once(connection, 'connect')
+    .then(
+      () => true,
+      (error: unknown) => hasCode(error, 'EAGAIN'),
+    )
+    .finally(() => connection.destroy());
+}
+
 /** Waits until the owner renews its lock, or for `silenceMs`. No clocks of different machines are compared. */
 async function isRenewed(path: string, silenceMs: number): Promise<boolean> {
   const before = await modifiedAt(path);
@@ -182,12 +210,15 @@ function hold(
   path: string,
   file: FileHandle,
   folder: FileHandle | undefined,
+  server: Server | undefined,
   isHeld: () => boolean,
 ): DirectoryLock {
   const renew = () => file.utimes(new Date(), new Date()).catch(() => undefined);
   const timer = setInterval(() => void renew(), renewEveryMs).unref();
   const release = async () => {
     clearInterval(timer);
+    // Also deletes the socket.
+    server?.close();
     try {
       if (isHeld()) await rm(path, { force: true });
     } finally {

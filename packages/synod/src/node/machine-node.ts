@@ -8,7 +8,7 @@ import {
   type NodeOptions,
   openNode,
 } from '@synod/node';
-import { ClosedError, IncarnationLostError, NotLeaderError } from '@synod/replica';
+import { ClosedError, IdentityMismatchError, IncarnationLostError, NotLeaderError } from '@synod/replica';
 import type {
   ExplainDocument,
   HandlerOptions,
@@ -119,6 +119,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = await this.#openNode().catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
       await this.#monitoring.close();
+      if (error instanceof IdentityMismatchError && error.option === 'clusterId') throw otherCluster(error);
       throw isSynodError(error) && error.code === 'INCARNATION_LOST'
         ? lostDisk(this.id, options.join)
         : error;
@@ -351,4 +352,9 @@ function lostDisk(id: NodeId, member = 'ws://HOST:PORT'): SynodError {
     'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
     `directory, with join: '${member}', and call node.members.replace('${id}', 'NEW ID')`;
   return new SynodError({ code: 'INCARNATION_LOST', message });
+}
+
+function otherCluster({ code, recorded, given }: IdentityMismatchError): SynodError {
+  const message = `cluster is '${given}', but the directory belongs to the cluster '${recorded}': set cluster: '${recorded}', or use another directory`;
+  return new SynodError({ code, message });
 }

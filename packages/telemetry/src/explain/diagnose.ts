@@ -16,7 +16,7 @@ import {
 import { clockFaults, linkFaults } from './link-rules.js';
 import { absentMembers } from './member-rules.js';
 import { outageOf, unexplainedFault } from './progress-rules.js';
-import { nodeFaults, overloads } from './resource-rules.js';
+import { alarms, nodeFaults, overloads } from './resource-rules.js';
 
 /** Returns the diagnosis. A pure function: it reads no clock and contacts no node. */
 export function diagnose(observation: Observation): ExplainDocument {
@@ -48,6 +48,7 @@ function faultsOf(view: ClusterView): readonly Symptom[] {
   const causes = [
     ...absent,
     ...view.reports.flatMap((report) => nodeFaults(report, view)).filter(isNew),
+    ...alarms(view),
     ...linkFaults(view, new Set(absent.flatMap(({ nodes }) => nodes))),
     ...clockFaults(view),
     ...overloads(view),

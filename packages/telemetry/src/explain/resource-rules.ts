@@ -50,6 +50,29 @@ export function overloads({ ports, reports }: ClusterView): readonly Symptom[] {
   });
 }
 
+const alarmRemedies = {
+  ALARM_CORRUPT: 'Replace the member that "etcdctl alarm list" names, and run: etcdctl alarm disarm',
+  ALARM_NOSPACE: 'Delete keys and compact, or raise the quota. Then run: etcdctl alarm disarm',
+} as const;
+
+/** Returns one finding for each active alarm of etcd. Alarms are replicated, so all nodes report the same. */
+export function alarms({ reports }: ClusterView): readonly Symptom[] {
+  const problems = reports.flatMap(({ id, problems = [] }) => problems.map((each) => ({ id, ...each })));
+  return Object.entries(alarmRemedies).flatMap(([code, next]) => {
+    const found = problems.find((each) => each.code === code);
+    if (found === undefined) return [];
+    return {
+      code,
+      severity: 'critical',
+      nodes: [],
+      cause: `On all nodes, ${found.message}.`,
+      effect: 'Requests fail until the alarm is cleared.',
+      evidence: [{ node: found.id, fact: `its status lists ${code}` }],
+      next,
+    };
+  });
+}
+
 function diverged(
   { id, replica, engine, addresses, signals }: Report,
   view: ClusterView,
@@ -113,7 +136,7 @@ function diskFilling({ id, signals }: Report): Symptom | undefined {
 /** Reports each problem that the status lists, unless another rule covers that problem. */
 function otherProblems({ id, problems = [] }: Report, view: ClusterView): readonly Symptom[] {
   return problems
-    .filter(({ code }) => code !== 'STORAGE_FULL' && code !== 'STATE_DIVERGED')
+    .filter(({ code }) => code !== 'STORAGE_FULL' && code !== 'STATE_DIVERGED' && !(code in alarmRemedies))
     .map(({ code, message }) => ({
       code,
       severity: code === 'CERTIFICATE_EXPIRED' ? 'critical' : 'warning',

@@ -52,7 +52,7 @@ const firstEntry = { index: 1, term: 1, engine: 'raft' } as const;
 /** Each node runs exactly one group, which has this number. */
 const group = 0;
 
-/** Suffix of the directory name while the directory is being created. */
+/** Suffix of the directory name while the directory is being created, or its name inside an existing directory. */
 const unfinishedSuffix = '.restoring';
 
 /**
@@ -79,8 +79,9 @@ export async function createNodeDirectories<State extends InitialState>(
 ): Promise<State & { readonly identity: CreatedCluster }> {
   const directory = path.resolve(options.directory);
   createMembership([...options.ids].sort());
-  const unfinished = directory + unfinishedSuffix;
-  await checkEmpty(directory);
+  // An existing directory may be a mounted volume, which cannot be replaced, and whose parent may be read-only.
+  const exists = await checkEmpty(directory);
+  const unfinished = exists ? path.join(directory, unfinishedSuffix) : directory + unfinishedSuffix;
   await checkAbsent(unfinished);
   const state = await load();
   const { machine, header = firstEntry } = state;
@@ -93,11 +94,8 @@ export async function createNodeDirectories<State extends InitialState>(
     for (const id of options.ids) await writeMachineKind(path.join(unfinished, id), kind);
     await addFiles?.(unfinished, identity);
     await syncDirectory(unfinished);
-    // Removes the directory only if it is empty. If files were added to it meanwhile, the rename fails and so does the
-    // restore.
-    await fs.rmdir(directory).catch(() => undefined);
-    await fs.rename(unfinished, directory);
-    await syncDirectory(path.dirname(directory));
+    await (exists ? moveUp(unfinished) : fs.rename(unfinished, directory));
+    await syncDirectory(path.dirname(unfinished));
   } catch (error) {
     await fs.rm(unfinished, { recursive: true, force: true });
     throw error;
@@ -177,10 +175,22 @@ function termFor(engine: EngineKind, header: { readonly engine: EngineKind; read
   return header.term * ordinalsPerRound + 1;
 }
 
-async function checkEmpty(directory: string): Promise<void> {
+/** Moves the contents of a directory into its parent. Files come last, because they describe the nodes' directories. */
+async function moveUp(directory: string): Promise<void> {
+  const entries = await fs.readdir(directory, { withFileTypes: true });
+  for (const { name } of entries.sort((a, b) => Number(a.isFile()) - Number(b.isFile()))) {
+    const target = path.join(directory, '..', name);
+    await checkAbsent(target);
+    await fs.rename(path.join(directory, name), target);
+  }
+  await fs.rmdir(directory);
+}
+
+/** Returns whether the directory exists. A new volume counts as empty, although it has the folder `lost+found`. */
+async function checkEmpty(directory: string): Promise<boolean> {
   const names = await fs.readdir(directory).catch((): undefined => undefined);
-  if (names === undefined) return await checkAbsent(directory);
-  if (names.length === 0) return;
+  if (names === undefined) return await checkAbsent(directory).then(() => false);
+  if (names.every((name) => name === 'lost+found' || name === unfinishedSuffix)) return true;
   throw new InvalidArgumentError(
     `${directory} is not empty: a cluster can only be created in an empty directory, so that no data is overwritten`,
   );
