@@ -270,15 +270,17 @@ export class Gateway {
    * Returns the node's refusal, if there is one.
    */
   async #refusedLogin({ headers }: HttpRequest): Promise<HttpAnswer | undefined> {
-    const guarded = this.directory.nodes().filter(({ status }) => status?.needsLogin);
-    if (guarded.length === 0 || this.#options.security?.tokens !== undefined) return undefined;
+    if (this.#options.security?.tokens !== undefined) return undefined;
+    // A node is also asked if its status says that no login is needed, because the status may be out of date.
+    const nodes = this.directory.nodes().filter(({ status }) => status?.needsLogin !== undefined);
     // This route needs the role root, but no leader.
-    const check = { method: 'GET', target: '/v1/log-level', headers: withoutLocal(headers), timeoutMs: 2000 };
-    for (const { client } of guarded.filter(({ reachable }) => reachable)) {
-      const response = await client.send(check).catch(() => undefined);
+    const check = { method: 'GET', target: '/v1/log-level', headers: withoutLocal(headers), timeoutMs: 1000 };
+    for (const { monitor } of nodes.filter(({ reachable }) => reachable)) {
+      const response = await monitor.send(check).catch(() => undefined);
       if (response?.status === 200) return undefined;
       if (response?.status === 401) return { ...response, headers: withoutLocal(response.headers) };
     }
+    if (!nodes.some(({ status }) => status?.needsLogin)) return undefined;
     const message = 'no node can check the login at the moment: try again';
     throw new RestError({ code: 'NO_HEALTHY_NODE', message, retryable: true });
   }
