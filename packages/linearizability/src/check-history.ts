@@ -1,14 +1,7 @@
 /** Entry point: checks a history against a model. */
 
 import { InvalidArgumentError } from '@synod/core';
-import {
-  describeValue,
-  invariant,
-  parseArray,
-  parseFunctions,
-  parseKnown,
-  parseObject,
-} from '@synod/core/internal';
+import { describeValue, invariant, parseArray, parseFunctions, parseKnown } from '@synod/core/internal';
 import type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
 import { checkInterval, type Operation } from './history.js';
 import type { Model } from './model.js';
@@ -97,7 +90,6 @@ export function checkHistory<State, Input, Output>(
 ): CheckResult<Input, Output> {
   parseKnown(options, 'options', ['stepsMax', 'memoryBytesMax', 'timeLimit']);
   parseFunctions(model, 'model', ['init', 'step']);
-  parseObject(options, 'options');
   for (const [position, operation] of parseArray(operations, 'operations').entries())
     checkInterval(operation, position);
   const scheduler = new PartitionScheduler(model, operations, limitsOf(options));

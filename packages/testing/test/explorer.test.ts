@@ -73,22 +73,7 @@ describe('explore', () => {
     expect(unreached).toEqual(['ten']);
   });
 
-  it('finds a path that ends before an eventually property holds', () => {
-    const eventually = (name: string, holds: (state: Clocks) => boolean) =>
-      explore({ ...clocks(3), eventually: [{ name, holds }] }).counterexample;
-    expect(eventually('three', ([left]) => left === 3)).toBeUndefined();
-    const never = eventually(
-      'three while the other is at most one',
-      ([left, right]) => left === 3 && right <= 1,
-    );
-    expect(never?.message).toContain('ends without');
-    expect(never?.actions).toHaveLength(6);
-  });
-
-  it('does not explore beyond its boundary and limits, and reports an incomplete exploration', () => {
-    expect(explore({ ...clocks(9), within: ([left]) => left < 5 }).uniqueStates).toBe(50);
-    const shallow = explore(clocks(9), { depthMax: 3 });
-    expect([shallow.uniqueStates, shallow.complete]).toEqual([10, false]);
+  it('does not explore beyond its limit, and reports an incomplete exploration', () => {
     const few = explore(clocks(9), { statesMax: 20 });
     expect([few.uniqueStates, few.complete]).toEqual([20, false]);
     expect(() => explore(clocks(9), { statesMax: 0 })).toThrow(/statesMax/);

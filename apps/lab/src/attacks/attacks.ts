@@ -38,7 +38,7 @@ export interface Attack {
   /** Description for the table. */
   readonly name: string;
   /** Whether it targets nodes that use TLS. */
-  readonly usesTls: boolean;
+  readonly usesTls?: boolean;
   /** Whether the attack must wait for the node's timeouts, so that it is slow even with few inputs. */
   readonly waitsForTimeouts?: boolean;
   /** Expected refusal reasons. The node's counter for at least one of these reasons must grow. */
@@ -58,21 +58,18 @@ const upgradeRequest = Buffer.from(
 export const attacks: readonly Attack[] = [
   {
     name: 'random bytes on the peer port',
-    usesTls: false,
     refusals: ['MALFORMED_HTTP'],
     run: ({ peer, scale }) =>
       repeat(4_000 * scale, width, (turn) => sendAndWait(peer, turn, [randomBytes(turn)])),
   },
   {
     name: 'random bytes after the WebSocket upgrade',
-    usesTls: false,
     refusals: ['MALFORMED_FRAME', 'TOO_MANY_BYTES', 'TIMED_OUT'],
     run: ({ peer, scale }) =>
       repeat(4_000 * scale, width, (turn) => sendAndWait(peer, turn, [upgradeRequest, randomBytes(turn)])),
   },
   {
     name: 'forged frames with valid checksums',
-    usesTls: false,
     refusals: ['MALFORMED', 'UNAUTHENTICATED', 'WRONG_NODE', 'UNKNOWN_NODE'],
     run: ({ peer, claim, scale }) =>
       repeat(8_000 * scale, width, (turn) => {
@@ -85,7 +82,6 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'impersonating a peer without the token',
-    usesTls: false,
     refusals: ['UNAUTHENTICATED'],
     run: ({ peer, claim, scale }) =>
       repeat(2_000 * scale, width, (turn) => {
@@ -98,7 +94,6 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'frames of 1 GiB, and messages that never end',
-    usesTls: false,
     refusals: ['MALFORMED_FRAME', 'TOO_MANY_BYTES'],
     run: ({ peer, scale }) =>
       repeat(400 * scale, 16, (turn) => {
@@ -112,21 +107,18 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'half-open connections to the peer port',
-    usesTls: false,
     waitsForTimeouts: true,
     refusals: ['CROWDED_OUT', 'RATE_LIMITED', 'RATE_LIMITED_ADDRESS'],
     run: ({ peer, scale }) => halfOpen(peer, 10_000 * scale),
   },
   {
     name: 'half-open connections to the client port',
-    usesTls: false,
     waitsForTimeouts: true,
     refusals: ['CONNECTION_CROWDED_OUT', 'REQUEST_TIMEOUT'],
     run: ({ client, scale }) => halfOpen(client, 10_000 * scale),
   },
   {
     name: 'slow headers on both ports, one byte at a time',
-    usesTls: false,
     waitsForTimeouts: true,
     refusals: ['TIMED_OUT', 'CROWDED_OUT', 'REQUEST_TIMEOUT'],
     run: async ({ peer, client, scale }) => {
@@ -137,7 +129,6 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'requests without the token',
-    usesTls: false,
     refusals: ['UNAUTHORIZED'],
     run: ({ client, scale }) =>
       repeat(5_000 * scale, width, async (turn) => {
@@ -151,7 +142,6 @@ export const attacks: readonly Attack[] = [
   },
   {
     name: 'random bytes on the client port',
-    usesTls: false,
     refusals: ['MALFORMED_REQUEST'],
     run: ({ client, scale }) =>
       repeat(4_000 * scale, width, (turn) => sendAndWait(client, turn, [randomBytes(turn)])),

@@ -5,7 +5,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { residentBytes } from '@synod/testing/processes';
+import { residentBytes, waitFor } from '@synod/testing/processes';
 import { Command, InvalidArgumentError } from 'commander';
 import { AttackedCluster, type AttackedNodeStatus } from './attacked-cluster.js';
 import { type Attack, attacks, type Target } from './attacks.js';
@@ -19,20 +19,8 @@ interface Flags {
 
 /** Result of an attack. */
 interface Outcome {
-  readonly attack: string;
-  readonly inputs: number;
-  readonly seconds: number;
-  /** Maximum growth of the attacked process' memory during the attack, in MiB. */
-  readonly growthMiB: number;
-  /** Acknowledged and failed writes of a legitimate client during the attack. */
-  readonly acknowledged: number;
-  readonly failed: number;
-  /** Longest time that the legitimate client waited for an acknowledgement, in milliseconds. */
-  readonly longestMs: number;
-  /** Whether the leader, the term and all processes stayed the same. */
-  readonly undisturbed: boolean;
-  /** Connections and requests that the node refused during the attack, by reason. */
-  readonly refused: Readonly<Record<string, number>>;
+  /** Its row in the table. */
+  readonly row: string;
   /** Unexpected results. */
   readonly problems: readonly string[];
 }
@@ -64,7 +52,7 @@ async function run({ scale, only = '', brief = false, out }: Flags): Promise<rea
   const outcomes: Outcome[] = [];
   for (const usesTls of [false, true]) {
     const chosen = attacks
-      .filter((attack) => attack.usesTls === usesTls && attack.name.includes(only))
+      .filter((attack) => (attack.usesTls ?? false) === usesTls && attack.name.includes(only))
       .filter(({ waitsForTimeouts = false }) => !brief || !waitsForTimeouts);
     if (chosen.length === 0) continue;
     const cluster = await AttackedCluster.start(usesTls);
@@ -73,32 +61,16 @@ async function run({ scale, only = '', brief = false, out }: Flags): Promise<rea
         const outcome = await tryAttack(attack, cluster, scale);
         outcomes.push(outcome);
         for (const problem of outcome.problems) process.stderr.write(`${attack.name}: ${problem}\n`);
-        process.stderr.write(`${rowOf(outcome)}\n`);
+        process.stderr.write(`${outcome.row}\n`);
       }
     } finally {
       await cluster.stop();
     }
   }
-  const table = `${[...heading, ...outcomes.map(rowOf)].join('\n')}\n`;
+  const table = `${[...heading, ...outcomes.map(({ row }) => row)].join('\n')}\n`;
   process.stdout.write(table);
   if (out !== undefined) await writeFile(out, `${measurementNote(scale)}\n\n${table}`);
   return outcomes;
-}
-
-function rowOf(outcome: Outcome): string {
-  const { attack, inputs, seconds, growthMiB, acknowledged, failed, longestMs, undisturbed } = outcome;
-  const refused = Object.entries(outcome.refused).map(([reason, count]) => `${count} \`${reason}\``);
-  const cells = [
-    attack,
-    inputs,
-    seconds.toFixed(1),
-    growthMiB,
-    acknowledged,
-    failed,
-    longestMs,
-    undisturbed ? 'yes' : 'no',
-  ];
-  return `| ${[...cells, refused.join(', ')].join(' | ')} |`;
 }
 
 function measurementNote(scale: number): string {
@@ -120,8 +92,9 @@ async function tryAttack(attack: Attack, cluster: AttackedCluster, scale: number
   const attacked =
     [...before].reverse().find(({ engine }) => engine?.role !== 'leader') ?? fail('no follower');
   const other = before.find(({ id }) => id < attacked.id) ?? before.find(({ id }) => id !== attacked.id);
-  const memory = new MemoryWatch(attacked.pid);
-  const client = new SteadyClient(cluster);
+  const ended = new AbortController();
+  const memory = memoryGrowthMiB(attacked.pid, ended.signal);
+  const client = writeSteadily(cluster, ended.signal);
   const startedMs = performance.now();
   const inputs = await attack.run({
     peer: targetOf(attacked.addresses.peer),
@@ -130,8 +103,8 @@ async function tryAttack(attack: Attack, cluster: AttackedCluster, scale: number
     scale,
   });
   const seconds = (performance.now() - startedMs) / 1_000;
-  const clientResult = await client.stop();
-  const growthMiB = memory.stop();
+  ended.abort();
+  const [{ acknowledged, failed, longestMs }, growthMiB] = await Promise.all([client, memory]);
   const after = await quiet(cluster);
   const refused = difference(
     refusalsOf(attacked),
@@ -143,78 +116,46 @@ async function tryAttack(attack: Attack, cluster: AttackedCluster, scale: number
       ? []
       : [`leader, term or processes changed: ${leadership(before)} to ${leadership(after)}`]),
     ...(growthMiB > growthMaxMiB ? [`the memory of the process grew by ${growthMiB} MiB`] : []),
-    ...(clientResult.failed > 0 ? [`${clientResult.failed} writes of the legitimate client failed`] : []),
-    ...(clientResult.acknowledged === 0 ? ['no write of the legitimate client was acknowledged'] : []),
+    ...(failed > 0 ? [`${failed} writes of the legitimate client failed`] : []),
+    ...(acknowledged === 0 ? ['no write of the legitimate client was acknowledged'] : []),
     ...(attack.refusals.some((reason) => (refused[reason] ?? 0) > 0)
       ? []
       : [`no input was refused for any of the expected reasons: ${attack.refusals.join(', ')}`]),
   ];
-  return { attack: attack.name, inputs, seconds, growthMiB, ...clientResult, undisturbed, refused, problems };
+  const refusals = Object.entries(refused).map(([reason, count]) => `${count} \`${reason}\``);
+  const measured = [inputs, seconds.toFixed(1), growthMiB, acknowledged, failed, Math.round(longestMs)];
+  const cells = [attack.name, ...measured, undisturbed ? 'yes' : 'no', refusals.join(', ')];
+  return { row: `| ${cells.join(' | ')} |`, problems };
 }
 
-/** A legitimate client that writes a key repeatedly. */
-class SteadyClient {
-  readonly #cluster: AttackedCluster;
-  readonly #running: Promise<void>;
-  #stopped = false;
-  #acknowledged = 0;
-  #failed = 0;
-  #longestMs = 0;
-
-  constructor(cluster: AttackedCluster) {
-    this.#cluster = cluster;
-    this.#running = this.#run();
-  }
-
-  async stop(): Promise<{ acknowledged: number; failed: number; longestMs: number }> {
-    this.#stopped = true;
-    await this.#running;
-    return { acknowledged: this.#acknowledged, failed: this.#failed, longestMs: Math.round(this.#longestMs) };
-  }
-
-  async #run(): Promise<void> {
-    do {
-      const startedMs = performance.now();
-      if (await this.#cluster.write(`${this.#acknowledged}`)) this.#acknowledged++;
-      else this.#failed++;
-      this.#longestMs = Math.max(this.#longestMs, performance.now() - startedMs);
-      await sleep(10);
-    } while (!this.#stopped);
-  }
+/** Writes a key repeatedly, as a legitimate client. Returns the counts of writes and the duration of the slowest. */
+async function writeSteadily(cluster: AttackedCluster, until: AbortSignal) {
+  const result = { acknowledged: 0, failed: 0, longestMs: 0 };
+  do {
+    const startedMs = performance.now();
+    result[(await cluster.write(`${result.acknowledged}`)) ? 'acknowledged' : 'failed']++;
+    result.longestMs = Math.max(result.longestMs, performance.now() - startedMs);
+    await sleep(10);
+  } while (!until.aborted);
+  return result;
 }
 
-/** Tracks the resident memory of a process. */
-class MemoryWatch {
-  readonly #pid: number;
-  readonly #before: number;
-  readonly #timer: NodeJS.Timeout;
-  #highest: number;
-
-  constructor(pid: number) {
-    this.#pid = pid;
-    this.#before = residentBytes(pid);
-    this.#highest = this.#before;
-    this.#timer = setInterval(() => this.#sample(), 100);
+/** Samples the resident memory of a process, and returns its maximum growth. */
+async function memoryGrowthMiB(pid: number, until: AbortSignal): Promise<number> {
+  const before = residentBytes(pid);
+  let highest = before;
+  while (!until.aborted) {
+    await sleep(100);
+    highest = Math.max(highest, residentBytes(pid));
   }
-
-  stop(): number {
-    clearInterval(this.#timer);
-    this.#sample();
-    return Math.round((this.#highest - this.#before) / 2 ** 20);
-  }
-
-  #sample(): void {
-    this.#highest = Math.max(this.#highest, residentBytes(this.#pid));
-  }
+  return Math.round((highest - before) / 2 ** 20);
 }
 
-async function settled(cluster: AttackedCluster): Promise<readonly AttackedNodeStatus[]> {
-  for (let attempt = 0; ; attempt++) {
-    const statuses = await cluster.statuses().catch(() => undefined);
-    if (statuses?.some(({ engine }) => engine?.role === 'leader')) return statuses;
-    if (attempt > 200) return fail('the cluster has no leader');
-    await sleep(50);
-  }
+function settled(cluster: AttackedCluster): Promise<readonly AttackedNodeStatus[]> {
+  return waitFor('a leader', async () => {
+    const statuses = await cluster.statuses().catch(() => []);
+    return statuses.some(({ engine }) => engine?.role === 'leader') && statuses;
+  });
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Checks whether the history of client operations is linearizable. */
 import {
-  type Behaviour,
   checkHistory,
+  type KeyValueInput,
+  keyValue,
   type Model,
   type Operation,
-  type Step,
   type Verdict,
 } from '@synod/linearizability';
 import {
@@ -74,45 +74,25 @@ function describe({
  * Sequential specification of the register state machine (Herlihy and Wing, 1990, §2.2), with one partition per register.
  * A register that was never set contains the empty string.
  */
-const registerModel: Model<string, RegisterRequest, RegisterAnswer> = {
+const registerModel: Model<string | null, RegisterRequest, RegisterAnswer> = {
   init: () => '',
-  step,
-  behaviour,
+  step: (value, request, answer) => {
+    const step = store.step(value, inputOf(request), answer);
+    return step.ok && request.type === 'append'
+      ? { ok: true, state: step.state?.slice(-valueCharactersMax) ?? '' }
+      : step;
+  },
+  behaviour: (request, answer) => store.behaviour?.(inputOf(request), answer) ?? 'depends',
   mayFitLater,
   partitionKey: ({ key }) => key,
 };
 
-function step(value: string, request: RegisterRequest, answer: RegisterAnswer): Step<string> {
-  switch (request.type) {
-    case 'get':
-      return answered(answer, value, value);
-    case 'put':
-      return { ok: true, state: request.value };
-    case 'append':
-      return { ok: true, state: (value + request.value).slice(-valueCharactersMax) };
-    case 'compareAndSet': {
-      const found = value === request.expected;
-      return answered(answer, found, found ? request.value : value);
-    }
-  }
-}
+const store = keyValue({ absent: '' });
 
-function answered(answer: RegisterAnswer, right: RegisterAnswer, state: string): Step<string> {
-  return answer === undefined || answer === right ? { ok: true, state } : { ok: false };
-}
-
-function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour {
-  switch (request.type) {
-    case 'get':
-      return 'reads';
-    case 'put':
-      return 'overwrites';
-    case 'append':
-      return 'changes';
-    case 'compareAndSet':
-      if (answer === false) return 'reads';
-      return answer === undefined ? 'changes' : 'depends';
-  }
+function inputOf(request: RegisterRequest): KeyValueInput {
+  return request.type === 'compareAndSet'
+    ? { ...request, from: request.expected, to: request.value }
+    : request;
 }
 
 /**
@@ -120,7 +100,7 @@ function behaviour(request: RegisterRequest, answer: RegisterAnswer): Behaviour 
  * that was read, or if another operation sets that value or appends its last part.
  */
 function mayFitLater(
-  value: string,
+  value: string | null,
   request: RegisterRequest,
   answer: RegisterAnswer,
   before: readonly RegisterRequest[],

@@ -8,10 +8,10 @@ import type { DrawnOperation, Scene } from './scene.js';
 export interface Bar {
   readonly operation: DrawnOperation;
   readonly lane: number;
-  readonly fromX: number;
-  readonly toX: number;
+  fromX: number;
+  toX: number;
   /** Position on the bar at which the operation took effect; `undefined` if it is not in the linearization. */
-  readonly pointX: number | undefined;
+  pointX: number | undefined;
   /** Label, shortened to fit. */
   readonly label: string;
 }
@@ -40,109 +40,78 @@ const padding = 14;
 const momentGap = 10;
 const pointGap = 16;
 
+/** A call or an answer. */
 interface Moment {
-  readonly operation: number;
+  readonly bar: Bar;
   readonly isReturn: boolean;
   readonly time: number;
+  /** The operations that take effect between this moment and the next. */
+  readonly points: Bar[];
 }
 
 /** Computes the layout of a scene. */
 export function layOut({ operations, stateBefore }: Scene): Timeline {
-  const moments = momentsOf(operations);
-  const labels = operations.map(({ label }) => shortened(label, labelCharactersMax));
-  const pointsAfter = pointsByMoment(operations, moments);
-  const { fromX, toX, pointX, width } = positions(operations, labels, moments, pointsAfter);
-  const { lanes, laneOf } = lanesOf(operations);
-  const bars = operations.map((operation, number) => ({
-    operation,
-    lane: laneOf[number] ?? 0,
-    fromX: fromX[number] ?? 0,
-    toX: toX[number] ?? width,
-    pointX: pointX.get(number),
-    label: labels[number] ?? '',
-  }));
+  const lanes: DrawnOperation[] = [];
+  const bars = operations.map((operation): Bar => {
+    // Each lane holds its latest operation. A process with overlapping operations gets several lanes.
+    const free = lanes.findIndex(
+      (last) => last.process === operation.process && last.returnedAt < operation.calledAt,
+    );
+    const lane = free < 0 ? lanes.length : free;
+    lanes[lane] = operation;
+    const label = shortened(operation.label, labelCharactersMax);
+    return { operation, lane, label, fromX: 0, toX: 0, pointX: undefined };
+  });
+  const width = position(momentsOf(bars));
+  for (const bar of bars) if (bar.operation.returnedAt === Number.POSITIVE_INFINITY) bar.toX = width;
   const failsAtX = bars.find(({ operation }) => operation.fails)?.toX;
   const stateIntervals = stateIntervalsOf(bars, stateBefore, failsAtX ?? width - padding);
-  return { width, lanes, bars, stateIntervals, failsAtX };
-}
-
-/** Returns the calls and answers in their order. At equal times, calls come first. */
-function momentsOf(operations: readonly DrawnOperation[]): Moment[] {
-  const moments: Moment[] = [];
-  for (const [operation, { calledAt, returnedAt }] of operations.entries()) {
-    moments.push({ operation, isReturn: false, time: calledAt });
-    if (returnedAt !== Number.POSITIVE_INFINITY)
-      moments.push({ operation, isReturn: true, time: returnedAt });
-  }
-  return moments.sort((one, other) => one.time - other.time || Number(one.isReturn) - Number(other.isReturn));
+  return { width, lanes: lanes.map(({ process }) => process), bars, stateIntervals, failsAtX };
 }
 
 /**
- * Returns, for each moment, the operations that take effect between that moment and the next. Each operation takes
- * effect as early as the order allows.
+ * Returns the calls and answers in their order. At equal times, calls come first. Each operation takes effect as early
+ * as the linearization allows.
  */
-function pointsByMoment(operations: readonly DrawnOperation[], moments: readonly Moment[]): number[][] {
-  const points: number[][] = moments.map(() => []);
-  const callMoment = new Map<number, number>();
-  for (const [moment, { operation, isReturn }] of moments.entries())
-    if (!isReturn) callMoment.set(operation, moment);
-  const order = [...operations.keys()].filter((number) => operations[number]?.place !== undefined);
-  order.sort((one, other) => (operations[one]?.place ?? 0) - (operations[other]?.place ?? 0));
+function momentsOf(bars: readonly Bar[]): Moment[] {
+  const moments = bars
+    .flatMap((bar): Moment[] => [
+      { bar, isReturn: false, time: bar.operation.calledAt, points: [] },
+      { bar, isReturn: true, time: bar.operation.returnedAt, points: [] },
+    ])
+    .filter(({ time }) => time !== Number.POSITIVE_INFINITY)
+    .sort((one, other) => one.time - other.time || Number(one.isReturn) - Number(other.isReturn));
+  const calls = [...moments.entries()].filter(
+    ([, { bar, isReturn }]) => !isReturn && bar.operation.place !== undefined,
+  );
+  calls.sort(([, one], [, other]) => (one.bar.operation.place ?? 0) - (other.bar.operation.place ?? 0));
   let latest = 0;
-  for (const number of order) {
-    latest = Math.max(latest, callMoment.get(number) ?? 0);
-    points[latest]?.push(number);
+  for (const [moment, { bar }] of calls) {
+    latest = Math.max(latest, moment);
+    moments[latest]?.points.push(bar);
   }
-  return points;
+  return moments;
 }
 
-interface Positions {
-  readonly fromX: readonly number[];
-  readonly toX: readonly (number | undefined)[];
-  readonly pointX: ReadonlyMap<number, number>;
-  readonly width: number;
-}
-
-function positions(
-  operations: readonly DrawnOperation[],
-  labels: readonly string[],
-  moments: readonly Moment[],
-  pointsAfter: readonly (readonly number[])[],
-): Positions {
-  const fromX: number[] = operations.map(() => 0);
-  const toX: (number | undefined)[] = operations.map(() => undefined);
-  const pointX = new Map<number, number>();
+/** Sets the horizontal positions of the bars, and returns the width of the picture. */
+function position(moments: readonly Moment[]): number {
   let x = padding;
   let widest = 0;
-  for (const [moment, { operation, isReturn }] of moments.entries()) {
+  for (const { bar, isReturn, points } of moments) {
     if (isReturn) {
-      x = Math.max(x, (fromX[operation] ?? 0) + labelWidth(labels[operation] ?? ''));
-      toX[operation] = x;
+      x = Math.max(x, bar.fromX + labelWidth(bar.label));
+      bar.toX = x;
     } else {
-      fromX[operation] = x;
-      widest = Math.max(widest, x + labelWidth(labels[operation] ?? ''));
+      bar.fromX = x;
+      widest = Math.max(widest, x + labelWidth(bar.label));
     }
     x += momentGap;
-    for (const number of pointsAfter[moment] ?? []) {
-      pointX.set(number, x);
+    for (const point of points) {
+      point.pointX = x;
       x += pointGap;
     }
   }
-  return { fromX, toX, pointX, width: Math.ceil(Math.max(x, widest) + padding) };
-}
-
-function lanesOf(operations: readonly DrawnOperation[]): {
-  readonly lanes: string[];
-  readonly laneOf: number[];
-} {
-  const lanes: { readonly process: string; busyUntil: number }[] = [];
-  const laneOf = operations.map(({ process, calledAt, returnedAt }) => {
-    let lane = lanes.findIndex((each) => each.process === process && each.busyUntil < calledAt);
-    if (lane < 0) lane = lanes.push({ process, busyUntil: returnedAt }) - 1;
-    else lanes.splice(lane, 1, { process, busyUntil: returnedAt });
-    return lane;
-  });
-  return { lanes: lanes.map(({ process }) => process), laneOf };
+  return Math.ceil(Math.max(x, widest) + padding);
 }
 
 function stateIntervalsOf(bars: readonly Bar[], stateBefore: string, endX: number): StateInterval[] {

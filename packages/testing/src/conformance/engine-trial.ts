@@ -41,12 +41,12 @@ export interface EngineUnderTest<Message extends EngineMessage> {
   readonly lacks?: readonly ('changeMembership' | 'transferLeadership')[];
 }
 
-/** One test case for an engine. */
-export interface ConformanceCase {
-  /** The tested requirement, as a phrase that completes the sentence "The engine ...". */
+/** One test case of a suite. `Result` is a promise for storages and transports. */
+export interface ConformanceCase<Result = void> {
+  /** The tested requirement, as a phrase that completes a sentence such as "The engine ...". */
   readonly name: string;
-  /** Runs the case; throws a {@link ConformanceError} that describes the failure. */
-  readonly run: () => void;
+  /** Runs the case; fails with a {@link ConformanceError} that describes the failure. Closes what it opened. */
+  readonly run: () => Result;
 }
 
 /** An engine and its cluster as the cases see them. The cases do not look into messages. */
@@ -100,13 +100,12 @@ type Subject = Refusal['subject'];
 
 /** Returns a node's refusals of one request. */
 export function refusalsOf(cluster: Cluster, id: NodeId, subject: Subject): readonly Refusal[] {
-  return cluster.node(id).refused.filter((refusal) => sameSubject(refusal.subject, subject));
+  return cluster.node(id).refused.filter((refusal) => nameOf(refusal.subject) === nameOf(subject));
 }
 
-function sameSubject(left: Subject, right: Subject): boolean {
-  if (left.type === 'proposal') return right.type === 'proposal' && left.proposal === right.proposal;
-  if (left.type === 'read') return right.type === 'read' && left.context === right.context;
-  return right.type === 'transfer';
+function nameOf(subject: Subject): string {
+  if (subject.type === 'proposal') return `proposal ${subject.proposal}`;
+  return subject.type === 'read' ? `read ${subject.context}` : 'transfer';
 }
 
 /**

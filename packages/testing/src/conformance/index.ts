@@ -13,10 +13,6 @@ export {
   injectFaults,
 } from './fault-injection.js';
 export { storageCases } from './storage-suite.js';
-export type { StorageCase, StorageDisk, StorageUnderTest } from './storage-trial.js';
+export type { StorageDisk, StorageUnderTest } from './storage-trial.js';
 export { transportCases } from './transport-suite.js';
-export type {
-  TransportCase,
-  TransportClusterUnderTest,
-  TransportUnderTest,
-} from './transport-trial.js';
+export type { TransportClusterUnderTest, TransportUnderTest } from './transport-trial.js';

@@ -5,27 +5,21 @@ import {
   ByteWriter,
   createMembership,
   isIncarnation,
-  logStart,
   type NodeIdentity,
-  type NodeStorage,
   Random,
   writeMembership,
 } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
 import { DiskModel } from '../stepped/disk-model.js';
+import type { ConformanceCase } from './engine-trial.js';
 import {
   assertRejected,
-  assertState,
   bytesOf,
   entryAt,
   isSameBytes,
-  isSameState,
   metaAt,
-  reopen,
-  type StorageCase,
-  type StorageDisk,
+  StorageTrial,
   type StorageUnderTest,
-  snapshotBytes,
   storeSnapshot,
   writeOf,
 } from './storage-trial.js';
@@ -47,116 +41,97 @@ import {
  * });
  * ```
  */
-export function storageCases(storage: StorageUnderTest): readonly StorageCase[] {
+export function storageCases(storage: StorageUnderTest): readonly ConformanceCase<Promise<void>>[] {
   const cases = { ...writeCases, ...snapshotCases, ...registerCases, ...diskCases };
-  return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(storage) }));
+  return Object.entries(cases).map(([name, run]) => ({
+    name,
+    run: () => StorageTrial.run(storage, (trial) => run(trial, storage)),
+  }));
 }
 
 /** Test functions by case name. */
-type StorageCases = Readonly<Record<string, (storage: StorageUnderTest) => Promise<void>>>;
+type StorageCases = Readonly<
+  Record<string, (trial: StorageTrial, underTest: StorageUnderTest) => Promise<void>>
+>;
 
 const ends = ['closed', 'crashed'] as const;
 
 /** Cases about saving. */
 const writeCases: StorageCases = {
-  'is empty at first': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
-    assertState(storage, 0, { discarded: logStart, entries: [] });
-    assert((await storage.group(0).openSnapshot()) === undefined, 'there is no snapshot at first');
-    await storage.close();
+  'is empty at first': async (trial) => {
+    trial.assertState({ entries: [] });
+    assert((await trial.group.openSnapshot()) === undefined, 'there is no snapshot at first');
   },
 
-  'recovers every part of a saved write': async ({ newDisk }) => {
-    for (const end of ends) {
-      const disk = await newDisk();
-      const storage = await disk.open();
-      const entries = [
-        { ...entryAt(1), proposal: 7 },
-        { ...entryAt(2, 2), kind: 'noop' as const, data: new Uint8Array(0) },
-        { ...entryAt(3, 2), kind: 'membership' as const, data: membershipBytes() },
-      ];
-      const identity = { engine: 'paxos', promisedMs: 500, settings: 'limit=5' } as const;
-      await storage
-        .group(0)
-        .save(writeOf(entries, { hardState: bytesOf(1, 9), identity: { engine: 'paxos', promisedMs: 0 } }));
-      await storage.group(0).save(writeOf([], { identity }));
-      await storage.group(0).save(writeOf([entryAt(4, 2, 3000)]));
-      const again = await reopen(disk, storage, end);
-      // Proposal numbers are not stored: they are only valid until the process restarts.
-      const expected = [...entries.map(({ index, term, kind, data }) => ({ index, term, kind, data }))];
-      const hardState = bytesOf(1, 9);
-      const stored = [...expected, entryAt(4, 2, 3000)];
-      assertState(again, 0, { discarded: logStart, entries: stored, hardState, identity });
-      await again.close();
-    }
+  'recovers every part of a saved write': async (_, underTest) => {
+    for (const end of ends)
+      await StorageTrial.run(underTest, async (trial) => {
+        const entries = [
+          { ...entryAt(1), proposal: 7 },
+          { ...entryAt(2, 2), kind: 'noop' as const, data: new Uint8Array(0) },
+          { ...entryAt(3, 2), kind: 'membership' as const, data: membershipBytes() },
+        ];
+        const identity = { engine: 'paxos', promisedMs: 500, settings: 'limit=5' } as const;
+        await trial.save(entries, { hardState: bytesOf(1, 9), identity: { engine: 'paxos', promisedMs: 0 } });
+        await trial.save([], { identity });
+        await trial.save([entryAt(4, 2, 3000)]);
+        await trial.reopen(end);
+        // Proposal numbers are not stored: they are only valid until the process restarts.
+        const expected = entries.map(({ index, term, kind, data }) => ({ index, term, kind, data }));
+        const hardState = bytesOf(1, 9);
+        const stored = [...expected, entryAt(4, 2, 3000)];
+        trial.assertState({ entries: stored, hardState, identity });
+      });
   },
 
-  'applies the parts of a write in the documented order': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
-    const group = storage.group(0);
-    await group.save(
-      writeOf(
-        [1, 2, 3, 4, 5].map((index) => entryAt(index)),
-        { hardState: bytesOf(1, 3) },
-      ),
-    );
+  'applies the parts of a write in the documented order': async (trial) => {
+    const { group } = trial;
+    const entries = [1, 2, 3, 4, 5].map((index) => entryAt(index));
+    await trial.save(entries, { hardState: bytesOf(1, 3) });
     await storeSnapshot(group, metaAt({ index: 2, term: 1 }), bytesOf(2, 10));
     const discardThrough = { index: 2, term: 1 };
     await group.save(writeOf([entryAt(4, 2)], { discardThrough, truncateFrom: 4, hardState: bytesOf(2, 5) }));
     // A lower position must not undo the earlier discard.
     await group.save(writeOf([], { discardThrough: { index: 1, term: 1 } }));
-    const again = await reopen(disk, storage, 'crashed');
-    assertState(again, 0, {
+    await trial.reopen();
+    trial.assertState({
       discarded: discardThrough,
       entries: [entryAt(3), entryAt(4, 2)],
       hardState: bytesOf(2, 5),
       snapshot: metaAt({ index: 2, term: 1 }),
     });
-    await again.close();
   },
 
-  'accepts entries out of order, and replaces an entry under a higher term': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
-    await storage.group(0).save(writeOf([entryAt(5), entryAt(9)]));
-    await storage.group(0).save(writeOf([entryAt(2), entryAt(9, 3)]));
-    await storage.group(0).save(writeOf([entryAt(3, 2), entryAt(5, 4)]));
-    const again = await reopen(disk, storage, 'crashed');
+  'accepts entries out of order, and replaces an entry under a higher term': async (trial) => {
+    await trial.save([entryAt(5), entryAt(9)]);
+    await trial.save([entryAt(2), entryAt(9, 3)]);
+    await trial.save([entryAt(3, 2), entryAt(5, 4)]);
+    await trial.reopen();
     const entries = [entryAt(2), entryAt(3, 2), entryAt(5, 4), entryAt(9, 3)];
-    assertState(again, 0, { discarded: logStart, entries });
-    await again.close();
+    trial.assertState({ entries });
   },
 
-  'separates groups': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
+  'separates groups': async (trial) => {
     const groups = [0, 1, 4_000_000_000];
     await Promise.all(
       groups.map((group, at) =>
-        storage.group(group).save(writeOf([entryAt(at + 1, at + 1)], { hardState: bytesOf(at, 4) })),
+        trial.storage.group(group).save(writeOf([entryAt(at + 1, at + 1)], { hardState: bytesOf(at, 4) })),
       ),
     );
-    await storage.group(1).save(writeOf([], { truncateFrom: 1 }));
-    const again = await reopen(disk, storage, 'crashed');
-    assertState(again, 0, { discarded: logStart, entries: [entryAt(1, 1)], hardState: bytesOf(0, 4) });
-    assertState(again, 1, { discarded: logStart, entries: [], hardState: bytesOf(1, 4) });
-    assertState(again, 4_000_000_000, {
-      discarded: logStart,
-      entries: [entryAt(3, 3)],
-      hardState: bytesOf(2, 4),
-    });
-    assertState(again, 2, { discarded: logStart, entries: [] });
-    await again.close();
+    await trial.storage.group(1).save(writeOf([], { truncateFrom: 1 }));
+    await trial.reopen();
+    trial.assertState({ entries: [entryAt(1, 1)], hardState: bytesOf(0, 4) });
+    trial.assertState({ entries: [], hardState: bytesOf(1, 4) }, 1);
+    trial.assertState({ entries: [entryAt(3, 3)], hardState: bytesOf(2, 4) }, 4_000_000_000);
+    trial.assertState({ entries: [] }, 2);
   },
 
-  'saves in the order of the calls, even if they overlap': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
+  'saves in the order of the calls, even if they overlap': async (trial) => {
     const settled: number[] = [];
     const lengths = [10, 20_000, 10, 300_000, 0, 1000];
     await Promise.all(
       lengths.map(async (length, at) => {
-        await storage.group(0).save(writeOf([entryAt(at + 1, 1, length)]));
+        await trial.save([entryAt(at + 1, 1, length)]);
         settled.push(at);
       }),
     );
@@ -164,69 +139,60 @@ const writeCases: StorageCases = {
       settled.join(' ') === [...settled].sort((left, right) => left - right).join(' '),
       `overlapping saves complete in their order, not in the order ${settled.join(' ')}`,
     );
-    await storage.close();
   },
 
   // Each write stores its number twice, in an entry and in the hard state: after a crash either both are there or
   // neither.
-  'recovers a write completely or not at all after a crash': async ({
-    newDisk,
-    pause = () => Promise.resolve(),
-  }) => {
-    for (let waits = 0; waits < 12; waits++) {
-      const disk = await newDisk();
-      const storage = await disk.open();
-      let acknowledged = 0;
-      const saves = Array.from({ length: 10 }, async (_, at) => {
-        const entry = entryAt(at + 1, 1, 400 * at);
-        await storage.group(0).save(writeOf([entry], { hardState: Uint8Array.of(at + 1) }));
-        acknowledged = at + 1;
+  'recovers a write completely or not at all after a crash': async (_, underTest) => {
+    for (let waits = 0; waits < 12; waits++)
+      await StorageTrial.run(underTest, async (trial) => {
+        const { group, disk } = trial;
+        let acknowledged = 0;
+        const saves = Array.from({ length: 10 }, async (_, at) => {
+          const entry = entryAt(at + 1, 1, 400 * at);
+          await group.save(writeOf([entry], { hardState: Uint8Array.of(at + 1) }));
+          acknowledged = at + 1;
+        });
+        for (const save of saves) save.catch(() => undefined);
+        for (let turn = 0; turn < waits; turn++) await (turn % 3 === 2 ? underTest.pause?.() : undefined);
+        await disk.crash();
+        const promised = acknowledged;
+        trial.storage = await disk.open();
+        const { entries, hardState } = trial.group.recover();
+        const kept = entries.length;
+        assert(
+          kept >= promised,
+          `the ${promised} acknowledged writes are recovered after a crash, not only ${kept}`,
+        );
+        assert(
+          (hardState?.[0] ?? 0) === kept && entries.every(({ index }, at) => index === at + 1),
+          `writes are atomic: with ${kept} entries the hard state must be ${kept}, not ${hardState?.[0]}`,
+        );
       });
-      for (const save of saves) save.catch(() => undefined);
-      for (let turn = 0; turn < waits; turn++) await (turn % 3 === 2 ? pause() : undefined);
-      await disk.crash();
-      const promised = acknowledged;
-      const again = await disk.open();
-      const { entries, hardState } = again.group(0).recover();
-      const kept = entries.length;
-      assert(
-        kept >= promised,
-        `the ${promised} acknowledged writes are recovered after a crash, not only ${kept}`,
-      );
-      assert(
-        (hardState?.[0] ?? 0) === kept && entries.every(({ index }, at) => index === at + 1),
-        `writes are atomic: with ${kept} entries the hard state must be ${kept}, not ${hardState?.[0]}`,
-      );
-      await again.close();
-    }
   },
 
-  'completes pending saves when it is closed, and rejects later ones': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
-    const group = storage.group(0);
+  'completes pending saves when it is closed, and rejects later ones': async (trial) => {
+    const { group } = trial;
     const saved = group.save(writeOf([entryAt(1)]));
-    const closed = storage.close();
+    const closed = trial.storage.close();
     await Promise.all([saved, closed]);
     await assertRejected(group.save(writeOf([entryAt(2)])), 'a save after close()');
-    const again = await disk.open();
-    assertState(again, 0, { discarded: logStart, entries: [entryAt(1)] });
-    await again.close();
+    trial.storage = await trial.disk.open();
+    trial.assertState({ entries: [entryAt(1)] });
   },
 
-  'matches a simple model for random writes and crashes': async ({ newDisk }) => {
-    for (let seed = 1; seed <= 3; seed++) {
-      const random = new Random(seed);
-      const disk = await newDisk();
-      const models = [new DiskModel(), new DiskModel()];
-      for (let restarts = 0; restarts < 4; restarts++) {
-        const storage = await disk.open();
-        assertModels(storage, models, `seed ${seed}, restart ${restarts}`);
-        for (let count = 0; count < 40; count++) await saveAtRandom(storage, models, random);
-        if (random.chance(0.5)) await storage.close();
-        else await disk.crash();
-      }
-    }
+  'matches a simple model for random writes and crashes': async (_, underTest) => {
+    for (let seed = 1; seed <= 3; seed++)
+      await StorageTrial.run(underTest, async (trial) => {
+        const random = new Random(seed);
+        const models = [new DiskModel(), new DiskModel()];
+        for (let restarts = 1; restarts <= 4; restarts++) {
+          for (let count = 0; count < 40; count++) await saveAtRandom(trial, models, random);
+          await trial.reopen(random.chance(0.5) ? 'closed' : 'crashed');
+          for (const [group, model] of models.entries())
+            trial.assertState(model.recover(), group, `seed ${seed}, restart ${restarts}: `);
+        }
+      });
   },
 };
 
@@ -236,22 +202,15 @@ function membershipBytes(): Bytes {
   return writer.take();
 }
 
-function assertModels(storage: NodeStorage, models: readonly DiskModel[], when: string): void {
-  for (const [group, model] of models.entries()) {
-    const found = storage.group(group).recover();
-    assert(isSameState(found, model.recover()), `${when}: group ${group} has exactly the saved state`);
-  }
-}
-
 async function saveAtRandom(
-  storage: NodeStorage,
+  trial: StorageTrial,
   models: readonly DiskModel[],
   random: Random,
 ): Promise<void> {
   const number = random.integer(0, models.length);
   const model = models[number];
   if (model === undefined) return;
-  const group = storage.group(number);
+  const group = trial.storage.group(number);
   const last = Math.max(model.discarded.index, ...model.entries.keys());
   if (random.chance(0.1) && last > model.discarded.index) {
     const index = random.integer(model.discarded.index + 1, last + 1);
@@ -280,54 +239,42 @@ async function saveAtRandom(
 
 /** Cases about storing and reading snapshots. */
 const snapshotCases: StorageCases = {
-  'shows a snapshot only after it is committed': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
-    const writer = await storage.group(0).beginSnapshot(meta);
+  'shows a snapshot only after it is committed': async (trial) => {
+    const writer = await trial.group.beginSnapshot(meta);
     await writer.write(bytesOf(1, 5000));
-    assert(
-      (await storage.group(0).openSnapshot()) === undefined,
-      'a snapshot is not visible before commit()',
-    );
-    const again = await reopen(disk, storage, 'crashed');
-    assert(again.group(0).recover().snapshot === undefined, 'a crash before commit() leaves no snapshot');
-    await again.close();
+    assert((await trial.group.openSnapshot()) === undefined, 'a snapshot is not visible before commit()');
+    await trial.reopen();
+    assert(trial.group.recover().snapshot === undefined, 'a crash before commit() leaves no snapshot');
   },
 
-  'deletes an aborted snapshot': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
-    const group = storage.group(0);
+  'deletes an aborted snapshot': async (trial) => {
+    const { group } = trial;
     await storeSnapshot(group, metaAt({ index: 1, term: 1 }), bytesOf(1, 10));
     const writer = await group.beginSnapshot(meta);
     await writer.write(bytesOf(2, 100));
     await writer.abort();
     await assertRejected(writer.write(bytesOf(3, 1)), 'write() after abort()');
     await assertRejected(writer.commit(), 'commit() after abort()');
-    assert(isSameBytes(await snapshotBytes(group), bytesOf(1, 10)), 'the previous snapshot remains');
-    await storage.close();
+    await trial.assertSnapshot(bytesOf(1, 10), 'the previous snapshot remains');
   },
 
-  'keeps a committed snapshot after a crash': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
-    await storage.group(0).save(writeOf([1, 2, 3, 4].map((index) => entryAt(index, 2))));
-    await storeSnapshot(storage.group(0), meta, bytesOf(7, 70_000));
-    const again = await reopen(disk, storage, 'crashed');
-    const { snapshot, entries } = again.group(0).recover();
+  'keeps a committed snapshot after a crash': async (trial) => {
+    await trial.save([1, 2, 3, 4].map((index) => entryAt(index, 2)));
+    await storeSnapshot(trial.group, meta, bytesOf(7, 70_000));
+    await trial.reopen();
+    const { snapshot, entries } = trial.group.recover();
     assert(
       snapshot?.index === 3 && snapshot.term === 2 && snapshot.membership.members.length === 3,
       'a committed snapshot is recovered with its index, term and members',
     );
     assert(entries.length === 4, 'a snapshot alone discards no entries');
-    assert(isSameBytes(await snapshotBytes(again.group(0)), bytesOf(7, 70_000)), 'it has the written bytes');
-    await again.close();
+    await trial.assertSnapshot(bytesOf(7, 70_000), 'it has the written bytes');
   },
 
-  'reads any range of a snapshot': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
+  'reads any range of a snapshot': async (trial) => {
     const bytes = bytesOf(4, 3000);
-    await storeSnapshot(storage.group(0), meta, bytes);
-    const reader = await storage.group(0).openSnapshot();
+    await storeSnapshot(trial.group, meta, bytes);
+    const reader = await trial.group.openSnapshot();
     assert(
       reader?.bytesTotal === bytes.length && reader.meta.index === 3,
       'a reader has the length and metadata of the snapshot',
@@ -349,50 +296,37 @@ const snapshotCases: StorageCases = {
       );
     }
     await reader.close();
-    await storage.close();
   },
 
-  'replaces an older snapshot by a newer one': async ({ newDisk }) => {
-    const disk = await newDisk();
-    const storage = await disk.open();
+  'replaces an older snapshot by a newer one': async (trial) => {
     for (const index of [1, 2, 5]) {
-      await storeSnapshot(storage.group(0), metaAt({ index, term: 1 }), bytesOf(index, 100 * index));
-      assert(
-        isSameBytes(await snapshotBytes(storage.group(0)), bytesOf(index, 100 * index)),
-        'the newest snapshot is read',
-      );
+      await storeSnapshot(trial.group, metaAt({ index, term: 1 }), bytesOf(index, 100 * index));
+      await trial.assertSnapshot(bytesOf(index, 100 * index), 'the newest snapshot is read');
     }
-    await storeSnapshot(storage.group(0), metaAt({ index: 6, term: 1 }), new Uint8Array(0));
-    const again = await reopen(disk, storage, 'crashed');
+    await storeSnapshot(trial.group, metaAt({ index: 6, term: 1 }), new Uint8Array(0));
+    await trial.reopen();
     assert(
-      again.group(0).recover().snapshot?.index === 6,
+      trial.group.recover().snapshot?.index === 6,
       'the newest snapshot is recovered, even if it is empty',
     );
-    assert((await snapshotBytes(again.group(0)))?.length === 0, 'an empty snapshot is read as empty');
-    await again.close();
+    await trial.assertSnapshot(new Uint8Array(0), 'an empty snapshot is read as empty');
   },
 
-  'continues to read a snapshot after a newer one replaced it': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
-    await storeSnapshot(storage.group(0), metaAt({ index: 1, term: 1 }), bytesOf(1, 2000));
-    const reader = await storage.group(0).openSnapshot();
-    await storeSnapshot(storage.group(0), metaAt({ index: 2, term: 1 }), bytesOf(2, 2000));
+  'continues to read a snapshot after a newer one replaced it': async (trial) => {
+    await storeSnapshot(trial.group, metaAt({ index: 1, term: 1 }), bytesOf(1, 2000));
+    const reader = await trial.group.openSnapshot();
+    await storeSnapshot(trial.group, metaAt({ index: 2, term: 1 }), bytesOf(2, 2000));
     const part = await reader?.read(1000, 1000);
     assert(
       isSameBytes(part, bytesOf(1, 2000).subarray(1000)),
       'an open reader still reads the snapshot that it opened',
     );
     await reader?.close();
-    assert(
-      isSameBytes(await snapshotBytes(storage.group(0)), bytesOf(2, 2000)),
-      'a new reader reads the newer snapshot',
-    );
-    await storage.close();
+    await trial.assertSnapshot(bytesOf(2, 2000), 'a new reader reads the newer snapshot');
   },
 
-  'copies the bytes of a snapshot before write() resolves': async ({ newDisk }) => {
-    const storage = await (await newDisk()).open();
-    const writer = await storage.group(0).beginSnapshot(meta);
+  'copies the bytes of a snapshot before write() resolves': async (trial) => {
+    const writer = await trial.group.beginSnapshot(meta);
     const chunk = bytesOf(1, 600);
     await writer.write(chunk);
     chunk.fill(0);
@@ -400,11 +334,7 @@ const snapshotCases: StorageCases = {
     await writer.commit();
     const expected = new Uint8Array(1200);
     expected.set(bytesOf(1, 600));
-    assert(
-      isSameBytes(await snapshotBytes(storage.group(0)), expected),
-      'a chunk is not used after write() has resolved',
-    );
-    await storage.close();
+    await trial.assertSnapshot(expected, 'a chunk is not used after write() has resolved');
   },
 };
 
@@ -412,72 +342,66 @@ const meta = metaAt({ index: 3, term: 2 });
 
 /** Cases about the storage's own incarnation, its identity and its peers. */
 const registerCases: StorageCases = {
-  'has a unique incarnation that does not change when it is reopened': async ({ newDisk }) => {
-    const owns = new Set<string>();
-    for (let count = 0; count < 2; count++) {
-      const disk = await newDisk();
-      let storage = await disk.open();
-      const { own } = storage.incarnations;
-      assert(isIncarnation(own), `an incarnation is 32 lower-case hexadecimal digits, not ${own}`);
-      for (const end of ['closed', 'crashed'] as const) {
-        storage = await reopen(disk, storage, end);
-        assert(
-          storage.incarnations.own === own,
-          `the incarnation is still ${own} after reopening, not ${storage.incarnations.own}`,
-        );
-      }
-      await storage.close();
-      owns.add(own);
+  'has a unique incarnation that does not change when it is reopened': async (trial, underTest) => {
+    const { own } = trial.storage.incarnations;
+    assert(isIncarnation(own), `an incarnation is 32 lower-case hexadecimal digits, not ${own}`);
+    for (const end of ends) {
+      await trial.reopen(end);
+      const found = trial.storage.incarnations.own;
+      assert(found === own, `the incarnation is still ${own} after reopening, not ${found}`);
     }
-    assert(owns.size === 2, 'storages on different disks have different incarnations');
+    await StorageTrial.run(underTest, async ({ storage: other }) => {
+      const found = other.incarnations.own;
+      assert(
+        isIncarnation(found) && found !== own,
+        'storages on different disks have different incarnations',
+      );
+    });
   },
 
-  'records its admission and the incarnations of peers durably': async ({ newDisk }) => {
-    const disk = await newDisk();
-    let storage = await disk.open();
+  'records its admission and the incarnations of peers durably': async (trial) => {
     const peers = ['n2', 'n3', 'a-third.node'];
     const incarnationOf = (position: number) => String(position + 1).repeat(32);
-    assert(!storage.incarnations.admitted, 'a new storage is not admitted');
-    await Promise.all(peers.map((peer, at) => storage.incarnations.record(peer, incarnationOf(at))));
-    storage = await reopen(disk, storage, 'crashed');
-    assert(!storage.incarnations.admitted, 'recording peers does not admit the node');
-    assert(storage.incarnations.identity === undefined, 'it has no identity before it is admitted');
-    await storage.incarnations.admit(someIdentity);
-    assert(storage.incarnations.admitted, 'it is admitted after admit()');
-    assertIdentity(storage.incarnations.identity, 'immediately');
-    storage = await reopen(disk, storage, 'crashed');
-    assert(storage.incarnations.admitted, 'it is still admitted after a crash');
-    assertIdentity(storage.incarnations.identity, 'after a crash');
+    assert(!trial.storage.incarnations.admitted, 'a new storage is not admitted');
+    await Promise.all(peers.map((peer, at) => trial.storage.incarnations.record(peer, incarnationOf(at))));
+    await trial.reopen();
+    assert(!trial.storage.incarnations.admitted, 'recording peers does not admit the node');
+    assert(trial.storage.incarnations.identity === undefined, 'it has no identity before it is admitted');
+    await trial.storage.incarnations.admit(someIdentity);
+    assert(trial.storage.incarnations.admitted, 'it is admitted after admit()');
+    assertIdentity(trial.storage.incarnations.identity, 'immediately');
+    await trial.reopen();
+    assert(trial.storage.incarnations.admitted, 'it is still admitted after a crash');
+    assertIdentity(trial.storage.incarnations.identity, 'after a crash');
     for (const [at, peer] of peers.entries())
       assert(
-        storage.incarnations.known(peer) === incarnationOf(at),
+        trial.storage.incarnations.known(peer) === incarnationOf(at),
         `the incarnation of ${peer} is still recorded after a crash`,
       );
-    assert(storage.incarnations.known('n9') === undefined, 'it has no incarnation of an unrecorded peer');
-    await storage.close();
+    assert(
+      trial.storage.incarnations.known('n9') === undefined,
+      'it has no incarnation of an unrecorded peer',
+    );
   },
 
-  'sets and removes marks durably, if it has marks': async ({ newDisk }) => {
-    const disk = await newDisk();
-    let storage = await disk.open();
-    await storage.incarnations.mark?.('kept', 'a reason');
-    await storage.incarnations.mark?.('removed', 'another reason');
-    await storage.incarnations.mark?.('removed', undefined);
-    storage = await reopen(disk, storage, 'crashed');
-    const { marks } = storage.incarnations;
+  'sets and removes marks durably, if it has marks': async (trial) => {
+    await trial.storage.incarnations.mark?.('kept', 'a reason');
+    await trial.storage.incarnations.mark?.('removed', 'another reason');
+    await trial.storage.incarnations.mark?.('removed', undefined);
+    await trial.reopen();
+    const { marks } = trial.storage.incarnations;
     assert(marks === undefined || [...marks].join() === 'kept,a reason', 'the marks survive a crash');
-    await storage.close();
   },
 
-  'replaces the incarnation of a peer durably': async ({ newDisk }) => {
-    const disk = await newDisk();
-    let storage = await disk.open();
+  'replaces the incarnation of a peer durably': async (trial) => {
     const [first, second] = ['1'.repeat(32), '2'.repeat(32)];
-    await storage.incarnations.record('n2', first);
-    await storage.incarnations.record('n2', second, first);
-    storage = await reopen(disk, storage, 'crashed');
-    assert(storage.incarnations.known('n2') === second, 'the second incarnation is recorded after a crash');
-    await storage.close();
+    await trial.storage.incarnations.record('n2', first);
+    await trial.storage.incarnations.record('n2', second, first);
+    await trial.reopen();
+    assert(
+      trial.storage.incarnations.known('n2') === second,
+      'the second incarnation is recorded after a crash',
+    );
   },
 };
 
@@ -496,78 +420,59 @@ const turnsMax = 1000;
 
 /** Cases about disk faults. Faults that the disk under test cannot simulate are skipped. */
 const diskCases: StorageCases = {
-  'fails permanently when a sync fails, without losing acknowledged writes': async ({ newDisk }) => {
-    const disk = await newDisk();
+  'fails permanently when a sync fails, without losing acknowledged writes': async (trial) => {
+    const { disk } = trial;
     if (disk.failSyncs === undefined) return;
-    const storage = await disk.open();
-    await storage.group(0).save(writeOf([entryAt(1)]));
+    await trial.save([entryAt(1)]);
     disk.failSyncs();
-    const first = await assertRejected(
-      storage.group(0).save(writeOf([entryAt(2)])),
-      'a save whose sync fails',
-    );
+    const first = await assertRejected(trial.save([entryAt(2)]), 'a save whose sync fails');
     assert(first.effect === 'unknown', 'the effect of a save whose sync fails is unknown');
-    await assertRejected(storage.group(0).save(writeOf([entryAt(3)])), 'a save after a failed one');
+    await assertRejected(trial.save([entryAt(3)]), 'a save after a failed one');
     await assertRejected(
-      storage.group(1).save(writeOf([entryAt(1)])),
+      trial.storage.group(1).save(writeOf([entryAt(1)])),
       'a save for another group after a failed save',
     );
-    await storage.close().catch(() => undefined);
-    const again = await reopen(disk, storage, 'crashed');
-    const indexes = again
-      .group(0)
-      .recover()
-      .entries.map(({ index }) => index);
+    await trial.storage.close().catch(() => undefined);
+    await trial.reopen();
+    const indexes = trial.group.recover().entries.map(({ index }) => index);
     assert(indexes[0] === 1, 'earlier acknowledged writes are recovered');
     assert(!indexes.includes(3), 'writes that were rejected after the failure are not recovered');
-    await again.close();
   },
 
-  'waits for space on a full disk, or fails permanently': async ({
-    newDisk,
-    pause = () => Promise.resolve(),
-  }) => {
-    const disk = await newDisk();
+  'waits for space on a full disk, or fails permanently': async (trial, underTest) => {
+    const { disk } = trial;
     if (disk.fill === undefined) return;
-    const storage = await disk.open();
-    await storage.group(0).save(writeOf([entryAt(1)]));
+    await trial.save([entryAt(1)]);
     disk.fill();
-    if (storage.space === undefined) return failsOnFullDisk(disk, storage);
+    const { space } = trial.storage;
+    if (space === undefined) return failsOnFullDisk(trial);
     const order: number[] = [];
     const saves = [2, 3, 4].map((index) =>
-      storage
-        .group(0)
-        .save(writeOf([entryAt(index, 1, 100_000)]))
-        .then(() => order.push(index)),
+      trial.save([entryAt(index, 1, 100_000)]).then(() => order.push(index)),
     );
     for (const save of saves) save.catch(() => undefined);
-    for (let turn = 0; turn < turnsMax && !storage.space.isFull; turn++) await pause();
-    assert(storage.space.isFull, 'a storage whose saves wait for space reports that it is full');
-    await storage.space.retry();
+    for (let turn = 0; turn < turnsMax && !space.isFull; turn++) await underTest.pause?.();
+    assert(space.isFull, 'a storage whose saves wait for space reports that it is full');
+    await space.retry();
     disk.empty?.();
-    await storage.space.retry();
+    await space.retry();
     await Promise.all(saves);
-    assert(!storage.space.isFull, 'a storage is not full any more after its saves completed');
+    assert(!space.isFull, 'a storage is not full any more after its saves completed');
     assert(
       order.join(' ') === '2 3 4',
       `waiting saves complete in their order, not in the order ${order.join(' ')}`,
     );
-    const again = await reopen(disk, storage, 'crashed');
+    await trial.reopen();
     const entries = [entryAt(1), ...[2, 3, 4].map((index) => entryAt(index, 1, 100_000))];
-    assertState(again, 0, { discarded: logStart, entries });
-    await again.close();
+    trial.assertState({ entries });
   },
 };
 
-async function failsOnFullDisk(disk: StorageDisk, storage: NodeStorage): Promise<void> {
-  await assertRejected(storage.group(0).save(writeOf([entryAt(2, 1, 100_000)])), 'a save without space');
-  disk.empty?.();
-  await assertRejected(storage.group(0).save(writeOf([entryAt(3)])), 'a save after a failed one');
-  const again = await reopen(disk, storage, 'crashed');
-  const indexes = again
-    .group(0)
-    .recover()
-    .entries.map(({ index }) => index);
+async function failsOnFullDisk(trial: StorageTrial): Promise<void> {
+  await assertRejected(trial.save([entryAt(2, 1, 100_000)]), 'a save without space');
+  trial.disk.empty?.();
+  await assertRejected(trial.save([entryAt(3)]), 'a save after a failed one');
+  await trial.reopen();
+  const indexes = trial.group.recover().entries.map(({ index }) => index);
   assert(indexes[0] === 1 && !indexes.includes(3), 'acknowledged writes are recovered, and no later ones');
-  await again.close();
 }

@@ -5,16 +5,19 @@ import {
   createMembership,
   type DurableWrite,
   type Entry,
+  FingerprintBuilder,
   type GroupId,
   type GroupStorage,
   isSynodError,
   type LogIndex,
   type LogPosition,
+  logStart,
   type NodeStorage,
   type RecoveredState,
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
+import { formatPosition } from '../format.js';
 import { assert } from '../stepped/contract-check.js';
 
 /** A disk that survives the processes that use it. */
@@ -39,14 +42,6 @@ export interface StorageUnderTest {
   newDisk(): StorageDisk | Promise<StorageDisk>;
   /** Waits a moment, so that pending I/O can progress; with a real disk, use a timer. Default: a resolved promise. */
   pause?(): Promise<void>;
-}
-
-/** One test case for a storage. */
-export interface StorageCase {
-  /** The tested requirement, as a phrase that completes the sentence "The storage ...". */
-  readonly name: string;
-  /** Runs the case; rejects with a {@link ConformanceError} that describes the failure. */
-  readonly run: () => Promise<void>;
 }
 
 /** Returns an entry whose bytes are derived from its index and term. */
@@ -84,50 +79,57 @@ export async function storeSnapshot(
   await writer.commit();
 }
 
-/** Returns all bytes of the stored snapshot. */
-export async function snapshotBytes(group: GroupStorage): Promise<Bytes | undefined> {
-  const reader = await group.openSnapshot();
-  if (reader === undefined) return undefined;
-  try {
-    return await reader.read(0, reader.bytesTotal);
-  } finally {
-    await reader.close();
+/** A new disk, and the storage that is open on it. */
+export class StorageTrial {
+  readonly disk: StorageDisk;
+  storage: NodeStorage;
+
+  private constructor(disk: StorageDisk, storage: NodeStorage) {
+    this.disk = disk;
+    this.storage = storage;
   }
-}
 
-/** Closes or crashes a storage and opens it again. */
-export async function reopen(
-  disk: StorageDisk,
-  storage: NodeStorage,
-  end: 'closed' | 'crashed',
-): Promise<NodeStorage> {
-  if (end === 'closed') await storage.close();
-  else await disk.crash();
-  return disk.open();
-}
+  /** Runs a function with a storage on a new disk, and closes the storage that is open at its end. */
+  static async run(
+    underTest: StorageUnderTest,
+    attempt: (trial: StorageTrial) => Promise<void>,
+  ): Promise<void> {
+    const disk = await underTest.newDisk();
+    const trial = new StorageTrial(disk, await disk.open());
+    await attempt(trial);
+    await trial.storage.close();
+  }
 
-/** Asserts that a storage recovers the expected state of a group. */
-export function assertState(storage: NodeStorage, group: GroupId, expected: RecoveredState): void {
-  const found = storage.group(group).recover();
-  assert(
-    isSameState(found, expected),
-    `group ${group} recovers ${describeState(expected)}, not ${describeState(found)}`,
-  );
-}
+  /** Group 0 of the open storage. */
+  get group(): GroupStorage {
+    return this.storage.group(0);
+  }
 
-/** Returns whether two recovered states are equal. */
-export function isSameState(left: RecoveredState, right: RecoveredState): boolean {
-  return (
-    isSamePosition(left.discarded, right.discarded) &&
-    isSameBytes(left.hardState, right.hardState) &&
-    left.entries.length === right.entries.length &&
-    left.entries.every((entry, at) => isSameEntry(entry, right.entries[at])) &&
-    left.snapshot?.index === right.snapshot?.index &&
-    left.snapshot?.term === right.snapshot?.term &&
-    left.identity?.engine === right.identity?.engine &&
-    left.identity?.settings === right.identity?.settings &&
-    left.identity?.promisedMs === right.identity?.promisedMs
-  );
+  /** Saves a write with these entries and other fields in group 0. */
+  save(entries: readonly Entry[], rest: Partial<DurableWrite> = {}): Promise<void> {
+    return this.group.save(writeOf(entries, rest));
+  }
+
+  /** Crashes or closes the storage, and opens it again. */
+  async reopen(end: 'closed' | 'crashed' = 'crashed'): Promise<void> {
+    await (end === 'closed' ? this.storage.close() : this.disk.crash());
+    this.storage = await this.disk.open();
+  }
+
+  /** Asserts that the storage recovers the expected state of a group. Default: nothing is discarded or stored. */
+  assertState(expected: Partial<RecoveredState>, group: GroupId = 0, when = ''): void {
+    const wanted = describeState({ discarded: logStart, entries: [], ...expected });
+    const found = describeState(this.storage.group(group).recover());
+    assert(found === wanted, `${when}group ${group} recovers ${wanted}, not ${found}`);
+  }
+
+  /** Asserts that the stored snapshot of group 0 has these bytes. */
+  async assertSnapshot(expected: Uint8Array, rule: string): Promise<void> {
+    const reader = await this.group.openSnapshot();
+    const found = await reader?.read(0, reader.bytesTotal);
+    await reader?.close();
+    assert(isSameBytes(found, expected), rule);
+  }
 }
 
 /** Returns whether two arrays contain the same bytes, or both are missing. */
@@ -145,22 +147,16 @@ export async function assertRejected(promise: Promise<unknown>, what: string) {
   return error;
 }
 
-function isSamePosition(left: LogPosition, right: LogPosition): boolean {
-  return left.index === right.index && left.term === right.term;
-}
-
-function isSameEntry(left: Entry, right: Entry | undefined): boolean {
-  return (
-    right !== undefined &&
-    isSamePosition(left, right) &&
-    left.kind === right.kind &&
-    left.proposal === undefined &&
-    compareBytes(left.data, right.data) === 0
-  );
-}
-
+/** Describes everything that a storage must recover, so that equal descriptions mean equal states. */
 function describeState({ discarded, entries, hardState, snapshot, identity }: RecoveredState): string {
-  const log = entries.map(({ index, term }) => `${index}@${term}`).join(' ');
-  const state = hardState === undefined ? 'no hard state' : `hard state [${hardState.join(' ')}]`;
-  return `entries "${log}" after ${discarded.index}@${discarded.term}, ${state}, snapshot ${snapshot?.index ?? 'none'}, identity ${JSON.stringify(identity) ?? 'none'}`;
+  const log = entries.map((entry) => {
+    const proposal = entry.proposal === undefined ? '' : ' with a proposal number';
+    return `${formatPosition(entry)} ${entry.kind} ${new FingerprintBuilder().bytes(entry.data).digest()}${proposal}`;
+  });
+  return [
+    `entries "${log.join(', ')}" after ${formatPosition(discarded)}`,
+    hardState === undefined ? 'no hard state' : `hard state [${hardState.join(' ')}]`,
+    `snapshot ${snapshot === undefined ? 'none' : formatPosition(snapshot)}`,
+    `identity ${JSON.stringify(identity, ['engine', 'settings', 'promisedMs']) ?? 'none'}`,
+  ].join(', ');
 }

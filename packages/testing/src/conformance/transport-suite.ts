@@ -4,14 +4,10 @@
  */
 
 import { compareBytes, type HelloRefusal, isSynodError } from '@synod/core';
+import { deferred } from '@synod/core/internal';
 import { assert } from '../stepped/contract-check.js';
-import {
-  incarnationOf,
-  RecordingNode,
-  type TransportCase,
-  TransportTrial,
-  type TransportUnderTest,
-} from './transport-trial.js';
+import type { ConformanceCase } from './engine-trial.js';
+import { incarnationOf, RecordingNode, TransportTrial, type TransportUnderTest } from './transport-trial.js';
 
 /**
  * Returns the test cases of the transport contract for one transport. Each case opens and closes its own cluster and is
@@ -27,7 +23,7 @@ import {
  * });
  * ```
  */
-export function transportCases(transport: TransportUnderTest): readonly TransportCase[] {
+export function transportCases(transport: TransportUnderTest): readonly ConformanceCase<Promise<void>>[] {
   const cases = { ...admissionCases, ...payloadCases, ...connectionCases, ...misuseCases };
   return Object.entries(cases).map(([name, attempt]) => ({
     name,
@@ -65,14 +61,9 @@ const admissionCases: TransportCases = {
   },
 
   'waits for admit() to resolve, and delivers no payloads before': async (trial) => {
-    let answer: (refusal: HelloRefusal | undefined) => void = () => {};
+    const answer = deferred<HelloRefusal | undefined>();
     const a = await trial.start('a');
-    const b = await trial.start('b', (node) => {
-      node.decide = () =>
-        new Promise((resolve) => {
-          answer = resolve;
-        });
-    });
+    const b = await trial.start('b', { decide: () => answer.promise });
     await trial.until(() => b.hellos.length > 0, 'admit() of b is called for a');
     for (let tries = 0; tries < 5; tries++) {
       assert(!a.send('b', 0, Uint8Array.of(1)), 'a payload before the admission is dropped');
@@ -82,8 +73,7 @@ const admissionCases: TransportCases = {
       a.transport.connected().length + b.transport.connected().length === 0,
       'neither node is connected',
     );
-    answer(undefined);
-    b.decide = () => Promise.resolve(undefined);
+    answer.resolve(undefined);
     await trial.untilConnected(a, b);
     assert(b.payloads.length === 0, 'dropped payloads do not arrive');
   },
@@ -94,9 +84,7 @@ const admissionCases: TransportCases = {
       reason: 'a is known with another incarnation',
     };
     const a = await trial.start('a');
-    const b = await trial.start('b', (node) => {
-      node.decide = () => Promise.resolve(refusal);
-    });
+    const b = await trial.start('b', { decide: async () => refusal });
     await trial.until(() => a.refusals.length > 0, 'a is notified that b refused it');
     const [reported] = a.refusals;
     assert(
@@ -117,16 +105,10 @@ const admissionCases: TransportCases = {
   },
 
   'connects the other nodes if two nodes refuse each other': async (trial) => {
-    const [a, b, c] = [
-      await trial.start('a'),
-      await trial.start('b'),
-      await trial.start('c', (node) => {
-        node.decide = ({ id }) =>
-          Promise.resolve(
-            id === 'a' ? { code: 'UNKNOWN_NODE', reason: 'not in the list of peers' } : undefined,
-          );
-      }),
-    ];
+    const refusal: HelloRefusal = { code: 'UNKNOWN_NODE', reason: 'not in the list of peers' };
+    const a = await trial.start('a');
+    const b = await trial.start('b');
+    const c = await trial.start('c', { decide: async ({ id }) => (id === 'a' ? refusal : undefined) });
     await trial.untilConnected(a, b);
     await trial.untilConnected(b, c);
     await trial.deliver(b, c, 1, Uint8Array.of(1));
@@ -352,11 +334,8 @@ const misuseCases: TransportCases = {
   },
 
   'continues if functions of its handler throw': async (trial) => {
-    const fail = (node: RecordingNode): void => {
-      node.fails = true;
-    };
-    const a = await trial.start('a', fail);
-    const b = await trial.start('b', fail);
+    const a = await trial.start('a', { fails: true });
+    const b = await trial.start('b', { fails: true });
     await trial.untilConnected(a, b);
     await trial.deliver(a, b, 1, Uint8Array.of(1));
     await trial.deliver(a, b, 2, Uint8Array.of(2));
@@ -369,18 +348,16 @@ const misuseCases: TransportCases = {
 
   'does not connect a node if admit() throws, and continues': async (trial) => {
     const a = await trial.start('a');
-    const b = await trial.start('b', (node) => {
-      const answers = [
-        () => Promise.reject(new Error('admit failed')),
-        () => {
-          throw new Error('admit failed');
-        },
-        () => Promise.resolve(Object(true)),
-        () => Object({}),
-      ];
-      let asked = 0;
-      node.decide = () => (answers[asked++ % answers.length] ?? (() => Promise.resolve(undefined)))();
-    });
+    const answers = [
+      () => Promise.reject(new Error('admit failed')),
+      () => {
+        throw new Error('admit failed');
+      },
+      () => Promise.resolve(Object(true)),
+      () => Object({}),
+    ];
+    let asked = 0;
+    const b = await trial.start('b', { decide: () => answers[asked++ % answers.length]?.() });
     await trial.until(() => b.hellos.length > 0, 'admit() of b is called for a');
     await trial.quiet();
     assert(a.transport.connected().length === 0, 'a is not connected');

@@ -33,16 +33,6 @@ export interface TransportUnderTest {
   pause(): Promise<void>;
 }
 
-/** One test case for a transport. */
-export interface TransportCase {
-  /** The tested requirement, as a phrase that completes the sentence "The transport ...". */
-  readonly name: string;
-  /**
-   * Runs the case; rejects with a {@link ConformanceError} that describes the failure. Closes everything that it opened.
-   */
-  readonly run: () => Promise<void>;
-}
-
 /** Number of calls of `pause` after which an expected event counts as missing. */
 const pausesMax = 5000;
 /** Number of calls of `pause` during which an unwanted event must not happen. */
@@ -178,9 +168,11 @@ export class TransportTrial {
   }
 
   /** Starts a node. */
-  async start(id: NodeId, prepare: (node: RecordingNode) => void = () => {}): Promise<RecordingNode> {
-    const node = new RecordingNode(id);
-    prepare(node);
+  async start(
+    id: NodeId,
+    behaviour: Partial<Pick<RecordingNode, 'decide' | 'fails'>> = {},
+  ): Promise<RecordingNode> {
+    const node = Object.assign(new RecordingNode(id), behaviour);
     this.#nodes.push(node);
     node.transport = await this.#cluster.startNode(id, node, incarnationOf(id));
     return node;

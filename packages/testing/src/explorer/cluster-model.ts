@@ -65,33 +65,17 @@ const budgetOffsets = {
 } as const;
 const budgetLength = 6;
 
-/**
- * Adds the defaults to a budget.
- *
- * @throws InvalidArgumentError naming the first number that is out of range.
- */
-function withDefaults(budget: ClusterBudget): Required<ClusterBudget> {
-  const complete = {
-    nodes: 3,
-    commands: 2,
-    campaigns: 1,
-    crashes: 0,
-    duplicates: 0,
-    heartbeats: 0,
-    drops: 0,
-    network: 'unordered',
-    saves: 'later',
-    ...budget,
-  } as const;
-  for (const [name, value] of Object.entries(complete)) {
-    if (typeof value !== 'number') continue;
-    const [least, most] = name === 'nodes' ? [1, 7] : [0, 255];
-    if (!Number.isSafeInteger(value) || value < least || value > most) {
-      throw new InvalidArgumentError(`${name} is ${value}: it must be an integer from ${least} to ${most}`);
-    }
-  }
-  return complete;
-}
+const defaultBudget: Required<ClusterBudget> = {
+  nodes: 3,
+  commands: 2,
+  campaigns: 1,
+  crashes: 0,
+  duplicates: 0,
+  heartbeats: 0,
+  drops: 0,
+  network: 'unordered',
+  saves: 'later',
+};
 
 /** State of the cluster: the ids of the node states, the remaining budget, and the ids of the messages in flight. */
 export type ClusterState = readonly number[];
@@ -131,19 +115,14 @@ export function clusterModel<Message extends EngineMessage>(
   engine: ExploredEngine<Message>,
   budget: ClusterBudget = {},
 ): ClusterModel {
-  parseKnown(budget, 'budget', [
-    'nodes',
-    'commands',
-    'campaigns',
-    'crashes',
-    'duplicates',
-    'heartbeats',
-    'drops',
-    'network',
-    'saves',
-  ]);
+  const complete = { ...defaultBudget, ...parseKnown(budget, 'budget', Object.keys(defaultBudget)) };
   parseObject(engine, 'engine');
-  return new Cluster(engine, withDefaults(budget));
+  for (const [name, value] of Object.entries(complete)) {
+    const [least, most] = name === 'nodes' ? [1, 7] : [0, 255];
+    if (typeof value === 'number' && (!Number.isSafeInteger(value) || value < least || value > most))
+      throw new InvalidArgumentError(`${name} is ${value}: it must be an integer from ${least} to ${most}`);
+  }
+  return new Cluster(engine, complete);
 }
 
 /** The result of an input to a node: the new node state and the messages sent, or the violated invariant. */

@@ -4,11 +4,12 @@
  */
 import { type EngineMessage, type Entry, type LogPosition, logStart } from '@synod/core';
 import { check } from '../simulation/checks/violation.js';
-import { isSameEntry } from '../simulation/cluster/simulated-disk.js';
+import { isAtLeast } from '../simulation/cluster/simulated-disk.js';
+import { isSameEntry } from '../stepped/disk-model.js';
 import { type ExploredNode, written } from './explored-node.js';
 
 /** A node with the state that the invariants compare. */
-export interface CheckedNode<Message extends EngineMessage> extends ExploredNode<Message> {
+export interface CheckedNode<Message extends EngineMessage = EngineMessage> extends ExploredNode<Message> {
   /** The log after all writes, including those that are not durable yet. */
   readonly log: readonly Entry[];
 }
@@ -21,16 +22,9 @@ export function writtenLog<Message extends EngineMessage>(node: ExploredNode<Mes
 }
 
 /** Checks all invariants of a cluster. */
-export function checkCluster<Message extends EngineMessage>(
-  nodes: readonly CheckedNode<Message>[],
-  electsByLog: boolean,
-): void {
-  for (let left = 0; left < nodes.length; left++) {
-    for (let right = left + 1; right < nodes.length; right++) {
-      const [one, other] = [nodes[left], nodes[right]];
-      if (one !== undefined && other !== undefined) checkPair(one, other);
-    }
-  }
+export function checkCluster(nodes: readonly CheckedNode[], electsByLog: boolean): void {
+  for (const [place, one] of nodes.entries())
+    for (const other of nodes.slice(place + 1)) checkPair(one, other);
   const most = nodes.reduce((best, node) => (node.applied.length > best.applied.length ? node : best));
   const last = most.applied[most.applied.length - 1];
   if (last === undefined) return;
@@ -39,10 +33,7 @@ export function checkCluster<Message extends EngineMessage>(
   if (electsByLog) checkNoRival(most, last, nodes);
 }
 
-function checkPair<Message extends EngineMessage>(
-  one: CheckedNode<Message>,
-  other: CheckedNode<Message>,
-): void {
+function checkPair(one: CheckedNode, other: CheckedNode): void {
   for (const term of one.termsLed) {
     check(
       !other.termsLed.includes(term),
@@ -52,7 +43,7 @@ function checkPair<Message extends EngineMessage>(
   }
   for (let at = Math.min(one.applied.length, other.applied.length) - 1; at >= 0; at--) {
     check(
-      isEntryAt(one.applied, other.applied, at),
+      isSameEntry(one.applied[at], other.applied[at]),
       'state machine safety',
       () =>
         `${one.id} applies an entry of term ${one.applied[at]?.term} at index ${at + 1}, where ${other.id} applies one of term ${other.applied[at]?.term}`,
@@ -62,7 +53,7 @@ function checkPair<Message extends EngineMessage>(
   while (common >= 0 && one.log[common]?.term !== other.log[common]?.term) common--;
   for (let at = common; at >= 0; at--) {
     check(
-      isEntryAt(one.log, other.log, at),
+      isSameEntry(one.log[at], other.log[at]),
       'log matching',
       () =>
         `the logs of ${one.id} and ${other.id} both have an entry of term ${one.log[common]?.term} at index ${common + 1}, but differ at index ${at + 1}`,
@@ -70,16 +61,8 @@ function checkPair<Message extends EngineMessage>(
   }
 }
 
-function isEntryAt(left: readonly Entry[], right: readonly Entry[], at: number): boolean {
-  const [one, other] = [left[at], right[at]];
-  return one !== undefined && other !== undefined && isSameEntry(one, other);
-}
-
 /** Every committed entry must be on the disks of a majority, because no disk loses data in this model. */
-function checkDurable<Message extends EngineMessage>(
-  most: CheckedNode<Message>,
-  nodes: readonly CheckedNode<Message>[],
-): void {
+function checkDurable(most: CheckedNode, nodes: readonly CheckedNode[]): void {
   for (const { index, term } of most.applied) {
     const holders = nodes.filter(({ disk }) => disk[index - 1]?.term === term).length;
     check(
@@ -92,10 +75,7 @@ function checkDurable<Message extends EngineMessage>(
 }
 
 /** The leader of the latest term must have all committed entries. */
-function checkLeaderCompleteness<Message extends EngineMessage>(
-  most: CheckedNode<Message>,
-  nodes: readonly CheckedNode<Message>[],
-): void {
+function checkLeaderCompleteness(most: CheckedNode, nodes: readonly CheckedNode[]): void {
   const latest = Math.max(...nodes.map(({ termsLed }) => termsLed[termsLed.length - 1] ?? 0));
   for (const leader of nodes) {
     if (leader.status.role !== 'leader' || leader.status.term !== latest) continue;
@@ -111,11 +91,7 @@ function checkLeaderCompleteness<Message extends EngineMessage>(
 }
 
 /** Checks that, given the logs on disk, a node that lacks the last committed entry cannot win an election (§5.4.3). */
-function checkNoRival<Message extends EngineMessage>(
-  most: CheckedNode<Message>,
-  last: Entry,
-  nodes: readonly CheckedNode<Message>[],
-): void {
+function checkNoRival(most: CheckedNode, last: Entry, nodes: readonly CheckedNode[]): void {
   for (const rival of nodes) {
     if (rival.disk[last.index - 1]?.term === last.term) continue;
     const end = endOf(rival.disk);
@@ -131,8 +107,4 @@ function checkNoRival<Message extends EngineMessage>(
 
 function endOf(disk: readonly Entry[]): LogPosition {
   return disk[disk.length - 1] ?? logStart;
-}
-
-function isAtLeast(left: LogPosition, right: LogPosition): boolean {
-  return left.term > right.term || (left.term === right.term && left.index >= right.index);
 }

@@ -52,24 +52,12 @@ export interface Model<State, Action> {
   readonly always?: readonly Property<State>[];
   /** Properties that must hold in at least one state. Otherwise the model does not cover what it should. */
   readonly sometimes?: readonly Property<State>[];
-  /**
-   * Properties that must hold at some time on every path before the path ends. Paths that end in a cycle are not
-   * checked, so every action should use up a limited budget.
-   */
-  readonly eventually?: readonly Property<State>[];
-  /** Whether to explore a state. Excluded states are neither counted nor checked. Default: all states are explored. */
-  within?(state: State): boolean;
 }
 
 /** Limits of an exploration. */
 export interface ExploreOptions {
   /** Maximum number of unique states. An exploration that reaches this limit is incomplete. Default 50 000 000. */
   readonly statesMax?: number;
-  /**
-   * Maximum number of actions from an initial state. An exploration that reaches this limit is incomplete. Default: no
-   * limit.
-   */
-  readonly depthMax?: number;
   /**
    * Called from time to time with the progress.
    *
@@ -134,51 +122,13 @@ export function explore<State, Action>(
   model: Model<State, Action>,
   options: ExploreOptions = {},
 ): Exploration<Action> {
-  parseKnown(options, 'options', ['statesMax', 'depthMax', 'onProgress']);
+  parseKnown(options, 'options', ['statesMax', 'onProgress']);
   parseObject(model, 'model');
   const { statesMax = 50_000_000 } = options;
   if (!(statesMax >= 1)) throw new InvalidArgumentError(`statesMax is ${statesMax}: it must be at least 1`);
   const search = new Search(model, options, statesMax);
   search.run();
-  for (const property of model.eventually ?? []) {
-    if (search.counterexample !== undefined) break;
-    search.counterexample = findUnfulfilled(model, property, options, statesMax);
-  }
   return search.result();
-}
-
-/**
- * Searches for a counterexample to an `eventually` property: a path that reaches a terminal state without ever
- * satisfying the property.
- */
-function findUnfulfilled<State, Action>(
-  model: Model<State, Action>,
-  property: Property<State>,
-  options: ExploreOptions,
-  statesMax: number,
-): Counterexample<Action> | undefined {
-  const within = (state: State) => model.within?.(state) ?? true;
-  const isEnd = (state: State) => {
-    for (const action of model.actions(state)) {
-      const next = model.next(state, action);
-      if (next !== undefined && within(next)) return false;
-    }
-    return true;
-  };
-  const withoutProperty: Model<State, Action> = {
-    initial: () => model.initial(),
-    actions: (state) => model.actions(state),
-    next: (state, action) => model.next(state, action),
-    fold: (state, hash) => model.fold(state, hash),
-    always: [{ name: property.name, holds: (state) => !isEnd(state) }],
-    within: (state) => within(state) && !property.holds(state),
-  };
-  const search = new Search(withoutProperty, options, statesMax);
-  search.run();
-  const found = search.counterexample;
-  return found === undefined
-    ? undefined
-    : { ...found, message: `a run ends without reaching this condition: ${property.name}` };
 }
 
 function violationOf<State>(
@@ -230,10 +180,6 @@ class Search<State, Action> {
     for (const state of this.#model.initial()) this.#visit(state, noState, level);
     let first = 0;
     while (level.length > 0 && this.counterexample === undefined && this.#complete) {
-      if (this.#depth >= (this.#options.depthMax ?? Number.POSITIVE_INFINITY)) {
-        this.#complete = false;
-        return;
-      }
       const following: State[] = [];
       const firstFollowing = this.#visited.size;
       for (const [offset, state] of level.entries()) {
@@ -265,7 +211,6 @@ class Search<State, Action> {
 
   #visit(state: State, parent: number, level: State[]): void {
     const model = this.#model;
-    if (model.within?.(state) === false) return;
     if (parent !== noState) this.#transitions++;
     const { low, high } = this.#hashOf(state);
     if (!this.#visited.add(low, high, parent)) return;

@@ -8,7 +8,6 @@ import {
   type ConsensusEngine,
   type DurableWrite,
   EffectExecutor,
-  type Effects,
   type EngineInput,
   type EngineMessage,
   type EngineStart,
@@ -22,9 +21,10 @@ import {
   type Term,
 } from '@synod/core';
 import { invariant } from '@synod/core/internal';
+import { checkClaim, checkRestartTerm, durableVote } from '../simulation/checks/claims.js';
 import { check, guardEngine } from '../simulation/checks/violation.js';
-import { isSameEntry } from '../simulation/cluster/simulated-disk.js';
-import type { CheckedEngine, DurableVote } from '../simulation/subject.js';
+import type { CheckedEngine } from '../simulation/subject.js';
+import { isSameEntry } from '../stepped/disk-model.js';
 
 /** An engine to explore. */
 export interface ExploredEngine<Message extends EngineMessage> extends CheckedEngine<Message> {
@@ -92,7 +92,7 @@ export function stepped<Message extends EngineMessage>(
   node: ExploredNode<Message>,
   input: EngineInput<Message>,
 ): NodeOutcome<Message> {
-  const turn = new Turn(setting, node, node.engine.clone(), node);
+  const turn = new Turn(setting, { ...node, engine: node.engine.clone() });
   turn.step(input);
   return turn.end();
 }
@@ -102,7 +102,7 @@ export function saved<Message extends EngineMessage>(
   setting: NodeSetting<Message>,
   node: ExploredNode<Message>,
 ): NodeOutcome<Message> {
-  const turn = new Turn(setting, node, node.engine.clone(), node);
+  const turn = new Turn(setting, { ...node, engine: node.engine.clone() });
   turn.completeSave();
   return turn.end();
 }
@@ -122,14 +122,8 @@ export function restarted<Message extends EngineMessage>(
     disk = written(disk, write);
     hardState = write.hardState ?? hardState;
   }
-  const durable = promiseOf(setting, hardState);
   const outcome = started(setting, { ...node, hardState, disk });
-  const { term } = outcome.node.status;
-  check(
-    durable === undefined || term >= durable.term,
-    'monotonicity',
-    () => `${node.id} restarts in term ${term}, but its disk contains term ${durable?.term}`,
-  );
+  checkRestartTerm(node.id, outcome.node.status.term, durableVote(setting.engine, hardState));
   return outcome;
 }
 
@@ -170,50 +164,24 @@ function started<Message extends EngineMessage>(
   );
   const status = engine.status();
   const fresh = { id, engine, status, hardState, disk, saves: [], machineIndex: 0, termsLed, votes, applied };
-  const turn = new Turn(setting, fresh, engine, fresh);
+  const turn = new Turn(setting, fresh);
   turn.settle();
   while (turn.isSaving) turn.completeSave();
   return turn.end();
 }
 
-function promiseOf<Message extends EngineMessage>(
-  { engine }: NodeSetting<Message>,
-  hardState: Bytes | undefined,
-): DurableVote | undefined {
-  if (engine.readHardState === undefined) return undefined;
-  return hardState === undefined ? { term: 0, votedFor: undefined } : engine.readHardState(hardState);
-}
-
-/** Executes one input on a copy of the engine. */
+/** Executes one input on a node whose engine nothing else uses. */
 class Turn<Message extends EngineMessage> {
   readonly #setting: NodeSetting<Message>;
-  readonly #engine: ConsensusEngine<Message>;
-  readonly #before: ExploredNode<Message>;
+  /** The node as the turn changes it. Its `status` and `saves` are those from before the turn. */
+  readonly #node: { -readonly [Name in keyof ExploredNode<Message>]: ExploredNode<Message>[Name] };
   readonly #executor: EffectExecutor<Message>;
   readonly #sent: Message[] = [];
-  #hardState: Bytes | undefined;
-  #disk: readonly Entry[];
-  #machineIndex: LogIndex;
-  #termsLed: readonly Term[];
-  #votes: ReadonlyMap<Term, NodeId>;
-  #applied: readonly Entry[];
 
-  constructor(
-    setting: NodeSetting<Message>,
-    before: ExploredNode<Message>,
-    engine: ConsensusEngine<Message>,
-    { hardState, disk, saves, machineIndex, termsLed, votes, applied }: ExploredNode<Message>,
-  ) {
+  constructor(setting: NodeSetting<Message>, node: ExploredNode<Message>) {
     this.#setting = setting;
-    this.#before = before;
-    this.#engine = engine;
-    this.#hardState = hardState;
-    this.#disk = disk;
-    this.#machineIndex = machineIndex;
-    this.#termsLed = termsLed;
-    this.#votes = votes;
-    this.#applied = applied;
-    const step = (input: EngineInput<Message>) => guardEngine(before.id, () => engine.step(input));
+    this.#node = node;
+    const step = (input: EngineInput<Message>) => guardEngine(node.id, () => node.engine.step(input));
     this.#executor = new EffectExecutor<Message>(
       {
         step,
@@ -226,11 +194,11 @@ class Turn<Message extends EngineMessage> {
         install: () => invariant(false, 'explored nodes must not use snapshots'),
         apply: (entries) => {
           for (const entry of entries) this.#apply(entry);
-          step({ type: 'applied', through: this.#machineIndex });
+          step({ type: 'applied', through: this.#node.machineIndex });
         },
         answer: () => invariant(false, 'explored nodes must not receive reads'),
       },
-      saves,
+      node.saves,
     );
   }
 
@@ -239,7 +207,7 @@ class Turn<Message extends EngineMessage> {
   }
 
   step(input: EngineInput<Message>): void {
-    guardEngine(this.#before.id, () => this.#engine.step(input));
+    guardEngine(this.#node.id, () => this.#node.engine.step(input));
     this.settle();
   }
 
@@ -247,8 +215,8 @@ class Turn<Message extends EngineMessage> {
     const [save] = this.#executor.pending;
     invariant(save !== undefined, 'a completed write must have been pending');
     if (save.write !== undefined) {
-      this.#disk = written(this.#disk, save.write);
-      this.#hardState = save.write.hardState ?? this.#hardState;
+      this.#node.disk = written(this.#node.disk, save.write);
+      this.#node.hardState = save.write.hardState ?? this.#node.hardState;
     }
     this.#executor.saved(save);
     this.settle();
@@ -256,67 +224,50 @@ class Turn<Message extends EngineMessage> {
 
   settle(): void {
     for (let rounds = 0; ; rounds++) {
-      const effects = guardEngine(this.#before.id, () => this.#engine.takeEffects());
+      const effects = guardEngine(this.#node.id, () => this.#node.engine.takeEffects());
       if (effects === undefined) return;
-      check(rounds < 1_000, 'engine', () => `the engine of ${this.#before.id} never stops returning effects`);
-      this.#execute(effects);
+      check(rounds < 1_000, 'engine', () => `the engine of ${this.#node.id} never stops returning effects`);
+      for (const event of effects.events)
+        if (event.type === 'roleChanged' && event.to === 'leader') this.#leads(event.term);
+      this.#executor.execute(effects);
+      if (this.#setting.savesAtOnce && this.isSaving) this.completeSave();
     }
   }
 
   end(): NodeOutcome<Message> {
-    const { id, status: before } = this.#before;
-    const status = this.#engine.status();
+    const { id, status: before } = this.#node;
+    const status = this.#node.engine.status();
     check(
       status.term >= before.term && status.commitIndex >= before.commitIndex,
       'monotonicity',
       () =>
         `${id} changes from term ${before.term} to ${status.term} and from commit index ${before.commitIndex} to ${status.commitIndex}`,
     );
-    const node = {
-      id,
-      engine: this.#engine,
-      status,
-      hardState: this.#hardState,
-      disk: this.#disk,
-      saves: [...this.#executor.pending],
-      machineIndex: this.#machineIndex,
-      termsLed: this.#termsLed,
-      votes: this.#votes,
-      applied: this.#applied,
-    };
-    return { node, sent: this.#sent };
-  }
-
-  #execute(effects: Effects<Message>): void {
-    for (const event of effects.events) {
-      if (event.type === 'roleChanged' && event.to === 'leader') this.#leads(event.term);
-    }
-    this.#executor.execute(effects);
-    if (this.#setting.savesAtOnce && this.isSaving) this.completeSave();
+    return { node: { ...this.#node, status, saves: [...this.#executor.pending] }, sent: this.#sent };
   }
 
   #leads(term: Term): void {
-    if (!this.#termsLed.includes(term))
-      this.#termsLed = [...this.#termsLed, term].sort((left, right) => left - right);
+    if (!this.#node.termsLed.includes(term))
+      this.#node.termsLed = [...this.#node.termsLed, term].sort((left, right) => left - right);
   }
 
   #apply({ index, term, kind, data }: Entry): void {
-    const { id } = this.#before;
+    const { id } = this.#node;
     check(
-      index === this.#machineIndex + 1,
+      index === this.#node.machineIndex + 1,
       'apply order',
-      () => `${id} applies index ${index} after index ${this.#machineIndex}`,
+      () => `${id} applies index ${index} after index ${this.#node.machineIndex}`,
     );
     check(
-      this.#disk[index - 1]?.term === term,
+      this.#node.disk[index - 1]?.term === term,
       'committed is durable',
       () => `${id} applies index ${index} of term ${term}, which is not on its disk`,
     );
-    this.#machineIndex = index;
+    this.#node.machineIndex = index;
     const entry = { index, term, kind, data };
-    const earlier = this.#applied[index - 1];
+    const earlier = this.#node.applied[index - 1];
     if (earlier === undefined) {
-      this.#applied = [...this.#applied, entry];
+      this.#node.applied = [...this.#node.applied, entry];
       return;
     }
     check(
@@ -333,38 +284,13 @@ class Turn<Message extends EngineMessage> {
    */
   #send(message: Message): void {
     this.#sent.push(message);
-    const { id } = this.#before;
-    const claim = this.#setting.engine.claim?.(message);
+    const { engine } = this.#setting;
+    const claim = engine.claim?.(message);
     if (claim === undefined) return;
     if (claim.type === 'leads') return this.#leads(claim.term);
-    const { type, term } = claim;
-    const durable = promiseOf(this.#setting, this.#hardState);
-    check(
-      durable === undefined || durable.term >= term,
-      'durable before promised',
-      () => `${id} sends a ${type} of term ${term}, but its disk contains term ${durable?.term}`,
-    );
-    if (claim.type === 'holds') {
-      check(
-        claim.through <= this.#disk.length,
-        'durable before promised',
-        () => `${id} acknowledges index ${claim.through}, which is not on its disk`,
-      );
-      return;
-    }
-    const candidate = claim.type === 'vote' ? claim.candidate : id;
-    check(
-      durable === undefined || durable.term !== term || durable.votedFor === candidate,
-      'durable before promised',
-      () =>
-        `${id} votes for ${candidate} in term ${term}, but its disk contains a vote for ${durable?.votedFor ?? 'nobody'}`,
-    );
-    const earlier = this.#votes.get(term);
-    check(
-      earlier === undefined || earlier === candidate,
-      'one vote',
-      () => `${id} votes for ${candidate} in term ${term}, but it already voted for ${earlier}`,
-    );
-    if (earlier === undefined) this.#votes = new Map(this.#votes).set(term, candidate);
+    const { id, hardState, disk } = this.#node;
+    const votes = new Map(this.#node.votes);
+    checkClaim(id, claim, durableVote(engine, hardState), (index) => index <= disk.length, votes);
+    if (votes.size > this.#node.votes.size) this.#node.votes = votes;
   }
 }

@@ -4,9 +4,9 @@
  *
  * @packageDocumentation
  */
-export type { ClusterBudget } from './cluster-model.js';
 export {
   type ClusterAction,
+  type ClusterBudget,
   type ClusterModel,
   type ClusterState,
   clusterModel,

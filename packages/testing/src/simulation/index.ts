@@ -9,7 +9,6 @@
 export type { EngineStep } from '@synod/core/recording';
 export { InspectedMachine, type InspectionParts, stateDigest } from './checks/inspected-machine.js';
 export { type InvariantName, SimulationViolation } from './checks/violation.js';
-export type { InputListener } from './cluster/simulated-cluster.js';
 export { Coverage, expectedSituations } from './coverage.js';
 export { exponential, pick } from './drawing.js';
 export {
@@ -33,7 +32,6 @@ export {
 export {
   type Finding,
   type RecordingOptions,
-  type RunOptions,
   type RunReport,
   recordScript,
   runScript,
@@ -63,6 +61,7 @@ export type {
   ClockGuarantee,
   DurableVote,
   EngineUnderTest,
+  RunOptions,
   Subject,
   Workload,
 } from './subject.js';

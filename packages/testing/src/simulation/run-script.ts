@@ -9,11 +9,11 @@ import { parseKnown, parseObject } from '@synod/core/internal';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { check, type InvariantName, SimulationViolation } from './checks/violation.js';
 import { Faults } from './cluster/faults.js';
-import { type InputListener, SimulatedCluster } from './cluster/simulated-cluster.js';
+import { SimulatedCluster } from './cluster/simulated-cluster.js';
 import type { SimulatedNode } from './cluster/simulated-node.js';
 import type { EventQueue } from './event-queue.js';
 import type { Script } from './scripts/script.js';
-import type { EngineUnderTest, Subject } from './subject.js';
+import type { EngineUnderTest, RunOptions, Subject } from './subject.js';
 
 /** A violated invariant. */
 export interface Finding {
@@ -51,12 +51,6 @@ export interface RunReport {
   readonly coverage: Readonly<Record<string, number>>;
 }
 
-/** Callbacks during a run. */
-export interface RunOptions<Message extends EngineMessage> {
-  /** Called with every input before the engine processes it. */
-  readonly onInput?: InputListener<Message>;
-}
-
 /** Time limit for electing a leader in the recovery phase, in ticks. */
 const leaderTicksMax = 600;
 /** Number of ticks of normal operation after the election in the recovery phase. */
@@ -79,22 +73,21 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
   parseKnown(options, 'options', ['onInput']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
-  const cluster = new SimulatedCluster(script, subject, options.onInput);
+  const cluster = new SimulatedCluster(script, subject, options);
   const faults = new Faults(cluster);
-  cluster.onEvent = (node, isLeader, event) => faults.onEngineEvent(node, isLeader, event);
   let finding: Finding | undefined;
   try {
     cluster.start();
     faults.plan(script.steps);
     untilTime(cluster.queue, script.ticks * script.conditions.tickUs);
     if (script.recovers) recover(cluster, faults);
-    const violation = subject.workload.checkHistory?.(cluster.history);
+    const violation = cluster.subject.workload.checkHistory?.(cluster.history);
     check(violation === undefined, 'history', () => violation ?? '');
   } catch (error) {
     if (!(error instanceof SimulationViolation)) throw error;
     finding = { invariant: error.invariant, message: error.message, atUs: cluster.queue.nowUs };
   }
-  return report(script, cluster, faults, finding);
+  return report(cluster, faults, finding);
 }
 
 /** Executes events until a time, or until a condition holds. Returns whether the condition holds. */
@@ -103,10 +96,7 @@ function untilTime(queue: EventQueue, untilUs: number, reached: () => boolean = 
   return true;
 }
 
-function recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
-  cluster: SimulatedCluster<M, S, I, O>,
-  faults: Faults<M, S, I, O>,
-): void {
+function recover(cluster: SimulatedCluster, faults: Faults): void {
   const { queue, nodes, script } = cluster;
   faults.end();
   cluster.limitLatencies();
@@ -148,19 +138,19 @@ function recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
   };
   const haveAppliedSameIndex = () => {
     const [first, ...others] = members();
-    return first !== undefined && others.every((node) => node.machineIndex === first.machineIndex);
+    return first !== undefined && others.every((node) => node.applied.index === first.applied.index);
   };
   check(
     within(restTicksMax + leaderTicksMax, haveAppliedSameIndex),
     'liveness',
     () =>
       `members have applied different numbers of entries at the end of the recovery phase: ${members()
-        .map((node) => `${node.id} through ${node.machineIndex}`)
+        .map((node) => `${node.id} through ${node.applied.index}`)
         .join(', ')}`,
   );
   // Check only the current members, because a removed node may never receive the answer.
   check(
-    !faults.hasPendingChange(members().map(({ id }) => id)),
+    ![...cluster.requestedChanges].some(({ node }) => members().some(({ id }) => id === node)),
     'liveness',
     () => 'a request for a membership change was never answered',
   );
@@ -170,7 +160,7 @@ function recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
     'liveness',
     () => 'the membership is still joint at the end of the recovery phase',
   );
-  const digests = members().map((node) => node.stateDigest());
+  const digests = members().map((node) => node.applied.digest());
   check(
     digests.every((digest) => digest === digests[0]),
     'equal states',
@@ -183,10 +173,7 @@ function recover<M extends EngineMessage, S extends StateMachine<O>, I, O>(
  * membership. Only nodes with intact disks qualify. Also keeps about half of the non-voters, because learners must
  * catch up and removed nodes must not disrupt the group.
  */
-function chooseSurvivors<M extends EngineMessage, S extends StateMachine<O>, I, O>(
-  cluster: SimulatedCluster<M, S, I, O>,
-  random: Random,
-): readonly SimulatedNode<M, S, I, O>[] {
+function chooseSurvivors(cluster: SimulatedCluster, random: Random): readonly SimulatedNode[] {
   let survivors = cluster.nodes.filter((node) => node.isIntact);
   const order = [...survivors];
   while (order.length > 0) {
@@ -198,13 +185,8 @@ function chooseSurvivors<M extends EngineMessage, S extends StateMachine<O>, I, 
   return survivors;
 }
 
-function report<M extends EngineMessage, S extends StateMachine<O>, I, O>(
-  script: Script,
-  cluster: SimulatedCluster<M, S, I, O>,
-  faults: Faults<M, S, I, O>,
-  finding: Finding | undefined,
-): RunReport {
-  const { queue, history, ledger } = cluster;
+function report(cluster: SimulatedCluster, faults: Faults, finding: Finding | undefined): RunReport {
+  const { script, queue, history, ledger } = cluster;
   for (const node of cluster.nodes) for (const digit of node.fingerprint()) queue.trace(digit.charCodeAt(0));
   return {
     script,
@@ -270,15 +252,10 @@ export function recordScript<
       return recorder.engine;
     },
   };
-  const report = runScript(
-    script,
-    { ...subject, engine: watched },
-    {
-      onInput: (nowUs) => {
-        atUs = nowUs;
-      },
-    },
-  );
+  const onInput = (nowUs: number) => {
+    atUs = nowUs;
+  };
+  const report = runScript(script, { ...subject, engine: watched }, { onInput });
   for (const recorder of recorders.values()) recorder.end('the simulation finished');
   if (errors.length > 0) throw errors[0];
   return report;

@@ -11,6 +11,7 @@ import type {
   StateMachine,
   Term,
 } from '@synod/core';
+import type { EngineStep } from '@synod/core/recording';
 
 /** A claim that a message makes about its sender, in a form that is the same for all engines. */
 export type Claim =
@@ -181,3 +182,12 @@ export interface Subject<Message extends EngineMessage, Machine extends StateMac
   /** The state machine and its clients. */
   readonly workload: Workload<Machine, Input, Output>;
 }
+
+/** Callbacks during a run. */
+export interface RunOptions<Message extends EngineMessage> {
+  /** Called with every input just before the engine processes it. `starts` is the number of the node's starts. */
+  onInput?(atUs: number, node: NodeId, starts: number, input: EngineStep<Message>): void;
+}
+
+/** A subject as the simulated cluster sees it. The cluster does not look into messages, requests and answers. */
+export type AnySubject = Subject<EngineMessage, StateMachine<unknown>, unknown, unknown>;

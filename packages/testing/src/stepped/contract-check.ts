@@ -3,7 +3,6 @@
  * figure 3; Paxos Made Simple §2.2): at most one leader per term, and the same entry at each index on all nodes.
  */
 import {
-  compareBytes,
   type Effects,
   type EngineMessage,
   type EngineStatus,
@@ -14,7 +13,7 @@ import {
   type Term,
 } from '@synod/core';
 import { formatEntry } from '../format.js';
-import type { DiskModel } from './disk-model.js';
+import { type DiskModel, isSameEntry } from './disk-model.js';
 
 /** An engine, storage or transport violated its contract; the message says which rule, and how. */
 export class ConformanceError extends SynodError {
@@ -93,11 +92,7 @@ export class ContractChecker {
   /** Checks that all nodes apply the same entry at each index, even across restarts. */
   #agree(id: NodeId, entry: Entry): void {
     const known = this.#applied.get(entry.index) ?? entry;
-    if (
-      known.term !== entry.term ||
-      known.kind !== entry.kind ||
-      compareBytes(known.data, entry.data) !== 0
-    ) {
+    if (!isSameEntry(known, entry)) {
       const found = `${id} applies ${formatEntry(entry)}, but another node applied ${formatEntry(known)}`;
       fail(`all nodes apply the same entry at an index: ${found}`);
     }

@@ -1,9 +1,11 @@
 /** Model of one node's disk, reduced to what an engine can observe. */
 import {
   type Bytes,
+  compareBytes,
   type DurableWrite,
   type Entry,
   type LogIndex,
+  type LogPosition,
   logStart,
   type RecoveredState,
   type SnapshotMeta,
@@ -22,7 +24,7 @@ export class DiskModel {
 
   /** Makes one write durable. */
   apply(write: DurableWrite): void {
-    if (write.discardThrough !== undefined) {
+    if (write.discardThrough !== undefined && write.discardThrough.index >= this.discarded.index) {
       this.discarded = write.discardThrough;
       for (const index of this.entries.keys()) if (index <= this.discarded.index) this.entries.delete(index);
     }
@@ -35,7 +37,7 @@ export class DiskModel {
   }
 
   /** Returns whether an entry is durable, either stored in the log or covered by a snapshot. */
-  holds({ index, term }: Entry): boolean {
+  holds({ index, term }: LogPosition): boolean {
     return (this.snapshot?.index ?? 0) >= index || this.entries.get(index)?.term === term;
   }
 
@@ -53,4 +55,11 @@ export class DiskModel {
       ...(this.snapshot === undefined ? {} : { snapshot: this.snapshot }),
     };
   }
+}
+
+/** Returns whether two entries exist and have the same position, kind and data. */
+export function isSameEntry(left: Entry | undefined, right: Entry | undefined): boolean {
+  if (left === undefined || right === undefined) return false;
+  const isSamePosition = left.index === right.index && left.term === right.term;
+  return isSamePosition && left.kind === right.kind && compareBytes(left.data, right.data) === 0;
 }

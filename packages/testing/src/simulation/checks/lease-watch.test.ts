@@ -4,7 +4,7 @@ import { type LeaseHolder, LeaseWatch } from './lease-watch.js';
 
 function holder(id: string, term: number, left: number | undefined, isLeader = true): LeaseHolder {
   const status = left === undefined ? { term } : { term, leaseTicksLeft: left };
-  return { id, term, isLeader, clock: { missed: 0 }, status: () => status };
+  return { id, term, isLeader, missedTicks: 0, status: () => status };
 }
 
 function watched(asked: LeaseHolder, ...others: LeaseHolder[]): Coverage {
@@ -38,7 +38,7 @@ describe('a lease', () => {
   });
 
   it('is shortened by the ticks that its engine has missed', () => {
-    const paused: LeaseHolder = { ...holder('n1', 4, 3), clock: { missed: 3 } };
+    const paused: LeaseHolder = { ...holder('n1', 4, 3), missedTicks: 3 };
     expect(watched(paused, holder('n2', 5, 1)).counts()).toEqual({ 'lease expired': 1 });
   });
 

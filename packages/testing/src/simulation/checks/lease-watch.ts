@@ -16,7 +16,8 @@ export interface LeaseHolder {
    */
   readonly isLeader: boolean;
   readonly term: Term;
-  readonly clock: { readonly missed: number };
+  /** Number of ticks that its engine has not been told about yet. */
+  readonly missedTicks: number;
   /** Status of its engine; `undefined` while the process is stopped. */
   status(): Pick<EngineStatus, 'term' | 'leaseTicksLeft' | 'membershipIndex' | 'awaitsPromises'> | undefined;
 }
@@ -91,5 +92,5 @@ export class LeaseWatch {
 function leaseOf(node: LeaseHolder): { readonly term: Term; readonly ticksLeft: number } | undefined {
   const status = node.status();
   if (status?.leaseTicksLeft === undefined) return undefined;
-  return { term: status.term, ticksLeft: status.leaseTicksLeft - node.clock.missed };
+  return { term: status.term, ticksLeft: status.leaseTicksLeft - node.missedTicks };
 }

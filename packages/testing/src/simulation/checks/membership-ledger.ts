@@ -3,16 +3,15 @@
  * (Raft §6; dissertation §4). A membership is known here once any node has applied its entry.
  */
 import {
-  ByteReader,
   type Entry,
   type LogIndex,
   MajorityQuorum,
   type Membership,
   type NodeId,
-  readMembership,
   type Term,
   votersOf,
 } from '@synod/core';
+import { formatMembership, membershipOf } from '../../format.js';
 import type { Coverage } from '../coverage.js';
 import { check } from './violation.js';
 
@@ -23,7 +22,7 @@ interface Governing {
 
 /** All committed memberships of a group. */
 export class MembershipLedger {
-  readonly #committed: Governing[];
+  readonly #committed: [Governing, ...Governing[]];
   readonly #coverage: Coverage;
   /** The latest membership that is not joint. */
   #settled: Membership;
@@ -39,12 +38,7 @@ export class MembershipLedger {
 
   /** The latest membership that is known to be committed. */
   get latest(): Governing {
-    return (
-      this.#committed[this.#committed.length - 1] ?? {
-        index: 0,
-        membership: { members: [], outgoingVoters: [] },
-      }
-    );
+    return this.#committed.at(-1) ?? this.#committed[0];
   }
 
   /** All committed memberships, oldest first. */
@@ -54,11 +48,7 @@ export class MembershipLedger {
 
   /** Returns the membership in effect after a committed index; after index 0, the initial one. */
   at(index: LogIndex): Membership {
-    for (let position = this.#committed.length - 1; position > 0; position--) {
-      const candidate = this.#committed[position];
-      if (candidate !== undefined && candidate.index <= index) return candidate.membership;
-    }
-    return this.#committed[0]?.membership ?? this.latest.membership;
+    return (this.#committed.filter((each) => each.index <= index).at(-1) ?? this.#committed[0]).membership;
   }
 
   /** Whether a node belongs to the latest committed membership. */
@@ -70,8 +60,7 @@ export class MembershipLedger {
   /** Called when an entry is applied for the first time on any node. */
   applied(entry: Entry): void {
     if (entry.kind !== 'membership') return;
-    const membership = membershipIn(entry);
-    if (membership === undefined) return;
+    const membership = membershipOf(entry);
     this.#committed.push({ index: entry.index, membership });
     if (membership.outgoingVoters.length === 0) this.#countChanges(membership, entry.term);
   }
@@ -97,7 +86,7 @@ export class MembershipLedger {
       isSame(membership, governing),
       'membership',
       () =>
-        `${id} takes a snapshot at index ${index} with members ${describeMembership(membership)}, but the members are ${describeMembership(governing)}`,
+        `${id} takes a snapshot at index ${index} with members ${formatMembership(membership)}, but the members are ${formatMembership(governing)}`,
     );
   }
 }
@@ -125,9 +114,8 @@ export class LogMemberships {
   }
 
   append(entry: Entry): void {
-    const membership = membershipIn(entry);
-    if (membership === undefined) return;
-    this.#entries.push({ index: entry.index, membership });
+    if (entry.kind !== 'membership') return;
+    this.#entries.push({ index: entry.index, membership: membershipOf(entry) });
     this.changes++;
   }
 
@@ -147,11 +135,6 @@ export class LogMemberships {
   }
 }
 
-/** Decodes the membership in an entry; `undefined` for an entry of another kind. */
-export function membershipIn({ kind, data }: Entry): Membership | undefined {
-  return kind === 'membership' ? readMembership(new ByteReader(data)) : undefined;
-}
-
 /**
  * Checks that a membership may follow another one in a log. A change of voters must go through a joint membership, and
  * the next membership must consist of the new members. The ordinal of a member never changes.
@@ -166,7 +149,7 @@ export function checkMembershipStep(
     isStep(before, after) && keepsOrdinals(before, after),
     'membership',
     () =>
-      `${id} writes members ${describeMembership(after)} at index ${index}, after ${describeMembership(before)}`,
+      `${id} writes members ${formatMembership(after)} at index ${index}, after ${formatMembership(before)}`,
   );
 }
 
@@ -187,28 +170,12 @@ export type QuorumTest = (membership: Membership, holds: (id: NodeId) => boolean
 
 /** Whether the nodes for which `holds` returns true contain every majority that a membership requires. */
 export function isQuorum(membership: Membership, holds: (id: NodeId) => boolean): boolean {
-  return quorumOf(membership).voteResult(holds) === 'won';
-}
-
-const quorums = new WeakMap<Membership, MajorityQuorum>();
-
-function quorumOf(membership: Membership): MajorityQuorum {
-  const known = quorums.get(membership);
-  if (known !== undefined) return known;
-  const quorum = new MajorityQuorum(membership);
-  quorums.set(membership, quorum);
-  return quorum;
+  return new MajorityQuorum(membership).voteResult(holds) === 'won';
 }
 
 /** Whether two memberships are equal. */
 export function isSame(left: Membership, right: Membership): boolean {
-  return describeMembership(left) === describeMembership(right);
-}
-
-/** Describes a membership: voters, learners in parentheses, and outgoing voters after a slash. */
-export function describeMembership({ members, outgoingVoters }: Membership): string {
-  const present = members.map(({ id, role }) => (role === 'voter' ? id : `(${id})`));
-  return [...present, ...(outgoingVoters.length > 0 ? ['/', ...outgoingVoters] : [])].join(' ');
+  return formatMembership(left) === formatMembership(right);
 }
 
 function sameNodes(left: readonly NodeId[], right: readonly NodeId[]): boolean {

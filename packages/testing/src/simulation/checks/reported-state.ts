@@ -107,6 +107,19 @@ export class ReportedState {
   }
 }
 
+/** The situations that every event of a type indicates. */
+const situations: Partial<Record<EngineEvent['type'], string>> = {
+  appendRefused: 'append refused',
+  logTruncated: 'log truncated',
+  snapshotOffered: 'snapshot offered',
+  snapshotWanted: 'snapshot requested',
+  snapshotInstalled: 'snapshot installed',
+  logDiscarded: 'log discarded',
+  readConfirmed: 'read confirmed',
+  dataLossFound: 'data loss found',
+  messageIgnored: 'message ignored',
+};
+
 /** Counts the situation that an event indicates, if any. */
 function reachEvent(coverage: Coverage, event: EngineEvent): void {
   switch (event.type) {
@@ -118,38 +131,15 @@ function reachEvent(coverage: Coverage, event: EngineEvent): void {
     case 'voteAnswered':
       if (!event.granted) coverage.reach(event.preVote ? 'pre-vote refused' : 'vote refused');
       return;
-    case 'appendRefused':
-      return coverage.reach('append refused');
-    case 'logTruncated':
-      return coverage.reach('log truncated');
-    case 'snapshotOffered':
-      return coverage.reach('snapshot offered');
-    case 'snapshotWanted':
-      return coverage.reach('snapshot requested');
-    case 'snapshotInstalled':
-      return coverage.reach('snapshot installed');
-    case 'logDiscarded':
-      return coverage.reach('log discarded');
-    case 'readConfirmed':
-      return coverage.reach('read confirmed');
-    case 'dataLossFound':
-      return coverage.reach('data loss found');
-    case 'messageIgnored':
-      return coverage.reach('message ignored');
     case 'membershipChanged':
       return coverage.reach(
         event.membership.outgoingVoters.length > 0 ? 'joint membership' : 'membership changed',
       );
     case 'transferEnded':
       return coverage.reach(event.stillLeads ? 'leadership transfer failed' : 'leadership transferred');
-    case 'termChanged':
-    case 'leaderChanged':
-    case 'campaignStarted':
-    case 'voteReceived':
-    case 'entriesAppended':
-    case 'progressChanged':
-    case 'commitAdvanced':
-    case 'transferStarted':
-      return;
+    default: {
+      const situation = situations[event.type];
+      if (situation !== undefined) coverage.reach(situation);
+    }
   }
 }

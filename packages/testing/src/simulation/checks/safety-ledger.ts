@@ -2,31 +2,38 @@
  * Checks the invariants of consensus (Raft, figure 3; Paxos Made Simple §2.1) whenever something changes. Records the
  * terms that each node led, each node's writes, votes and committed entries, and the answers to clients.
  */
-import type { DurableWrite, Entry, LogIndex, LogPosition, Membership, NodeId, Term } from '@synod/core';
-import type { SimulatedDisk } from '../cluster/simulated-disk.js';
+import type {
+  DurableWrite,
+  EngineMessage,
+  Entry,
+  LogIndex,
+  LogPosition,
+  Membership,
+  NodeId,
+  Term,
+} from '@synod/core';
+import { formatMembership, membershipOf } from '../../format.js';
+import { isSameEntry } from '../../stepped/disk-model.js';
+import { isAtLeast, type SimulatedDisk } from '../cluster/simulated-disk.js';
 import type { Coverage } from '../coverage.js';
-import type { Claim, DurableVote } from '../subject.js';
+import type { CheckedEngine } from '../subject.js';
+import { checkClaim, durableVote } from './claims.js';
 import {
   checkMembershipStep,
-  describeMembership,
   isQuorum,
   isSame,
   LogMemberships,
   MembershipLedger,
-  membershipIn,
   type QuorumTest,
 } from './membership-ledger.js';
-import { ballotsOnDisk, SlotVotes, type VoteBallot } from './slot-votes.js';
+import { ballotOnDisk, SlotVotes } from './slot-votes.js';
 import { check } from './violation.js';
 
-interface CommittedEntry {
-  readonly term: Term;
-  readonly digest: number;
+interface CommittedEntry extends Entry {
   readonly by: NodeId;
 }
 
-interface WrittenEntry {
-  readonly digest: number;
+interface WrittenEntry extends Entry {
   readonly termBefore: Term;
 }
 
@@ -51,15 +58,14 @@ class WrittenLog {
 /** Records the history of all nodes and checks every new event against it. */
 export class SafetyLedger {
   readonly #leaders = new Map<Term, NodeId>();
-  readonly #votes = new Map<string, NodeId>();
+  readonly #votes = new Map<NodeId, Map<Term, NodeId>>();
   readonly #written = new Map<LogIndex, Map<Term, WrittenEntry>>();
   readonly #logs = new Map<NodeId, WrittenLog>();
   readonly #committed = new Map<LogIndex, CommittedEntry>();
   readonly #states = new Map<LogIndex, { readonly digest: string; readonly by: NodeId }>();
   readonly #disks = new Map<NodeId, SimulatedDisk>();
-  readonly #electsByLog: boolean;
+  readonly #engine: CheckedEngine<EngineMessage>;
   readonly memberships: MembershipLedger;
-  readonly #voteBallot: VoteBallot | undefined;
   readonly #decides: QuorumTest;
   readonly #slotVotes: SlotVotes;
   #greatestLeaderTerm = 0;
@@ -68,26 +74,12 @@ export class SafetyLedger {
   /** Highest index whose effect any client has observed. */
   acknowledged: LogIndex = 0;
 
-  /**
-   * @param electsByLog - Whether nodes vote only for candidates whose log is at least as up-to-date as their own, as
-   * in Raft.
-   * @param founding - The initial members of the group.
-   * @param coverage - Counts the situations of membership changes.
-   * @param voteBallot - Present when each slot is decided separately, as in Paxos.
-   * @param decides - Whether a set of nodes can decide.
-   */
-  constructor(
-    electsByLog: boolean,
-    founding: Membership,
-    coverage: Coverage,
-    voteBallot: VoteBallot | undefined,
-    decides: QuorumTest = isQuorum,
-  ) {
-    this.#electsByLog = electsByLog;
-    this.#decides = decides;
-    this.#slotVotes = new SlotVotes(decides);
+  /** @param founding - The initial members of the group. */
+  constructor(engine: CheckedEngine<EngineMessage>, founding: Membership, coverage: Coverage) {
+    this.#engine = engine;
+    this.#decides = engine.decides ?? isQuorum;
+    this.#slotVotes = new SlotVotes(this.#decides);
     this.memberships = new MembershipLedger(founding, coverage);
-    this.#voteBallot = voteBallot;
   }
 
   /** Registers the disk of a node. */
@@ -120,13 +112,13 @@ export class SafetyLedger {
   /** Checks the membership that a node uses: it must be the latest one in its log (§6). */
   checkMembership(id: NodeId, membership: Membership): void {
     // Does not apply to Paxos, where a membership in the log takes effect only once its slot is decided.
-    if (this.#voteBallot !== undefined) return;
+    if (this.#engine.voteBallot !== undefined) return;
     const expected = this.#logs.get(id)?.memberships.latest.membership ?? membership;
     check(
       isSame(membership, expected),
       'membership',
       () =>
-        `${id} uses the members ${describeMembership(membership)}, but the latest ones in its log are ${describeMembership(expected)}`,
+        `${id} uses the members ${formatMembership(membership)}, but the latest ones in its log are ${formatMembership(expected)}`,
     );
   }
 
@@ -141,13 +133,13 @@ export class SafetyLedger {
    */
   changesMembers(id: NodeId, term: Term, commitIndex: LogIndex): void {
     const log = this.#logs.get(id);
-    if (log === undefined || !this.#electsByLog) return;
+    if (log === undefined || !this.#engine.electsByLog) return;
     const { index, membership } = log.memberships.latest;
     check(
       index <= commitIndex && log.termAt(commitIndex) === term,
       'membership',
       () =>
-        `${id} changes the membership ${describeMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${log.termAt(commitIndex) ?? 'none'})`,
+        `${id} changes the membership ${formatMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${log.termAt(commitIndex) ?? 'none'})`,
     );
   }
 
@@ -160,7 +152,7 @@ export class SafetyLedger {
   activeMemberships(): readonly Membership[] {
     const { index, membership } = this.memberships.latest;
     // The previous members still count as active until a quorum of the new ones has the entry on disk.
-    const isHeld = isQuorum(membership, (id) => this.#disks.get(id)?.holdsThrough(index) === true);
+    const isHeld = isQuorum(membership, (id) => this.#disks.get(id)?.holdsIndex(index) === true);
     const before = isHeld ? [] : [this.memberships.at(index - 1)];
     return [
       membership,
@@ -188,7 +180,7 @@ export class SafetyLedger {
     }
     for (const entry of write.entries) {
       // In Paxos, each slot is decided separately, so an entry does not depend on the previous one.
-      const before = this.#voteBallot === undefined ? log.termAt(entry.index - 1) : 0;
+      const before = this.#engine.voteBallot === undefined ? log.termAt(entry.index - 1) : 0;
       this.#matchEntry(id, entry, before ?? 0);
       if (entry.kind === 'membership') this.#matchMembership(id, log, entry);
       log.terms.set(entry.index, entry.term);
@@ -205,14 +197,14 @@ export class SafetyLedger {
       () => `${known} and ${id} both lead term ${term}`,
     );
     this.#leaders.set(term, id);
-    if (known === undefined && this.#voteBallot !== undefined)
+    if (known === undefined && this.#engine.voteBallot !== undefined)
       this.#slotVotes.leads(id, term, [...this.memberships.all, ...this.activeMemberships()]);
     const isNewest = term >= this.#greatestLeaderTerm;
     if (isNewest) this.#greatestLeaderTerm = term;
     const highest = this.#committed.get(this.highestCommitted);
     const log = this.#logs.get(id);
     // A Paxos leader learns the chosen values in phase 1, so its log need not contain them when it is elected.
-    if (!isNewlyElected || this.#voteBallot !== undefined) return;
+    if (!isNewlyElected || this.#engine.voteBallot !== undefined) return;
     if (!isNewest || highest === undefined || log === undefined) return;
     const index = this.highestCommitted;
     const holds = log.discarded.index >= index || log.termAt(index) === highest.term;
@@ -228,55 +220,31 @@ export class SafetyLedger {
    * Checks what a message claims about its sender, before the message is sent. The claim must agree with the sender's
    * disk and with earlier claims.
    */
-  checkClaim(id: NodeId, claim: Claim, disk: SimulatedDisk, durable: DurableVote | undefined): void {
+  sends(id: NodeId, message: EngineMessage, disk: SimulatedDisk): void {
+    const claim = this.#engine.claim?.(message);
+    if (claim === undefined) return;
+    // Leading a term requires no further durable state.
     if (claim.type === 'leads') return this.leads(id, claim.term, false);
-    const { term } = claim;
-    if (durable !== undefined) {
-      check(
-        durable.term >= term,
-        'durable before promised',
-        () => `${id} sends a ${claim.type} of term ${term}, but its disk contains term ${durable.term}`,
-      );
-    }
-    if (claim.type === 'promise') return this.#slotVotes.promised(id, term, claim.proposer);
-    if (claim.type === 'accepted') {
-      if (this.#voteBallot !== undefined) this.#slotVotes.accepted(id, claim, disk, this.#voteBallot);
-      return;
-    }
-    if (claim.type === 'holds') {
-      check(
-        disk.holdsThrough(claim.through),
-        'durable before promised',
-        () => `${id} acknowledges index ${claim.through}, which is not on its disk`,
-      );
-      return;
-    }
-    const candidate = claim.type === 'vote' ? claim.candidate : id;
-    if (durable !== undefined && durable.term === term) {
-      check(
-        durable.votedFor === candidate,
-        'durable before promised',
-        () =>
-          `${id} votes for ${candidate} in term ${term}, but its disk contains a vote for ${durable.votedFor ?? 'nobody'}`,
-      );
-    }
-    const key = `${id}/${term}`;
-    const earlier = this.#votes.get(key) ?? candidate;
-    check(
-      earlier === candidate,
-      'one vote',
-      () => `${id} votes for ${candidate} in term ${term}, but it already voted for ${earlier}`,
+    const votes = this.#votes.get(id) ?? new Map();
+    this.#votes.set(id, votes);
+    checkClaim(
+      id,
+      claim,
+      durableVote(this.#engine, disk.hardState),
+      (index) => disk.holdsIndex(index),
+      votes,
     );
-    this.#votes.set(key, candidate);
+    if (claim.type === 'promise') this.#slotVotes.promised(id, claim.term, claim.proposer);
+    if (claim.type === 'accepted' && this.#engine.voteBallot !== undefined)
+      this.#slotVotes.accepted(id, claim, disk, this.#engine.voteBallot);
   }
 
   /** Checks an applied entry. When it is applied for the first time, it must be durable on a quorum. */
   applied(id: NodeId, entry: Entry): void {
-    const digest = digestOf(entry);
     const known = this.#committed.get(entry.index);
     if (known !== undefined) {
       check(
-        known.term === entry.term && known.digest === digest,
+        isSameEntry(known, entry),
         'state machine safety',
         () =>
           `${id} applies an entry of term ${entry.term} at index ${entry.index}, where ${known.by} applied another entry of term ${known.term}`,
@@ -284,12 +252,15 @@ export class SafetyLedger {
       return;
     }
     this.memberships.applied(entry);
-    const holds = (node: NodeId) => this.#disks.get(node)?.holds(entry.index, entry.term) === true;
+    const holds = (node: NodeId) => this.#disks.get(node)?.holds(entry) === true;
     this.#checkQuorum(id, entry, holds);
-    const voted = ballotsOnDisk(this.#voteBallot, entry, (node) => this.#disks.get(node));
-    if (voted !== undefined) this.#slotVotes.applied(entry, this.memberships.at(entry.index - 1), voted);
-    if (this.#electsByLog) this.#checkNoRival(id, entry);
-    this.#committed.set(entry.index, { term: entry.term, digest, by: id });
+    const { voteBallot } = this.#engine;
+    if (voteBallot !== undefined) {
+      const votedIn = (node: NodeId) => ballotOnDisk(voteBallot, entry, this.#disks.get(node));
+      this.#slotVotes.applied(entry, this.memberships.at(entry.index - 1), votedIn);
+    }
+    if (this.#engine.electsByLog) this.#checkNoRival(id, entry);
+    this.#committed.set(entry.index, { ...entry, data: entry.data.slice(), by: id });
     if (entry.index > this.highestCommitted) this.highestCommitted = entry.index;
   }
 
@@ -315,7 +286,7 @@ export class SafetyLedger {
   #checkQuorum(id: NodeId, entry: Entry, holds: (id: NodeId) => boolean): void {
     // In Paxos, a slot is decided by the membership that is in effect after the previous slot.
     const { index } = entry;
-    const isBySlot = this.#voteBallot !== undefined;
+    const isBySlot = this.#engine.voteBallot !== undefined;
     if (this.#decides(this.memberships.at(isBySlot ? index - 1 : index), holds)) return;
     for (const log of isBySlot ? [] : this.#logs.values()) {
       if (log.memberships.after(entry.index).some((membership) => this.#decides(membership, holds))) return;
@@ -326,7 +297,7 @@ export class SafetyLedger {
       'committed is durable',
       () =>
         `${id} applies index ${entry.index} of term ${entry.term}, which is on the disks of ${holders.join(' ') || 'no node'}: ` +
-        `these nodes are not a quorum of ${describeMembership(this.memberships.at(entry.index))}`,
+        `these nodes are not a quorum of ${formatMembership(this.memberships.at(entry.index))}`,
     );
   }
 
@@ -337,12 +308,12 @@ export class SafetyLedger {
    */
   #checkNoRival(id: NodeId, entry: Entry): void {
     for (const [rival, disk] of this.#disks) {
-      if (disk.holds(entry.index, entry.term)) continue;
+      if (disk.holds(entry)) continue;
       const membership = disk.membership ?? this.memberships.at(0);
       const { index, term } = disk.end;
       const supports = (voter: NodeId) => {
         const end = this.#disks.get(voter)?.end;
-        return end !== undefined && (term > end.term || (term === end.term && index >= end.index));
+        return end !== undefined && isAtLeast({ index, term }, end);
       };
       check(
         !isQuorum(membership, supports),
@@ -355,40 +326,26 @@ export class SafetyLedger {
 
   /** Checks that a log changes its members by the rules of Raft §6. Other engines have their own rules. */
   #matchMembership(id: NodeId, log: WrittenLog, entry: Entry): void {
-    const after = membershipIn(entry);
-    if (this.#electsByLog && after !== undefined)
-      checkMembershipStep(id, entry.index, log.memberships.latest.membership, after);
+    if (this.#engine.electsByLog)
+      checkMembershipStep(id, entry.index, log.memberships.latest.membership, membershipOf(entry));
     log.memberships.append(entry);
   }
 
   #matchEntry(id: NodeId, entry: Entry, termBefore: Term): void {
-    const digest = digestOf(entry);
-    let terms = this.#written.get(entry.index);
-    if (terms === undefined) {
-      terms = new Map();
-      this.#written.set(entry.index, terms);
-    }
+    const terms = this.#written.get(entry.index) ?? new Map<Term, WrittenEntry>();
+    this.#written.set(entry.index, terms);
     const known = terms.get(entry.term);
     if (known === undefined) {
-      terms.set(entry.term, { digest, termBefore });
+      terms.set(entry.term, { ...entry, data: entry.data.slice(), termBefore });
       return;
     }
     check(
-      known.digest === digest && known.termBefore === termBefore,
+      isSameEntry(known, entry) && known.termBefore === termBefore,
       'log matching',
       () =>
-        `${id} writes index ${entry.index} of term ${entry.term} after an entry of term ${termBefore}, but in another log ${known.digest === digest ? `the entry before it has term ${known.termBefore}` : 'this entry has different data'}`,
+        `${id} writes index ${entry.index} of term ${entry.term} after an entry of term ${termBefore}, but in another log ${isSameEntry(known, entry) ? `the entry before it has term ${known.termBefore}` : 'this entry has different data'}`,
     );
   }
-}
-
-/** FNV-1a over the kind, the data and its length. */
-function digestOf(entry: Entry): number {
-  let digest = 0x811c9dc5 ^ entry.kind.length;
-  const { data } = entry;
-  for (let position = 0; position < data.length; position++)
-    digest = Math.imul(digest ^ (data[position] ?? 0), 0x01000193);
-  return Math.imul(digest ^ data.length, 0x01000193);
 }
 
 /** Checks that a term or commit index never decreases, and that each event continues where the previous one ended. */

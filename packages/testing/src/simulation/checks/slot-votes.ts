@@ -87,11 +87,11 @@ export class SlotVotes {
     for (const { from, through } of claim.ranges) {
       for (let slot = from; slot <= through; slot++) {
         check(
-          disk.holdsSlot(slot),
+          disk.holdsIndex(slot),
           'durable before promised',
           () => `${id} reports a vote in slot ${slot}, which is not on its disk`,
         );
-        const entry = disk.entry(slot);
+        const entry = disk.entries.get(slot);
         if (entry === undefined) continue;
         const held = voteBallot(disk.hardState, entry);
         check(
@@ -206,21 +206,11 @@ export class SlotVotes {
 }
 
 /**
- * Returns a function that reads from a node's disk the ballot in which the node voted for an entry. That function
- * returns 0 if there is no vote, and `Infinity` if the slot is decided and the ballot is no longer stored. Returns
- * `undefined` for engines without separate votes for each slot.
+ * Reads from a disk the ballot in which its node voted for an entry. Returns 0 if there is no vote, and `Infinity` if
+ * the slot is decided and the ballot is no longer stored.
  */
-export function ballotsOnDisk(
-  voteBallot: VoteBallot | undefined,
-  { index, term }: Entry,
-  diskOf: (id: NodeId) => SimulatedDisk | undefined,
-): ((id: NodeId) => Term) | undefined {
-  if (voteBallot === undefined) return undefined;
-  return (id) => {
-    const disk = diskOf(id);
-    if (disk === undefined || !disk.holds(index, term)) return 0;
-    const entry = disk.entry(index);
-    const known = entry === undefined ? undefined : voteBallot(disk.hardState, entry);
-    return known ?? Number.POSITIVE_INFINITY;
-  };
+export function ballotOnDisk(voteBallot: VoteBallot, entry: Entry, disk: SimulatedDisk | undefined): Term {
+  if (disk === undefined || !disk.holds(entry)) return 0;
+  const stored = disk.entries.get(entry.index);
+  return (stored && voteBallot(disk.hardState, stored)) ?? Number.POSITIVE_INFINITY;
 }

@@ -1,13 +1,5 @@
 /** Invariants, and the error that ends a run when one is violated. */
-import {
-  type ConsensusEngine,
-  type Effects,
-  type EngineInput,
-  type EngineMessage,
-  isSynodError,
-  type NodeId,
-  SynodError,
-} from '@synod/core';
+import { isSynodError, SynodError } from '@synod/core';
 
 /** Name of an invariant. */
 export type InvariantName =
@@ -94,44 +86,11 @@ export function guardEngine<Value>(node: string, run: () => Value): Value {
   try {
     return run();
   } catch (error) {
-    throw engineFailure(node, error);
+    if (error instanceof SimulationViolation) throw error;
+    const what = error instanceof Error ? error.message : String(error);
+    throw new SimulationViolation(
+      'engine',
+      `${node}: ${isSynodError(error) ? what : `the engine threw ${what}`}`,
+    );
   }
-}
-
-/** Passes an input to an engine like {@link guardEngine}, without the cost of a closure. */
-export function stepGuarded<Message extends EngineMessage>(
-  node: NodeId,
-  engine: ConsensusEngine<Message>,
-  input: EngineInput<Message>,
-): void {
-  try {
-    engine.step(input);
-  } catch (error) {
-    throw engineFailure(node, error);
-  }
-}
-
-/** Takes the effects of an engine like {@link guardEngine}, without the cost of a closure. */
-export function takeEffectsGuarded<Message extends EngineMessage>(
-  node: NodeId,
-  engine: ConsensusEngine<Message>,
-): Effects<Message> | undefined {
-  try {
-    return engine.takeEffects();
-  } catch (error) {
-    throw engineFailure(node, error);
-  }
-}
-
-/**
- * Converts an error of the engine under test to a violation. Use it instead of {@link guardEngine} to avoid allocating
- * a closure.
- */
-export function engineFailure(node: string, error: unknown): SimulationViolation {
-  if (error instanceof SimulationViolation) return error;
-  const what = error instanceof Error ? error.message : String(error);
-  return new SimulationViolation(
-    'engine',
-    `${node}: ${isSynodError(error) ? what : `the engine threw ${what}`}`,
-  );
 }

@@ -21,36 +21,40 @@ import { InspectedMachine, joined } from '../checks/inspected-machine.js';
 import type { SafetyLedger } from '../checks/safety-ledger.js';
 import { check, SimulationViolation } from '../checks/violation.js';
 import type { Coverage } from '../coverage.js';
-import type { Workload } from '../subject.js';
+import type { AnySubject } from '../subject.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
 /** Result of a client's call on a node. */
-export type CallResult<Output> =
-  | { readonly type: 'answered'; readonly output: Output; readonly index: LogIndex }
+export type CallResult =
+  | { readonly type: 'answered'; readonly output: unknown; readonly index: LogIndex }
   | { readonly type: 'refused'; readonly leader: NodeId | undefined }
   | { readonly type: 'unknown' };
 
 /** Result of a membership change. */
 export type ChangeResult = 'done' | 'unknown' | { readonly refused: RefusalCode };
 
-/** Dependencies of {@link AppliedMachine}. */
-export interface MachineEnvironment<Machine extends StateMachine<Output>, Input, Output> {
-  readonly id: NodeId;
-  readonly workload: Workload<Machine, Input, Output>;
-  readonly disk: SimulatedDisk;
+/** The parts of the simulation that a state machine uses. */
+export interface MachineWorld {
+  readonly subject: AnySubject;
   readonly ledger: SafetyLedger;
   readonly coverage: Coverage;
-  readonly isLeader: () => boolean;
 }
 
-interface PendingProposal<Output> {
+/** The node that a state machine belongs to. */
+interface MachineOwner {
+  readonly id: NodeId;
+  readonly disk: SimulatedDisk;
+  readonly isLeader: boolean;
+}
+
+interface PendingProposal {
   readonly command: Uint8Array;
-  readonly end: (result: CallResult<Output>) => void;
+  readonly end: (result: CallResult) => void;
 }
 
-interface PendingRead<Input, Output> {
-  readonly input: Input;
-  readonly end: (result: CallResult<Output>) => void;
+interface PendingRead {
+  readonly input: unknown;
+  readonly end: (result: CallResult) => void;
   /**
    * Highest index whose effect any client had observed when the read began. The read must not return an older state.
    */
@@ -63,25 +67,27 @@ const contract = 'state machine contract';
 const stateCheckEvery = 32;
 
 /** A node's state machine for the lifetime of one process. */
-export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output> {
-  readonly machine: Machine;
+export class AppliedMachine {
+  readonly machine: StateMachine<unknown>;
   /** Index of the last applied entry. */
   index: LogIndex = 0;
   /** Term of the last applied entry. */
   term: Term = 0;
-  readonly #environment: MachineEnvironment<Machine, Input, Output>;
-  #checked: CheckedStateMachine<Output> | undefined;
+  readonly #node: MachineOwner;
+  readonly #world: MachineWorld;
+  #checked: CheckedStateMachine<unknown> | undefined;
   /** Highest index that the engine has emitted as committed. */
   #emittedIndex: LogIndex = 0;
-  #toApply: (Entry | { readonly install: SnapshotMeta })[] = [];
-  #ready: ReadReady[] = [];
-  readonly #proposals = new Map<number, PendingProposal<Output>>();
-  readonly #reads = new Map<number, PendingRead<Input, Output>>();
+  readonly #toApply: (Entry | { readonly install: SnapshotMeta })[] = [];
+  readonly #ready: ReadReady[] = [];
+  readonly #proposals = new Map<number, PendingProposal>();
+  readonly #reads = new Map<number, PendingRead>();
   readonly #changes = new Map<number, (result: ChangeResult) => void>();
 
-  constructor(environment: MachineEnvironment<Machine, Input, Output>) {
-    this.#environment = environment;
-    this.machine = environment.workload.createMachine();
+  constructor(node: MachineOwner, world: MachineWorld) {
+    this.#node = node;
+    this.#world = world;
+    this.machine = world.subject.workload.createMachine();
   }
 
   /**
@@ -97,13 +103,13 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
   }
 
   /** Registers the callback of a proposal. */
-  awaitProposal(proposal: number, command: Uint8Array, end: (result: CallResult<Output>) => void): void {
+  awaitProposal(proposal: number, command: Uint8Array, end: (result: CallResult) => void): void {
     this.#proposals.set(proposal, { command, end });
   }
 
   /** Registers the callback of a read. */
-  awaitRead(context: number, input: Input, end: (result: CallResult<Output>) => void): void {
-    this.#reads.set(context, { input, end, floor: this.#environment.ledger.acknowledged });
+  awaitRead(context: number, input: unknown, end: (result: CallResult) => void): void {
+    this.#reads.set(context, { input, end, floor: this.#world.ledger.acknowledged });
   }
 
   /** Registers the callback of a membership change. */
@@ -113,7 +119,7 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
 
   /** Queues the installation of a snapshot. */
   install(meta: SnapshotMeta): void {
-    const { id } = this.#environment;
+    const { id } = this.#node;
     check(
       meta.index >= this.#emittedIndex,
       'apply order',
@@ -126,7 +132,7 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
 
   /** Queues committed entries. */
   commit(entries: readonly Entry[]): void {
-    const { id } = this.#environment;
+    const { id } = this.#node;
     for (const entry of entries) {
       check(
         entry.index === this.#emittedIndex + 1,
@@ -146,7 +152,7 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
   /** Reports a refusal by the engine to the caller. */
   refuse(refusal: Refusal): void {
     const { subject, code, effect, leader } = refusal;
-    const { coverage } = this.#environment;
+    const { coverage } = this.#world;
     if (subject.type === 'transfer') return;
     if (subject.type === 'read') {
       coverage.reach('read refused');
@@ -175,9 +181,7 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
 
   /** Applies everything that is queued. */
   apply(): void {
-    const work = this.#toApply;
-    this.#toApply = [];
-    for (const item of work) {
+    for (const item of this.#toApply.splice(0)) {
       if ('install' in item) this.#restore(item.install);
       else this.#applyEntry(item);
     }
@@ -186,14 +190,12 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
   /** Answers the reads whose read index is applied. */
   answerReads(): void {
     if (this.#ready.length === 0) return;
-    const ready = this.#ready;
-    this.#ready = [];
-    for (const read of ready) {
+    for (const read of this.#ready.splice(0)) {
       if (read.index <= this.index) {
         this.#answerRead(read.context);
         continue;
       }
-      this.#environment.coverage.reach('read waited for entries to be applied');
+      this.#world.coverage.reach('read waited for entries to be applied');
       this.#ready.push(read);
     }
   }
@@ -212,8 +214,8 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
    * Calls the state machine as the production runtime does, with additional checks, and converts its errors to
    * violations. The wrappers are created on first use, so that an invalid state machine ends the run with a violation.
    */
-  #guard<Value>(run: (machine: CheckedStateMachine<Output>) => Value): Value {
-    const { id: node } = this.#environment;
+  #guard<Value>(run: (machine: CheckedStateMachine<unknown>) => Value): Value {
+    const { id: node } = this.#node;
     try {
       this.#checked ??= new CheckedStateMachine(
         new InspectedMachine({
@@ -234,19 +236,19 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
     // Skip entries that the installed snapshot covers, since that snapshot can be newer than the requested one.
     // `commit` has checked that all other entries arrive in order.
     if (entry.index <= this.index) return;
-    const { id, disk, ledger } = this.#environment;
+    const { id, disk } = this.#node;
     check(
-      disk.holds(entry.index, entry.term),
+      disk.holds(entry),
       'committed is durable',
       () => `the engine of ${id} emits index ${entry.index}, which is not on its disk`,
     );
-    ledger.applied(id, entry);
+    this.#world.ledger.applied(id, entry);
     this.index = entry.index;
     this.term = entry.term;
     if (entry.kind === 'command') this.#applyCommand(entry);
     if (entry.kind === 'membership' && entry.proposal !== undefined)
       this.#completeChange(entry.proposal, 'done');
-    if (entry.index % stateCheckEvery === 0) ledger.reached(id, entry.index, this.digest());
+    if (entry.index % stateCheckEvery === 0) this.#world.ledger.reached(id, entry.index, this.digest());
   }
 
   /** Reports the result of a membership change. Returns `false` when no caller waits for it. */
@@ -259,9 +261,9 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
   }
 
   #applyCommand(entry: Entry): void {
-    const { id, workload } = this.#environment;
+    const { id } = this.#node;
     const output = this.#guard((machine) => machine.apply(entry));
-    const violation = workload.check?.(this.machine);
+    const violation = this.#world.subject.workload.check?.(this.machine);
     check(violation === undefined, 'user check', () => `${id} after index ${entry.index}: ${violation}`);
     if (entry.proposal === undefined) return;
     const pending = this.#proposals.get(entry.proposal);
@@ -278,8 +280,8 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
 
   #restore(meta: SnapshotMeta): void {
     if (meta.index <= this.index) return;
-    const { id, disk, ledger, workload } = this.#environment;
-    const { snapshot } = disk;
+    const { id, disk } = this.#node;
+    const snapshot = disk.stored;
     check(
       snapshot !== undefined && snapshot.meta.index >= meta.index,
       'engine',
@@ -292,23 +294,24 @@ export class AppliedMachine<Machine extends StateMachine<Output>, Input, Output>
     });
     this.index = snapshot.meta.index;
     this.term = snapshot.meta.term;
-    const violation = workload.check?.(this.machine);
+    const violation = this.#world.subject.workload.check?.(this.machine);
     check(violation === undefined, 'user check', () => `${id} after a snapshot: ${violation}`);
-    ledger.reached(id, this.index, this.digest());
+    this.#world.ledger.reached(id, this.index, this.digest());
   }
 
   #answerRead(context: number): void {
     const read = this.#reads.get(context);
     this.#reads.delete(context);
     if (read === undefined) return;
-    const { id, workload, coverage, isLeader } = this.#environment;
+    const { id } = this.#node;
     check(
       this.index >= read.floor,
       'read freshness',
       () =>
         `${id} answers a read at index ${this.index}, but a client had observed index ${read.floor} before the read began`,
     );
-    if (!isLeader()) coverage.reach('read answered by a follower');
+    const { workload } = this.#world.subject;
+    if (!this.#node.isLeader) this.#world.coverage.reach('read answered by a follower');
     invariant(workload.read !== undefined, 'a workload with read-only requests must have read()');
     const output = workload.read(this.machine, read.input);
     const late = describeAsyncValue(output);

@@ -2,39 +2,24 @@
  * Simulated clients. Each sends one request at a time to the node that it believes to be the leader, retries on
  * another node after a refusal, and treats the outcome as unknown after a timeout (Raft dissertation §6.3).
  */
-import type { EngineMessage, NodeId, Random, StateMachine } from '@synod/core';
-import type { SafetyLedger } from '../checks/safety-ledger.js';
-import type { Coverage } from '../coverage.js';
+import type { NodeId, Random } from '@synod/core';
 import { exponential } from '../drawing.js';
-import type { EventQueue } from '../event-queue.js';
-import type { Conditions } from '../scripts/script.js';
-import type { ClientOperation, Subject } from '../subject.js';
+import type { ClientOperation } from '../subject.js';
 import type { CallResult } from './applied-machine.js';
-import type { SimulatedNode } from './simulated-node.js';
+import type { NodeWorld } from './simulated-node.js';
 
-/** Dependencies of {@link SimulatedClient}. */
-export interface ClientEnvironment<
-  Message extends EngineMessage,
-  Machine extends StateMachine<Output>,
-  Input,
-  Output,
-> {
-  readonly queue: EventQueue;
-  readonly conditions: Conditions;
-  readonly coverage: Coverage;
-  readonly ledger: SafetyLedger;
-  readonly subject: Subject<Message, Machine, Input, Output>;
-  readonly nodes: readonly SimulatedNode<Message, Machine, Input, Output>[];
-  readonly history: ClientOperation<Input, Output>[];
-  /** Returns an unused client number. */
-  readonly newNumber: () => number;
-  /** Whether another request may be sent. */
-  readonly maySend: () => boolean;
+/** The parts of the simulation that a client uses. */
+export interface ClientWorld extends NodeWorld {
+  readonly history: ClientOperation<unknown, unknown>[];
+  /** Whether clients may send new requests. */
+  readonly isOpen: boolean;
+  /** The highest client number so far. */
+  clientNumbers: number;
 }
 
-interface Request<Input, Output> {
+interface Request {
   readonly position: number;
-  readonly operation: ClientOperation<Input, Output>;
+  readonly operation: ClientOperation<unknown, unknown>;
   readonly command: Uint8Array | undefined;
   attempt: number;
   /** Number of timeouts so far. */
@@ -42,23 +27,18 @@ interface Request<Input, Output> {
 }
 
 /** A client. */
-export class SimulatedClient<
-  Message extends EngineMessage,
-  Machine extends StateMachine<Output>,
-  Input,
-  Output,
-> {
-  readonly #environment: ClientEnvironment<Message, Machine, Input, Output>;
+export class SimulatedClient {
+  readonly #world: ClientWorld;
   readonly #random: Random;
   #number: number;
   #sequence = 0;
-  #request: Request<Input, Output> | undefined;
+  #request: Request | undefined;
   #leaderHint: NodeId | undefined;
 
-  constructor(environment: ClientEnvironment<Message, Machine, Input, Output>, random: Random) {
-    this.#environment = environment;
+  constructor(world: ClientWorld, random: Random) {
+    this.#world = world;
     this.#random = random;
-    this.#number = environment.newNumber();
+    this.#number = ++world.clientNumbers;
   }
 
   /** Whether a request is pending. */
@@ -68,18 +48,18 @@ export class SimulatedClient<
 
   /** Sends the next request after the think time. */
   think(): void {
-    const { queue, conditions } = this.#environment;
+    const { queue, conditions, history, script } = this.#world;
     queue.after(exponential(this.#random, conditions.thinkUs), () => {
-      if (this.#environment.maySend()) this.#send();
+      if (this.#world.isOpen && history.length < script.requestsMax) this.#send();
       else this.think();
     });
   }
 
   #send(): void {
-    const { subject, history, queue } = this.#environment;
+    const { subject, history, queue } = this.#world;
     const turn = { client: this.#number, sequence: ++this.#sequence, random: this.#random };
     const input = subject.workload.next(turn);
-    const operation: ClientOperation<Input, Output> = {
+    const operation: ClientOperation<unknown, unknown> = {
       process: this.#number,
       input,
       output: undefined,
@@ -91,8 +71,8 @@ export class SimulatedClient<
     this.#attempt(this.#request);
   }
 
-  #attempt(request: Request<Input, Output>): void {
-    const { queue, conditions, nodes } = this.#environment;
+  #attempt(request: Request): void {
+    const { queue, conditions, nodes } = this.#world;
     const attempt = ++request.attempt;
     const hinted = nodes.find((node) => node.id === this.#leaderHint);
     const node =
@@ -105,7 +85,7 @@ export class SimulatedClient<
       if (node.state !== 'up') return this.#retry(request, undefined);
       // A paused process does not refuse connections: it handles the request when it continues.
       if (!node.isResponsive) return node.pause.delay(arrive);
-      const end = (result: CallResult<Output>) => {
+      const end = (result: CallResult) => {
         if (isCurrent()) this.#end(request, result, node.id);
       };
       if (request.command === undefined) node.read(request.operation.input, end);
@@ -117,7 +97,7 @@ export class SimulatedClient<
     });
   }
 
-  #end(request: Request<Input, Output>, result: CallResult<Output>, node: NodeId | undefined): void {
+  #end(request: Request, result: CallResult, node: NodeId | undefined): void {
     switch (result.type) {
       case 'answered':
         this.#leaderHint = node;
@@ -129,8 +109,8 @@ export class SimulatedClient<
     }
   }
 
-  #answered(request: Request<Input, Output>, output: Output, index: number): void {
-    const { history, queue, ledger } = this.#environment;
+  #answered(request: Request, output: unknown, index: number): void {
+    const { history, queue, ledger } = this.#world;
     if (index > ledger.acknowledged) ledger.acknowledged = index;
     history[request.position] = { ...request.operation, output, returnedAt: queue.nowUs };
     this.#request = undefined;
@@ -138,17 +118,17 @@ export class SimulatedClient<
   }
 
   /** Retries on another node after a delay. The previous attempt had no effect. */
-  #retry(request: Request<Input, Output>, leader: NodeId | undefined): void {
+  #retry(request: Request, leader: NodeId | undefined): void {
     this.#leaderHint = leader;
     const attempt = ++request.attempt;
-    this.#environment.queue.after(this.#random.integer(1_000, 200_000) * backoff(request), () => {
+    this.#world.queue.after(this.#random.integer(1_000, 200_000) * backoff(request), () => {
       if (this.#request === request && request.attempt === attempt) this.#attempt(request);
     });
   }
 
   /** Handles an unknown outcome: the command may have taken effect. A read has no effect. */
-  #withoutAnswer(request: Request<Input, Output>): void {
-    const { subject, coverage } = this.#environment;
+  #withoutAnswer(request: Request): void {
+    const { subject, coverage } = this.#world;
     request.timeouts++;
     const repeats = request.command === undefined || subject.workload.withoutAnswer === 'repeat';
     if (repeats) {
@@ -157,7 +137,7 @@ export class SimulatedClient<
     }
     coverage.reach('request abandoned');
     this.#request = undefined;
-    this.#number = this.#environment.newNumber();
+    this.#number = ++this.#world.clientNumbers;
     this.#sequence = 0;
     this.think();
   }

@@ -1,5 +1,5 @@
 /** Injects the faults of a script into a cluster. */
-import type { EngineEvent, EngineMessage, NodeId, StateMachine } from '@synod/core';
+import type { EngineEvent, NodeId } from '@synod/core';
 import type { Fault, PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from '../scripts/script.js';
 import { Operator } from './operator.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
@@ -15,27 +15,18 @@ interface ArmedFault {
 }
 
 /** Injects the faults of a script at their times, and counts those that took effect. */
-export class Faults<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output> {
-  readonly #cluster: SimulatedCluster<Message, Machine, Input, Output>;
-  readonly #injected = new Map<string, number>();
+export class Faults {
+  readonly #cluster: SimulatedCluster;
+  /** Number of faults that took effect, by kind. */
+  readonly injected: Record<string, number> = {};
   readonly #armed = new Set<ArmedFault>();
-  readonly #operator: Operator<Message, Machine, Input, Output>;
+  readonly #operator: Operator;
   #isOver = false;
 
-  constructor(cluster: SimulatedCluster<Message, Machine, Input, Output>) {
+  constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
     this.#operator = new Operator(cluster);
-    cluster.requestedMemberships = () => this.#operator.targets();
-  }
-
-  /** Whether a membership change is pending on one of these nodes. */
-  hasPendingChange(nodes: readonly NodeId[]): boolean {
-    return this.#operator.hasPendingChange(nodes);
-  }
-
-  /** Number of faults that took effect, by kind. */
-  get injected(): Readonly<Record<string, number>> {
-    return Object.fromEntries(this.#injected);
+    cluster.onEvent = (node, isLeader, event) => this.#onEvent(node, isLeader, event);
   }
 
   /** Schedules all steps. */
@@ -49,7 +40,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   }
 
   /** Injects the faults that an engine event triggers. */
-  onEngineEvent(node: NodeId, isLeader: boolean, event: EngineEvent): void {
+  #onEvent(node: NodeId, isLeader: boolean, event: EngineEvent): void {
     if (this.#armed.size === 0 || this.#isOver) return;
     const trigger = triggerOf(event, isLeader);
     if (trigger !== undefined) this.#trigger(node, trigger);
@@ -80,7 +71,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   }
 
   #count(kind: string): void {
-    this.#injected.set(kind, (this.#injected.get(kind) ?? 0) + 1);
+    this.injected[kind] = (this.injected[kind] ?? 0) + 1;
   }
 
   /** Ends all faults permanently. Stopped nodes remain stopped. */
@@ -103,11 +94,11 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
       case 'cut':
         return fault.from !== fault.to && this.#links([[fault.from, fault.to]], fault.forUs);
       case 'partition':
-        return this.#links(this.#across(fault.side, undefined), fault.forUs);
+        return this.#partition(fault.side, undefined, fault.forUs);
       case 'bridge':
-        return this.#links(this.#across(fault.side, fault.hub), fault.forUs);
+        return this.#partition(fault.side, fault.hub, fault.forUs);
       case 'chain':
-        return this.#links(this.#notNeighbours(), fault.forUs);
+        return this.#cutWhere((from, to) => Math.abs(from.position - to.position) > 1, fault.forUs);
       case 'flap':
         return this.#flap(fault);
       case 'clog': {
@@ -136,24 +127,21 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   #injectInto(fault: Extract<Fault, { readonly node: unknown }>): boolean {
     const node = this.#cluster.nodeAt(fault.node);
     if (node?.state !== 'up') return false;
+    if ('downUs' in fault) node.downUs = fault.downUs;
     switch (fault.type) {
       case 'crash':
-        this.#cluster.planDowntime(node.id, fault.downUs);
         // A crash during a sync is the interesting case, because the node must not have acknowledged the pending writes
         // yet.
         if (fault.whileSaving && node.store.saving === 0) node.store.nextSync = 'crashes';
         else node.stop('crashed');
         return true;
       case 'shutdown':
-        this.#cluster.planDowntime(node.id, fault.downUs);
         node.shutDown();
         return true;
       case 'failedSync':
-        this.#cluster.planDowntime(node.id, fault.downUs);
         node.store.nextSync = 'fails';
         return true;
       case 'fullDisk':
-        this.#cluster.planDowntime(node.id, fault.downUs);
         node.store.nextSync = 'disk full';
         return true;
       case 'bitRot':
@@ -188,12 +176,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
         if (node.isResponsive) node.step({ type: fault.type });
         return true;
       case 'transfer':
-        if (node.isResponsive)
-          node.step(
-            fault.to === undefined
-              ? { type: 'transferLeadership' }
-              : { type: 'transferLeadership', to: fault.to },
-          );
+        if (node.isResponsive) node.step({ type: 'transferLeadership', ...(fault.to && { to: fault.to }) });
         return true;
       case 'changeMembers':
         return this.#operator.change(node, fault.plan);
@@ -202,7 +185,7 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
         this.#operator.replace(node.id, fault.by);
         return true;
       case 'snapshot':
-        node.snapshots.take();
+        node.takeSnapshot();
         return true;
     }
   }
@@ -211,19 +194,21 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
    * Moves the clock of a node forward. If clock drift is bounded, this simulates a suspended machine whose process
    * reports the missed ticks. Otherwise all ticks occur at once.
    */
-  #jumpClock(node: SimulatedNode<Message, Machine, Input, Output>, ticks: number): boolean {
+  #jumpClock(node: SimulatedNode, ticks: number): boolean {
     if (!node.isResponsive) return false;
-    if (this.#cluster.conditions.clockDriftMax !== undefined) node.clock.addTicks(ticks);
-    else for (let tick = 0; tick < ticks; tick++) node.tick();
+    if (this.#cluster.conditions.clockDriftMax !== undefined) {
+      node.missedTicks += ticks;
+      node.catchUp();
+    } else for (let tick = 0; tick < ticks; tick++) node.tick();
     return true;
   }
 
   /**
-   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. Does nothing if no quorum would
-   * remain.
+   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. Does nothing unless every
+   * membership that may still be in effect keeps a quorum of intact disks.
    */
-  #wipe(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
-    if (!this.#canLose(node)) return false;
+  #wipe(node: SimulatedNode): boolean {
+    if (!this.#cluster.hasQuorum((other) => other !== node && other.isIntact)) return false;
     node.stop('crashed');
     node.state = 'lost';
     this.#cluster.ledger.lost(node.id);
@@ -231,24 +216,10 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
     return true;
   }
 
-  /**
-   * Whether this node can lose its disk: every membership that may still be in effect must keep a quorum of intact
-   * disks.
-   */
-  #canLose(node: SimulatedNode<Message, Machine, Input, Output>): boolean {
-    return node.state !== 'lost' && this.#cluster.hasQuorum((other) => other !== node && other.isIntact);
-  }
-
-  #isolate(
-    node: SimulatedNode<Message, Machine, Input, Output>,
-    direction: 'both' | 'in' | 'out',
-    forUs: number,
-  ): boolean {
-    const others = this.#cluster.nodes.filter((other) => other !== node);
-    const outward = others.map((other): readonly [NodeId, NodeId] => [node.id, other.id]);
-    const inward = others.map((other): readonly [NodeId, NodeId] => [other.id, node.id]);
-    const links = [...(direction === 'in' ? [] : outward), ...(direction === 'out' ? [] : inward)];
-    return this.#links(links, forUs);
+  #isolate(node: SimulatedNode, direction: 'both' | 'in' | 'out', forUs: number): boolean {
+    const isCut = (from: SimulatedNode, to: SimulatedNode) =>
+      from !== to && ((from === node && direction !== 'in') || (to === node && direction !== 'out'));
+    return this.#cutWhere(isCut, forUs);
   }
 
   #flap(fault: Extract<Fault, { type: 'flap' }>): boolean {
@@ -263,19 +234,19 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
     return true;
   }
 
-  /** Returns the links between two sides of a partition. A hub keeps its links to both sides. */
-  #across(side: readonly NodeId[], hub: NodeId | undefined): readonly (readonly [NodeId, NodeId])[] {
-    const ids = this.#cluster.nodes.map(({ id }) => id).filter((id) => id !== hub);
-    return ids.flatMap((from) =>
-      ids.filter((to) => side.includes(from) !== side.includes(to)).map((to) => [from, to] as const),
-    );
+  /** Cuts the links between two sides. A hub keeps its links to both sides. */
+  #partition(side: readonly NodeId[], hub: NodeId | undefined, forUs: number): boolean {
+    const isCut = ({ id: from }: SimulatedNode, { id: to }: SimulatedNode) =>
+      from !== hub && to !== hub && side.includes(from) !== side.includes(to);
+    return this.#cutWhere(isCut, forUs);
   }
 
-  #notNeighbours(): readonly (readonly [NodeId, NodeId])[] {
-    const ids = this.#cluster.nodes.map(({ id }) => id);
-    return ids.flatMap((from, left) =>
-      ids.filter((_, right) => Math.abs(left - right) > 1).map((to) => [from, to] as const),
+  #cutWhere(isCut: (from: SimulatedNode, to: SimulatedNode) => boolean, forUs: number): boolean {
+    const { nodes } = this.#cluster;
+    const links = nodes.flatMap((from) =>
+      nodes.filter((to) => isCut(from, to)).map((to) => [from.id, to.id] as const),
     );
+    return this.#links(links, forUs);
   }
 
   #links(links: readonly (readonly [NodeId, NodeId])[], forUs: number): boolean {
@@ -293,28 +264,25 @@ export class Faults<Message extends EngineMessage, Machine extends StateMachine<
   }
 
   #position(id: NodeId): number {
-    return this.#cluster.position(id);
+    return this.#cluster.nodes.find((node) => node.id === id)?.position ?? 0;
   }
 }
 
 /** Replaces the target `it` by the node that triggered the fault. */
 function withTarget(fault: PlainFault, it: NodeId): PlainFault {
+  const resolved = (target: Target) => (target === 'it' ? it : target);
   if (fault.type === 'changeMembers') {
-    const { plan } = fault;
-    const resolved = (targets: readonly Target[]) => targets.map((target) => (target === 'it' ? it : target));
-    const { voters, learners, leave } = plan;
-    const resolvedPlan = {
-      ...plan,
-      voters: resolved(voters),
-      learners: resolved(learners),
-      leave: resolved(leave),
+    const { voters, learners, leave } = fault.plan;
+    const named = {
+      voters: voters.map(resolved),
+      learners: learners.map(resolved),
+      leave: leave.map(resolved),
     };
-    return { ...fault, node: fault.node === 'it' ? it : fault.node, plan: resolvedPlan };
+    return { ...fault, node: resolved(fault.node), plan: { ...fault.plan, ...named } };
   }
-  if ('node' in fault) return fault.node === 'it' ? { ...fault, node: it } : fault;
-  if ('side' in fault) return { ...fault, side: fault.side.map((id) => (id === 'it' ? it : id)) };
-  if (!('from' in fault)) return fault;
-  return { ...fault, from: fault.from === 'it' ? it : fault.from, to: fault.to === 'it' ? it : fault.to };
+  if ('node' in fault) return { ...fault, node: resolved(fault.node) };
+  if ('side' in fault) return { ...fault, side: fault.side.map(resolved) };
+  return 'from' in fault ? { ...fault, from: resolved(fault.from), to: resolved(fault.to) } : fault;
 }
 
 /**

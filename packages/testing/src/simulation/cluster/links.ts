@@ -29,14 +29,20 @@ interface Link {
 /** Fault rates for all links. If several faults set the same rate, the highest one is used. */
 export type Rate = 'loss' | 'duplicate' | 'echo' | 'corrupt' | 'delay';
 
+/** The parts of the simulation that the links use. */
+export interface LinkWorld {
+  readonly queue: EventQueue;
+  readonly conditions: Conditions;
+  readonly coverage: Coverage;
+  /** Passes the payload of an intact frame to its receiver. */
+  deliver(from: number, to: number, payload: Uint8Array): void;
+}
+
 /** All links between the nodes of a cluster. Nodes are numbered from 0. */
 export class Links {
-  readonly #queue: EventQueue;
-  readonly #conditions: Conditions;
-  readonly #coverage: Coverage;
+  readonly #world: LinkWorld;
   readonly #links: Link[] = [];
   readonly #damagedFrames = new WeakSet<Uint8Array>();
-  #healings = 0;
   readonly #nodes: number;
   readonly #rates: Readonly<Record<Rate, number[]>> = {
     loss: [],
@@ -48,27 +54,12 @@ export class Links {
   #echoLateUs = 0;
   #slab = new ArrayBuffer(slabBytes);
   #slabUsed = 0;
-  readonly #deliver: (from: number, to: number, payload: Uint8Array) => void;
 
-  constructor(
-    parts: {
-      readonly queue: EventQueue;
-      readonly conditions: Conditions;
-      readonly coverage: Coverage;
-      readonly random: Random;
-      readonly nodes: number;
-    },
-    deliver: (from: number, to: number, payload: Uint8Array) => void,
-  ) {
-    this.#queue = parts.queue;
-    this.#conditions = parts.conditions;
-    this.#coverage = parts.coverage;
-    this.#nodes = parts.nodes;
-    this.#deliver = deliver;
-    for (let link = 0; link < parts.nodes * parts.nodes; link++) {
-      const random = parts.random.fork(`link ${link}`);
-      this.#links.push({ random, cuts: 0, clogs: 0, held: [], latestUs: 0 });
-    }
+  constructor(world: LinkWorld, nodes: number, random: Random) {
+    this.#world = world;
+    this.#nodes = nodes;
+    for (let link = 0; link < nodes * nodes; link++)
+      this.#links.push({ random: random.fork(`link ${link}`), cuts: 0, clogs: 0, held: [], latestUs: 0 });
   }
 
   /** Whether the link from one node to another is cut. */
@@ -80,27 +71,27 @@ export class Links {
   cut(from: number, to: number): () => void {
     const link = this.#link(from, to);
     link.cuts++;
-    return this.#endOnce(() => link.cuts--);
+    return () => link.cuts--;
   }
 
   /** Holds back all messages of a link. Returns a function that delivers them all together. */
   clog(from: number, to: number): () => void {
     const link = this.#link(from, to);
     link.clogs++;
-    return this.#endOnce(() => {
+    return () => {
       link.clogs--;
       if (link.clogs > 0) return;
       const { held } = link;
       link.held = [];
       for (const frame of held) this.#arrive(link, from, to, frame, link.random.integer(0, 1_000));
-    });
+    };
   }
 
   /** Sets a fault rate. Returns a function that ends this fault. */
   rate(name: Rate, value: number): () => void {
     const rates = this.#rates[name];
     rates.push(value);
-    return this.#endOnce(() => rates.splice(rates.indexOf(value), 1));
+    return () => rates.splice(rates.indexOf(value), 1);
   }
 
   /** Delivers some messages a second time, up to `lateUs` later. Returns a function that ends this fault. */
@@ -122,23 +113,23 @@ export class Links {
    */
   send(from: number, to: number, bytes: Uint8Array): boolean {
     const link = this.#link(from, to);
-    this.#queue.trace(bytes.length * 4096 + from * 64 + to);
+    this.#world.queue.trace(bytes.length * 4096 + from * 64 + to);
     if (link.cuts > 0) {
-      this.#coverage.reach('message dropped on a cut link');
+      this.#world.coverage.reach('message dropped on a cut link');
       return false;
     }
     const { random } = link;
     if (happens(random, this.#rates.loss)) {
-      this.#coverage.reach('message lost');
+      this.#world.coverage.reach('message lost');
       return true;
     }
     const frame = this.#copyToSlab(bytes);
     if (happens(random, this.#rates.duplicate)) {
-      this.#coverage.reach('message duplicated');
+      this.#world.coverage.reach('message duplicated');
       this.#arrive(link, from, to, frame, this.#delayUs(link) * random.integer(1, 20));
     }
     if (happens(random, this.#rates.echo)) {
-      this.#coverage.reach('message delivered again late');
+      this.#world.coverage.reach('message delivered again late');
       this.#plan(random.float() * this.#echoLateUs, from, to, frame);
     }
     const sent = happens(random, this.#rates.corrupt) ? this.#damaged(random, frame) : frame;
@@ -147,9 +138,8 @@ export class Links {
     return true;
   }
 
-  /** Ends all faults of the network. Messages that are held back are lost. */
+  /** Ends all faults of the network. Messages that are held back are lost. Do not end single faults afterwards. */
   heal(): void {
-    this.#healings++;
     for (const link of this.#links) {
       link.cuts = 0;
       link.clogs = 0;
@@ -158,14 +148,6 @@ export class Links {
       link.held = [];
     }
     for (const rates of Object.values(this.#rates)) rates.length = 0;
-  }
-
-  /** Wraps a function that ends one fault, so that the function does nothing after `heal`. */
-  #endOnce(end: () => void): () => void {
-    const healings = this.#healings;
-    return () => {
-      if (healings === this.#healings) end();
-    };
   }
 
   /** Copies a frame into a shared buffer, because allocating a small array for each frame is slow. */
@@ -188,34 +170,34 @@ export class Links {
 
   #delayUs(link: Link): number {
     const { random } = link;
-    const { delayLeastUs, delayMeanUs } = this.#conditions;
-    const meanUs = Math.max(delayMeanUs, greatest(this.#rates.delay));
+    const { delayLeastUs, delayMeanUs } = this.#world.conditions;
+    const meanUs = Math.max(delayMeanUs, ...this.#rates.delay);
     // One in a hundred messages is much slower, because a heavy tail reveals bugs that exponential delays hide.
     const tail = random.chance(0.01) ? random.integer(2, 30) : 1;
     return delayLeastUs + exponential(random, meanUs) * tail;
   }
 
   #arrive(link: Link, from: number, to: number, frame: Uint8Array, delayUs: number): void {
-    let atUs = this.#queue.nowUs + Math.floor(delayUs);
-    if (this.#conditions.inOrder) {
+    let atUs = this.#world.queue.nowUs + Math.floor(delayUs);
+    if (this.#world.conditions.inOrder) {
       atUs = Math.max(atUs, link.latestUs);
       link.latestUs = atUs;
     }
-    this.#plan(atUs - this.#queue.nowUs, from, to, frame);
+    this.#plan(atUs - this.#world.queue.nowUs, from, to, frame);
   }
 
   #plan(delayUs: number, from: number, to: number, frame: Uint8Array): void {
-    this.#queue.after(delayUs, () => this.#open(from, to, frame));
+    this.#world.queue.after(delayUs, () => this.#open(from, to, frame));
   }
 
   #open(from: number, to: number, frame: Uint8Array): void {
-    if (this.isCut(from, to)) return this.#coverage.reach('message dropped on a cut link');
+    if (this.isCut(from, to)) return this.#world.coverage.reach('message dropped on a cut link');
     const opened = openFrame(frame, 0, expectation);
     if (opened.type === 'whole') {
       check(!this.#damagedFrames.has(frame), 'frame integrity', () => 'a damaged frame passed its checksum');
-      return this.#deliver(from, to, opened.payload);
+      return this.#world.deliver(from, to, opened.payload);
     }
-    this.#coverage.reach('damaged frame rejected');
+    this.#world.coverage.reach('damaged frame rejected');
   }
 
   #damaged(random: Random, frame: Uint8Array): Uint8Array {
@@ -229,13 +211,7 @@ export class Links {
   }
 }
 
-function greatest(values: readonly number[]): number {
-  let most = 0;
-  for (let position = 0; position < values.length; position++) most = Math.max(most, values[position] ?? 0);
-  return most;
-}
-
 /** Decides at random whether a fault with these rates occurs. Consumes no random number if the list is empty. */
 function happens(random: Random, rates: readonly number[]): boolean {
-  return rates.length > 0 && random.chance(greatest(rates));
+  return rates.length > 0 && random.chance(Math.max(...rates));
 }

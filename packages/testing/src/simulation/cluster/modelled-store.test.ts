@@ -95,7 +95,7 @@ class ModelledDisk implements StorageDisk {
         };
       },
       async openSnapshot() {
-        const stored = store.disk.snapshot;
+        const { stored } = store.disk;
         if (stored === undefined) return undefined;
         const { meta, bytes } = stored;
         return {

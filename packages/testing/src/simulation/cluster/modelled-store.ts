@@ -65,11 +65,7 @@ export class ModelledStore {
 
   /** Stores a snapshot. `done` is always called, even if the process ends first. */
   storeSnapshot(snapshot: StoredSnapshot, done: (outcome: SnapshotOutcome) => void): void {
-    const store = () => {
-      const isNewer = (this.disk.snapshot?.meta.index ?? 0) < snapshot.meta.index;
-      this.disk.store(snapshot);
-      done(isNewer ? 'stored' : 'superseded');
-    };
+    const store = () => done(this.disk.store(snapshot) ? 'stored' : 'superseded');
     this.#owner.later(this.#syncUs() * 2, store, () => done('failed'));
   }
 

@@ -2,7 +2,7 @@
  * Simulates operators who change the members, replace nodes whose disks are lost, and add removed nodes again. They
  * send requests to the node that they believe to be the leader, and retry until all steps of a procedure are complete.
  */
-import type { EngineMessage, Member, Membership, NodeId, StateMachine } from '@synod/core';
+import type { Member, Membership, NodeId } from '@synod/core';
 import { isQuorum, isSame } from '../checks/membership-ledger.js';
 import type { MembershipPlan, Target } from '../scripts/script.js';
 import type { ChangeResult } from './applied-machine.js';
@@ -14,29 +14,12 @@ const retryUs = 700_000;
 const procedureUs = 60_000_000;
 
 /** Executes the membership changes of a script. */
-export class Operator<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output> {
-  readonly #cluster: SimulatedCluster<Message, Machine, Input, Output>;
+export class Operator {
+  readonly #cluster: SimulatedCluster;
   #isOver = false;
-  /** Changes in progress, with the node that received the request. */
-  readonly #requested = new Set<{ readonly node: NodeId; readonly target: Membership }>();
 
-  constructor(cluster: SimulatedCluster<Message, Machine, Input, Output>) {
+  constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
-  }
-
-  /**
-   * Returns the requested memberships that may still take effect. An engine can delay a change before writing it to the
-   * log.
-   */
-  targets(): readonly Membership[] {
-    return [...this.#requested]
-      .map(({ target }) => target)
-      .filter(({ members }) => members.some(({ role }) => role === 'voter'));
-  }
-
-  /** Whether a membership change is pending on one of these nodes. */
-  hasPendingChange(nodes: readonly NodeId[]): boolean {
-    return [...this.#requested].some(({ node }) => nodes.includes(node));
   }
 
   /** Ends all procedures. */
@@ -45,15 +28,15 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
   }
 
   /** Sends one request to a node. */
-  change(node: SimulatedNode<Message, Machine, Input, Output>, plan: MembershipPlan): boolean {
+  change(node: SimulatedNode, plan: MembershipPlan): boolean {
     const present = node.status()?.membership;
     if (present === undefined || !node.isResponsive) return false;
     const target = this.#targetOf(present, plan);
     if (!this.#isUsable(target)) return false;
     const request = { node: node.id, target };
-    this.#requested.add(request);
+    this.#cluster.requestedChanges.add(request);
     node.changeMembership({ target, admitLagging: plan.admitLagging }, (result) => {
-      this.#requested.delete(request);
+      this.#cluster.requestedChanges.delete(request);
       this.#cluster.coverage.reach(describeResult(result));
       if (result === 'done') this.#afterRemoval(removedNodes(present, target), plan);
     });
@@ -96,7 +79,7 @@ export class Operator<Message extends EngineMessage, Machine extends StateMachin
       const node = this.#cluster.nodeAt(id);
       // The node may have been added again in the meantime.
       if (node?.state !== 'up' || this.#cluster.ledger.memberships.isMember(id)) continue;
-      this.#cluster.planDowntime(id, forUs);
+      node.downUs = forUs;
       node.shutDown();
       this.#cluster.coverage.reach('removed node stopped');
     }

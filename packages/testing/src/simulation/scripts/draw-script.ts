@@ -4,7 +4,7 @@
  * of fault has its own random stream, so that adding a new kind does not change the faults of the other kinds.
  */
 
-import { type Random, Random as SeededRandom } from '@synod/core';
+import { Random } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { drawPlan, exponential, type NodesOfScript, pick } from '../drawing.js';
 import {
@@ -21,8 +21,10 @@ import {
   faultKinds,
   nodeIds,
   type PlainFault,
+  type PlainKind,
   type Script,
   type ScriptStep,
+  shortestMeanUs,
   type Target,
 } from './script.js';
 
@@ -83,7 +85,7 @@ const busyConditions = {
 export function drawScript(seed: number, options: ScriptOptions = {}): Script {
   parseKnown(options, 'options', ['ticks', 'faults', 'nodes', 'requestsMax']);
   // The labels of the forks are part of the seed: renaming one changes every run.
-  const root = new SeededRandom(seed);
+  const root = new Random(seed);
   const shape = root.fork('shape');
   const drawnNodes = shape.chance(0.5) ? 3 : 5;
   const drawnTicks = pick(shape, [150, 300, 300, 600, 2000]);
@@ -170,44 +172,6 @@ function drawConditions(random: Random): Conditions {
     strayChance: pick(random, [0.02, 0.1, 0.5]),
   };
 }
-
-/** Kinds of faults that occur at random times. */
-type PlainKind = PlainFault['type'];
-
-/** Mean time between two faults of one kind, in runs where that kind is frequent. */
-const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
-  crash: 4 * second,
-  shutdown: 15 * second,
-  pause: 6 * second,
-  slowNode: 10 * second,
-  drift: 10 * second,
-  clockJump: 8 * second,
-  isolate: 6 * second,
-  cut: 4 * second,
-  partition: 6 * second,
-  bridge: 8 * second,
-  chain: 15 * second,
-  flap: 10 * second,
-  clog: 5 * second,
-  loss: 8 * second,
-  duplicate: 8 * second,
-  echo: 2 * second,
-  corrupt: 10 * second,
-  delay: 8 * second,
-  slowDisk: 8 * second,
-  failedSync: 10 * second,
-  fullDisk: 20 * second,
-  bitRot: 20 * second,
-  wipe: 60 * second,
-  campaign: 5 * second,
-  forgetLeader: 5 * second,
-  transfer: 10 * second,
-  changeMembers: 4 * second,
-  replace: 30 * second,
-  retime: 20 * second,
-  requestSnapshot: 15 * second,
-  snapshot: 10 * second,
-};
 
 /**
  * Probability that a run omits a kind of fault. Listed only for the kinds that permanently remove a node, are harmless,

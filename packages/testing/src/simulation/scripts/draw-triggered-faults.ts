@@ -3,35 +3,27 @@
  * time. Half of them are random combinations. The others follow known bugs of consensus implementations: leaders that
  * fail before they replicate, voters that crash between vote and response, messages of one term that arrive in another,
  * and leaders that are paused during the next election.
+ *
+ * Each exported function takes a random stream that nothing else uses, the ids of the nodes, and the duration of the
+ * fault injection phase (`untilUs`).
  */
 import type { NodeId, Random } from '@synod/core';
 import { drawPlan, type NodesOfScript, pick } from '../drawing.js';
-import type { PlainFault, ScriptStep, Target, Trigger, TriggeredFault } from './script.js';
+import {
+  eachOf,
+  type PlainFault,
+  type ScriptStep,
+  type Target,
+  type Trigger,
+  type TriggeredFault,
+} from './script.js';
 
 const second = 1_000_000;
 const millisecond = 1_000;
 
-/** Possible values of the field `each`, by trigger. With the value n, the fault fires at every n-th occurrence. */
-const eachOf: Readonly<Record<Trigger, readonly number[]>> = {
-  leads: [1, 1, 2],
-  truncates: [1],
-  installs: [1, 1, 2],
-  changesMembers: [1, 1, 2],
-  discards: [1, 5, 25],
-  canvasses: [1, 2, 3],
-  campaigns: [1, 1, 2],
-  votes: [1, 2, 5],
-  proposes: [1, 5, 25],
-  appends: [5, 25],
-  commits: [5, 25],
-};
-
 /**
  * Draws the triggered faults of a run.
  *
- * @param random - A random stream that nothing else uses.
- * @param ids - Ids of all nodes.
- * @param untilUs - Duration of the fault injection phase.
  * @param countMax - Maximum number of triggered faults; 0 for none.
  */
 export function drawTriggeredFaults(
@@ -65,13 +57,7 @@ export interface TriggeredStep extends ScriptStep {
   readonly fault: TriggeredFault;
 }
 
-/**
- * Draws faults that are triggered by membership changes, for runs in which operators change the members.
- *
- * @param random - A random stream that nothing else uses.
- * @param ids - Ids of all nodes.
- * @param untilUs - Duration of the fault injection phase.
- */
+/** Draws faults that are triggered by membership changes, for runs in which operators change the members. */
 export function drawMembershipFaults(
   random: Random,
   ids: NodesOfScript,
@@ -126,10 +112,6 @@ function drawMemberFault(random: Random, ids: NodesOfScript): PlainFault {
 /**
  * Draws faults that expose overly long leases. Used in runs with bounded clock drift. The faults cut a leader off and
  * make other nodes campaign at the same time, in some cases directly after a restart or after a leadership transfer.
- *
- * @param random - A random stream that nothing else uses.
- * @param ids - Ids of all nodes.
- * @param untilUs - Duration of the fault injection phase.
  */
 export function drawLeaseFaults(
   random: Random,
@@ -143,16 +125,10 @@ export function drawLeaseFaults(
   const steps: TriggeredStep[] = [];
   const add = (delayMaxUs: number, fault: PlainFault) => {
     afterUs += Math.floor(delayMaxUs * random.float());
-    const triggered: TriggeredFault = {
-      type: 'triggered',
-      when: 'leads',
-      each,
-      times,
-      afterUs,
-      forUs: untilUs,
-      fault,
-    };
-    steps.push({ atUs: 0, fault: triggered });
+    steps.push({
+      atUs: 0,
+      fault: { type: 'triggered', when: 'leads', each, times, afterUs, forUs: untilUs, fault },
+    });
   };
   const cutOff: PlainFault = {
     type: 'isolate',
@@ -191,10 +167,6 @@ export function drawLeaseFaults(
  * Draws a sequence in which one node is the leader in two terms, and responses from the first term arrive in the
  * second. The leader and one follower are cut off from the other nodes, and the leader keeps accepting commands. A new
  * leader overwrites these commands. Then the old leader is elected again while the follower is unreachable.
- *
- * @param random - A random stream that nothing else uses.
- * @param ids - Ids of all nodes.
- * @param untilUs - Duration of the fault injection phase.
  */
 export function drawOldTerms(
   random: Random,
@@ -227,10 +199,6 @@ export function drawOldTerms(
  * Draws a sequence in which a new leader must choose between conflicting entries (Paxos Made Simple §2.2, P2c; Raft
  * §5.4.1). A leader accepts commands in a minority. Its successor commits other commands at the same indexes, but is cut
  * off before any follower learns that. The minority then returns, often with the longest log, for the next election.
- *
- * @param random - A random stream that nothing else uses.
- * @param nodes - All nodes.
- * @param untilUs - Duration of the fault injection phase.
  */
 export function drawUnannouncedCommits(
   random: Random,

@@ -163,56 +163,70 @@ export type Fault = PlainFault | TriggeredFault;
 /** Name of a kind of fault. */
 export type FaultKind = Fault['type'];
 
+/** Kinds of faults that occur at random times. */
+export type PlainKind = PlainFault['type'];
+
+const second = 1_000_000;
+
+/** Mean time between two faults of one kind, in runs where that kind is frequent. */
+export const shortestMeanUs: Readonly<Record<PlainKind, number>> = {
+  crash: 4 * second,
+  shutdown: 15 * second,
+  pause: 6 * second,
+  slowNode: 10 * second,
+  drift: 10 * second,
+  clockJump: 8 * second,
+  isolate: 6 * second,
+  cut: 4 * second,
+  partition: 6 * second,
+  bridge: 8 * second,
+  chain: 15 * second,
+  flap: 10 * second,
+  clog: 5 * second,
+  loss: 8 * second,
+  duplicate: 8 * second,
+  echo: 2 * second,
+  corrupt: 10 * second,
+  delay: 8 * second,
+  slowDisk: 8 * second,
+  failedSync: 10 * second,
+  fullDisk: 20 * second,
+  bitRot: 20 * second,
+  wipe: 60 * second,
+  campaign: 5 * second,
+  forgetLeader: 5 * second,
+  transfer: 10 * second,
+  changeMembers: 4 * second,
+  replace: 30 * second,
+  retime: 20 * second,
+  requestSnapshot: 15 * second,
+  snapshot: 10 * second,
+};
+
 /** All kinds of faults, in the order in which summaries list them. */
 export const faultKinds: readonly FaultKind[] = [
-  'crash',
-  'shutdown',
-  'pause',
-  'slowNode',
-  'drift',
-  'clockJump',
-  'isolate',
-  'cut',
-  'partition',
-  'bridge',
-  'chain',
-  'flap',
-  'clog',
-  'loss',
-  'duplicate',
-  'echo',
-  'corrupt',
-  'delay',
-  'slowDisk',
-  'failedSync',
-  'fullDisk',
-  'bitRot',
-  'wipe',
-  'campaign',
-  'forgetLeader',
-  'transfer',
-  'changeMembers',
-  'replace',
-  'retime',
-  'requestSnapshot',
-  'snapshot',
+  ...Object.keys(shortestMeanUs).filter(isPlainKind),
   'triggered',
 ];
 
-/** All situations that can trigger a fault. */
-const triggers: readonly Trigger[] = [
-  'leads',
-  'proposes',
-  'appends',
-  'commits',
-  'canvasses',
-  'campaigns',
-  'votes',
-  'truncates',
-  'installs',
-  'changesMembers',
-  'discards',
-];
+function isPlainKind(kind: unknown): kind is PlainKind {
+  return Object.hasOwn(shortestMeanUs, String(kind));
+}
+
+/** Possible values of the field `each`, by trigger. With the value n, the fault fires at every n-th occurrence. */
+export const eachOf: Readonly<Record<Trigger, readonly number[]>> = {
+  leads: [1, 1, 2],
+  truncates: [1],
+  installs: [1, 1, 2],
+  changesMembers: [1, 1, 2],
+  discards: [1, 5, 25],
+  canvasses: [1, 2, 3],
+  campaigns: [1, 1, 2],
+  votes: [1, 2, 5],
+  proposes: [1, 5, 25],
+  appends: [5, 25],
+  commits: [5, 25],
+};
 
 /** A fault with its time. */
 export interface ScriptStep {
@@ -310,41 +324,25 @@ export function parseScript(text: string): Script {
 }
 
 function isScript(value: unknown): value is Script {
-  if (typeof value !== 'object' || value === null) return false;
-  const numbers = ['seed', 'nodes', 'ticks', 'requestsMax'];
-  const fields = new Map(Object.entries(value));
-  const steps = fields.get('steps');
+  const { seed, nodes, ticks, requestsMax, spares = 0, recovers, conditions, steps } = fieldsOf(value);
   return (
-    numbers.every((name) => Number.isSafeInteger(fields.get(name))) &&
-    (fields.get('spares') === undefined || Number.isSafeInteger(fields.get('spares'))) &&
-    typeof fields.get('recovers') === 'boolean' &&
-    typeof fields.get('conditions') === 'object' &&
+    [seed, nodes, ticks, requestsMax, spares].every(Number.isSafeInteger) &&
+    typeof recovers === 'boolean' &&
+    typeof conditions === 'object' &&
     Array.isArray(steps) &&
-    steps.every((step: unknown) => isStep(step))
+    steps.map(fieldsOf).every(({ atUs, fault }) => typeof atUs === 'number' && isFault(fault))
   );
 }
 
-function isStep(step: unknown): step is ScriptStep {
-  if (typeof step !== 'object' || step === null || !('atUs' in step) || !('fault' in step)) return false;
-  const { atUs, fault } = step;
-  if (typeof atUs !== 'number' || typeof fault !== 'object' || fault === null || !('type' in fault))
-    return false;
-  if (fault.type === 'triggered') return isTriggeredFault(fault);
-  return faultKinds.some((kind) => kind === fault.type);
+function isFault(value: unknown): boolean {
+  const { type, when, each, times, afterUs, forUs, fault } = fieldsOf(value);
+  if (type !== 'triggered') return isPlainKind(type);
+  const hasNumbers = [each, times, afterUs, forUs].every(Number.isFinite);
+  return hasNumbers && Object.hasOwn(eachOf, String(when)) && isPlainKind(fieldsOf(fault).type);
 }
 
-function isTriggeredFault(triggered: object): boolean {
-  const fields = new Map<string, unknown>(Object.entries(triggered));
-  const fault = fields.get('fault');
-  return (
-    triggers.some((trigger) => trigger === fields.get('when')) &&
-    ['each', 'times', 'afterUs', 'forUs'].every((name) => Number.isFinite(fields.get(name))) &&
-    typeof fault === 'object' &&
-    fault !== null &&
-    'type' in fault &&
-    fault.type !== 'triggered' &&
-    faultKinds.some((kind) => kind === fault.type)
-  );
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' ? { ...value } : {};
 }
 
 /** Describes a script as lines of text. */
