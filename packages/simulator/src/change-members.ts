@@ -61,7 +61,7 @@ async function add(cluster: RuntimeCluster, node: RuntimeNode, random: Random): 
   if (!node.joins) await request(cluster, random, (service) => service.add(node.id, address, options));
 }
 
-/** Removes a member, or replaces it by a learner. The removed node keeps running in half of the cases. */
+/** Removes a member, which may be down meanwhile, or replaces it by a learner. Half of the removed nodes keep running. */
 async function remove(
   cluster: RuntimeCluster,
   node: RuntimeNode,
@@ -70,7 +70,11 @@ async function remove(
 ): Promise<void> {
   // A node that joins would add itself again.
   node.joins = false;
-  if (node.state === 'starting') node.crash();
+  const { members, learners } = cluster;
+  const isDispensable =
+    members.length - learners.size >= 3 && members.every(({ running }) => running?.hasCaughtUp);
+  node.isOff = isDispensable && random.chance(0.4);
+  if (node.isOff || node.state === 'starting') node.crash();
   void node.start();
   const wasLearner = cluster.learners.delete(node);
   if (successor !== undefined && !wasLearner) cluster.learners.delete(successor);
@@ -80,8 +84,8 @@ async function remove(
       ? service.remove(node.id, options)
       : service.replace(node.id, successor.id, options),
   );
-  if (random.chance(0.5)) return;
-  node.isOff = true;
+  node.isOff = random.chance(0.5);
+  if (!node.isOff) return void node.start();
   await node.close();
   node.crash();
 }

@@ -236,7 +236,7 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'other-disk-accepted': wrongStarts,
   'other-engine-accepted': wrongStarts,
   'founders-not-compared': wrongStarts,
-  'removed-voter-campaigns': ['members', 'kill', 'isolate'],
+  'removed-voter-campaigns': ['members'],
   'send-before-save': ['powerLoss', 'powerLosses', 'slowDisk'],
   'read-before-apply': ['slowDisk', 'kill', 'isolate'],
   'empty-disk-accepted': ['emptyDisk'],
