@@ -19,6 +19,11 @@ export class Retries {
     this.#ended = ended;
   }
 
+  /** Whether the node has failed or was closed, so that no further attempt can succeed. */
+  get hasEnded(): boolean {
+    return this.#ended.aborted;
+  }
+
   /** Implements `ClusterNode.retry`. */
   async run<Value>(
     attempt: (timeoutMs: number) => Promise<Value>,

@@ -14,7 +14,7 @@ import {
   votersOf,
 } from '@synod/core';
 import { sleep } from '@synod/core/internal';
-import { changeMembershipWhenCaughtUp, NotReadyError, type Replica } from '@synod/replica';
+import { changeMembershipWhenCaughtUp, NotLeaderError, NotReadyError, type Replica } from '@synod/replica';
 import type { Platform } from '../platform.js';
 import type { MemberPlan } from './member-plan.js';
 
@@ -86,6 +86,7 @@ async function recordIncarnations(
   const recorded = new Set(voters.filter((id) => id === replica.id));
   const missing = () => voters.filter((id) => !recorded.has(id));
   for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
+    if (!replica.isLeader) throw new NotLeaderError(`${replica.id} no longer leads`, replica.leader);
     const peers = voters.flatMap((id): readonly PeerHello[] => {
       const incarnation = id === replica.id ? storage.incarnations.own : storage.incarnations.known(id);
       return incarnation === undefined ? [] : [{ id, incarnation }];

@@ -184,10 +184,11 @@ export class MemberService {
         mayHaveEffect = true;
       } catch (error) {
         if (!isSynodError(error)) throw error;
+        const isRefused = !error.retryable && error.effect === 'none' && error.code !== 'CONFLICT';
         // An earlier attempt has removed the member.
         if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
           next = { type: 'list' };
-        else if (!error.retryable && error.effect === 'none' && error.code !== 'CONFLICT') {
+        else if (isRefused || this.#parts.retries.hasEnded) {
           const { code, message } = error;
           throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
         }
