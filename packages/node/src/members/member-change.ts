@@ -86,7 +86,8 @@ async function recordIncarnations(
   const recorded = new Set(voters.filter((id) => id === replica.id));
   const missing = () => voters.filter((id) => !recorded.has(id));
   for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
-    if (!replica.isLeader) throw new NotLeaderError(`${replica.id} no longer leads`, replica.leader);
+    if (!replica.isLeader || replica.status().state !== 'running')
+      throw new NotLeaderError(`${replica.id} no longer leads`, undefined);
     const peers = voters.flatMap((id): readonly PeerHello[] => {
       const incarnation = id === replica.id ? storage.incarnations.own : storage.incarnations.known(id);
       return incarnation === undefined ? [] : [{ id, incarnation }];

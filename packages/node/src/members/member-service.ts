@@ -244,7 +244,7 @@ export class MemberService {
    */
   async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
     const { replica, platform, retries } = this.#parts;
-    for (; replica.isLeader; await retries.pause(pauseMs / 5)) {
+    for (; replica.isLeader && !retries.hasEnded; await retries.pause(pauseMs / 5)) {
       const { membership, membershipIndex = 0, commitIndex } = replica.status().engine;
       if (membershipIndex <= commitIndex && membership.outgoingVoters.length === 0)
         return { membership, membershipIndex };
