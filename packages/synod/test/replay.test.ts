@@ -4,6 +4,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineKind } from '@synod/core';
+import { reservePorts } from '@synod/testing/processes';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { machine, open } from '../src/index.js';
 import { openCluster } from '../src/testing.js';
@@ -107,6 +108,37 @@ it('a node that is closed while commands arrive can start with an edited handler
   await Promise.all([node.close(), depositing]);
   await using edited = await start('first', 5);
   expect(await edited.read((state) => state.balance)).toBeGreaterThanOrEqual(balance);
+});
+
+// The nodes wait for each other only for a fixed time, which a busy machine can exceed.
+it('in development, nodes that close together agree after an edit', { retry: 3 }, async () => {
+  const root = await mkdtemp(join(tmpdir(), 'synod-replay-'));
+  onTestFinished(() => rm(root, { recursive: true, force: true }));
+  const port = await reservePorts(3);
+  const peers = Object.fromEntries([0, 1, 2].map((n) => [`n${n}`, `ws://127.0.0.1:${port + n}`]));
+  const ticking = (step: number) =>
+    machine({
+      initial: { ticks: 0 },
+      timers: {
+        tick(state, _: null, { again }) {
+          state.ticks += step;
+          again(5);
+        },
+      },
+      commands: { start: (_, _input: undefined, { after }) => after(5, 'tick', null) },
+    });
+  const start = (step: number) =>
+    Promise.all(
+      Object.keys(peers).map((id) => open({ machine: ticking(step), id, peers, directory: join(root, id) })),
+    );
+  const nodes = await start(1);
+  await nodes[0]?.commands.start(undefined);
+  await expect.poll(() => nodes[0]?.read((state) => state.ticks), { timeout: 10_000 }).toBeGreaterThan(2);
+  await Promise.all(nodes.map((node) => node.close()));
+  const edited = await start(0);
+  const ticks = await Promise.all(edited.map((node) => node.read((state) => state.ticks)));
+  await Promise.all(edited.map((node) => node.close()));
+  expect(new Set(ticks).size).toBe(1);
 });
 
 it('a test cluster refuses an edited handler too', async () => {

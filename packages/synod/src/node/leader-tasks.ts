@@ -57,6 +57,7 @@ export class LeaderTasks {
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
   #isMigrating = false;
+  #isTicking = true;
   #token: Promise<number> | undefined;
   readonly #ending = new AbortController();
 
@@ -93,6 +94,12 @@ export class LeaderTasks {
     }
   }
 
+  /** Leaves the timers of the machine to the next leader. */
+  stopTicks(): void {
+    this.#isTicking = false;
+    this.#planTick();
+  }
+
   /** Ends all tasks. */
   stop(): void {
     this.#timer?.stop();
@@ -115,7 +122,7 @@ export class LeaderTasks {
     this.#timer?.stop();
     this.#timer = undefined;
     const atMs = this.#machine.state.nextTimerMs;
-    if (atMs === undefined) return;
+    if (atMs === undefined || !this.#isTicking) return;
     const delayMs = isRepeated ? tickEveryMs : Math.min(this.#time.until(atMs), tickEveryMs);
     const stop = this.#parts.clock.after(delayMs, () => {
       // If the machine's timer is due, this tick fires it, and the next tick is only a retry in case this one is lost.

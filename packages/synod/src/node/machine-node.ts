@@ -200,13 +200,17 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = this.#opened();
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#stopTasks();
-    const snapshot = () => {
-      const saved = this.#parts.replay?.snapshot(node.replica);
+    this.#tasks?.stopTicks();
+    const drain = async () => {
+      const { replay } = this.#parts;
+      await this.#calls.drain();
+      if (node.knownPeers().length > 0) await replay?.awaitLastEntries();
+      const saved = replay?.snapshot(node.replica);
       // Later entries are not in the snapshot, so nobody may see their effects here.
       this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
-      return saved;
+      await saved;
     };
-    await node.close({ drain: () => this.#calls.drain().then(snapshot) });
+    await node.close({ drain });
     await this.stop();
   }
 
@@ -283,6 +287,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const { clock, storage } = platform;
     const tasks = new LeaderTasks({ ...this.#parts, clock, space: storage.space }, replica, this.#machine);
     this.#tasks = tasks;
+    if (this.#isClosing) tasks.stopTicks();
     signal.addEventListener('abort', () => {
       tasks.stop();
       this.#tasks = undefined;

@@ -6,6 +6,7 @@
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
 import type { Replica } from '@synod/replica';
 import type { Machine } from '../machine/machine.js';
@@ -45,6 +46,8 @@ export interface ReplayFile {
 const snapshotAfterMs = 100;
 /** Ratio of the pause after such a snapshot to its duration. It limits the cost for a large state. */
 const pauseFactor = 20;
+/** Time for which a closing node still applies entries, in development, in milliseconds. */
+const lastEntriesMs = 200;
 /** Maximum size of a state that is recorded, in bytes. */
 const recordedBytesMax = 256 * 1024;
 /** Recording the state takes at most one part in this many of the time, apart from a burst, in milliseconds. */
@@ -112,6 +115,11 @@ export class ReplayGuard {
   /** Takes a snapshot soon after each command, because tools that restart a program on each edit do not close its node. */
   snapshotOften(replica: Replica<unknown>): void {
     this.#replica = replica;
+  }
+
+  /** Lets nodes that close together for an edit stop at the same entry, so that none applies an old one with the new code. */
+  async awaitLastEntries(): Promise<void> {
+    if (this.#replica !== undefined && !this.#isClosed) await sleep(lastEntriesMs);
   }
 
   /** Takes a snapshot, unless the state comes from a replay that is not checked yet. */
