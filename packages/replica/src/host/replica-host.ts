@@ -73,6 +73,7 @@ import {
 } from './host-payload.js';
 import { Marks } from './marks.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
+import { ReopenableStorage } from './reopenable-storage.js';
 import { WriteCounts } from './write-counts.js';
 
 /**
@@ -148,6 +149,7 @@ class Host implements ReplicaHost, TransportHandler {
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
   #reportedVoters: Voters = { ids: [], index: 0 };
   #state: HostStatus['state'] = 'running';
+  readonly #groupStorages = new Map<GroupId, ReopenableStorage>();
   #failure: SynodError | undefined;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
   #loss: SynodError | undefined;
@@ -230,7 +232,8 @@ class Host implements ReplicaHost, TransportHandler {
     const settings = resolveLimits(options.limits ?? {}, externalLimits);
     const limits = engineLimits(settings, externalLimits);
     const stateMachine = new CheckedStateMachine(options.stateMachine);
-    const storage = this.#storage.group(group);
+    const storage = this.#groupStorages.get(group) ?? new ReopenableStorage(this.#storage.group(group));
+    this.#groupStorages.set(group, storage);
     const recovered = storage.recover();
     checkEngine(recovered.identity, options.codec.kind);
     const longestRecovered = checkRecoveredEntries(limits, recovered, membership);
