@@ -31,23 +31,38 @@ const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-release-'));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
-let failures = 0;
+/** The subject of each failure. */
+const failures = [];
 checkLockFile();
 const jestFolder = path.join(scratch, 'jest');
 const jestInstalled = attempt('Jest', 'install', installJest);
 const tarballs = await packAll();
 const registry = await startRegistry(path.join(scratch, 'registry'));
-for (const tarball of tarballs.values())
-  await npm(scratch, ['publish', tarball, '--provenance=false', ...registry.options]);
+await inPairs(tarballs.values(), (tarball) =>
+  npm(scratch, ['publish', tarball, '--provenance=false', ...registry.options]),
+);
 const examples = [];
-for (const subject of publicPackages) await checkPackage(subject);
-await attempt('README examples', 'TypeScript', runExamplesAsTypeScript);
+// `synod` is first, because its guides take as long as most other packages together.
+const isSynod = ({ name }) => Number(name === 'synod');
+await inPairs(
+  publicPackages.toSorted((left, right) => isSynod(right) - isSynod(left)),
+  checkPackage,
+);
 await checkTools();
-console.log(`release: ${publicPackages.length} packages, ${failures} failures`);
-process.exitCode = failures > 0 ? 1 : 0;
+console.log(`release: ${publicPackages.length} packages, ${failures.length} failures`);
+process.exitCode = failures.length > 0 ? 1 : 0;
+
+/** Works on two items at a time. */
+async function inPairs(items, action) {
+  const waiting = [...items].values();
+  const work = async () => {
+    for (const item of waiting) await action(item);
+  };
+  await Promise.all([work(), work()]);
+}
 
 function fail(name, text) {
-  failures += 1;
+  failures.push(name);
   console.error(`${name}: ${text.trim()}`);
 }
 
@@ -83,7 +98,6 @@ function tarballName({ name, manifest }) {
 }
 
 async function checkPackage({ name, directory, manifest }) {
-  const before = failures;
   const tarball = new Uint8Array(fs.readFileSync(tarballs.get(name)));
   if (!manifest.scripts?.prepack?.includes('prepack.mjs'))
     fail(name, 'its script "prepack" must run .config/prepack.mjs, or it can be packed without its types');
@@ -104,7 +118,7 @@ async function checkPackage({ name, directory, manifest }) {
     const file = path.join(consumer, 'node_modules/.bin', command);
     await attempt(name, `${command} --help`, () => run(file, ['--help'], { cwd: consumer }));
   }
-  if (failures === before) console.log(`${name}: ok${said}`);
+  if (!failures.includes(name)) console.log(`${name}: ok${said}`);
 }
 
 function checkLinks(consumer, name) {
@@ -240,18 +254,15 @@ async function checkTools() {
   await jestInstalled;
   await attempt('README examples', 'Jest', () => tools.runWithJest(jestFolder, examples));
   await compiled;
+  await attempt('README examples', 'TypeScript', runExamplesAsTypeScript);
   const runtimes = tools.otherRuntimes();
-  const waiting = examples.values();
-  const work = async () => {
-    for (const example of waiting) {
-      const { name } = example.manifest;
-      await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
-      await attempt(name, 'esbuild', () => tools.runWithEsbuild(example));
-      for (const runtime of runtimes.filter((each) => tools.supports(each, name)))
-        await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
-    }
-  };
-  await Promise.all([work(), work()]);
+  await inPairs(examples, async (example) => {
+    const { name } = example.manifest;
+    await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
+    await attempt(name, 'esbuild', () => tools.runWithEsbuild(example));
+    for (const runtime of runtimes.filter((each) => tools.supports(each, name)))
+      await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
+  });
   const seconds = Math.round((performance.now() - startMs) / 1000);
   console.log(`tried in ${seconds} s: ${['node10', 'Jest', 'esbuild', ...runtimes].join(', ')}`);
 }
