@@ -21,6 +21,8 @@ const pure = [
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
   'packages/core/src/memory/': ['async', 'await', 'Promise'],
+  // Helpers of the runtime, the log and the transport, which share no other package.
+  'packages/core/src/promises.ts': ['Promise'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
   'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
   // Draws the seed for callers that pass none.

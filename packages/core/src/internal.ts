@@ -23,12 +23,12 @@ export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './check
 export { CheckedStateMachine } from './checks/checked-state-machine.js';
 export { describeContent, describeThrown, describeValue } from './checks/describe-value.js';
 export { checkLane, checkPayload, guardHandler, helloRefusalCodes } from './checks/transport-checks.js';
-export { sleep, timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
+export { timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
 export { BytePool } from './encoding/bytes.js';
 export { type EngineSizes, entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
 export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
-export { type Deferred, deferred } from './promises.js';
+export { type Deferred, deferred, sleep } from './promises.js';
 export { naturalLogarithm } from './random.js';

@@ -1,6 +1,5 @@
 /** Time for the runtime: implemented by the platform's clock and event loop, or by a simulator. */
 
-import { type AbortSource, onAbort } from '../abort-listeners.js';
 import { InvalidArgumentError } from '../errors.js';
 
 /** A monotonic clock with timers. */
@@ -25,27 +24,6 @@ export interface Clock {
  * @param callback - The function to call.
  */
 export type Defer = (callback: () => void) => void;
-
-/**
- * Resolves after a delay on a clock, or as soon as a signal is aborted. Never rejects.
- *
- * @param delayMs - Milliseconds from now, at least 0.
- */
-export function sleep(
-  clock: Clock,
-  delayMs: number,
-  signal?: AbortSource & { readonly aborted: boolean },
-): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      cancel();
-      ignoreSignal();
-      resolve();
-    };
-    const ignoreSignal = onAbort(signal, end);
-    const cancel = clock.after(signal?.aborted === true ? 0 : delayMs, end);
-  });
-}
 
 /** Maximum delay of a platform timer in milliseconds, about 24.8 days. */
 export const timerDelayMsMax = 2 ** 31 - 1;

@@ -21,28 +21,8 @@ interface Saved {
   readonly properties: Readonly<Record<string | symbol, PropertyDescriptor>>;
 }
 
-const types = [
-  Object,
-  Function,
-  Array,
-  String,
-  Number,
-  Boolean,
-  BigInt,
-  Date,
-  Map,
-  Set,
-  ArrayBuffer,
-  Uint8Array,
-];
-const changeable = [...types, Object.getPrototypeOf(Uint8Array)].flatMap((type): object[] => [
-  type,
-  type.prototype,
-]);
-for (const object of changeable)
-  for (const { value } of Object.values(Object.getOwnPropertyDescriptors(object)))
-    if (typeof value === 'function' && !Object.hasOwn(value, 'prototype') && !changeable.includes(value))
-      Object.freeze(value);
+/** The types and their prototypes, once the first handler has run. */
+let changeable: readonly object[] | undefined;
 
 /** The running handler has the built-in objects saved, or has not needed that yet. `undefined` outside of handlers. */
 let guard: readonly Saved[] | 'unsaved' | undefined;
@@ -53,6 +33,7 @@ let guard: readonly Saved[] | 'unsaved' | undefined;
  * @throws PlainDataError when there was a change; and whatever it throws.
  */
 export function guardBuiltIns<Value>(run: () => Value): Value {
+  changeable ??= freezeMethods();
   const outer = guard;
   const prototypes = savePrototypes();
   guard = 'unsaved';
@@ -69,7 +50,7 @@ export function guardBuiltIns<Value>(run: () => Value): Value {
 /** Must be called with each text of the state, also a key, before a handler gets it. Other values are ignored. */
 export function noticeText<Value>(text: Value): Value {
   if (typeof text !== 'string' || text.length < 6 || guard !== 'unsaved') return text;
-  if (text.length > searchedLengthMax || dangerous.test(text)) guard = changeable.map(save);
+  if (text.length > searchedLengthMax || dangerous.test(text)) guard = changeable?.map(save);
   return text;
 }
 
@@ -80,6 +61,20 @@ export function noticeData<Value>(data: Value): Value {
     for (const part of data) noticeData(part);
   else if (!(data instanceof Uint8Array)) for (const name in data) noticeData(data[noticeText(name)]);
   return data;
+}
+
+/** Freezes the method functions of the types that data can have. Returns the types and their prototypes. */
+function freezeMethods(): readonly object[] {
+  const types = [Object, Function, Array, String, Number, Boolean, BigInt, Date, Map, Set, ArrayBuffer];
+  const objects = [...types, Uint8Array, Object.getPrototypeOf(Uint8Array)].flatMap((type): object[] => [
+    type,
+    type.prototype,
+  ]);
+  for (const object of objects)
+    for (const { value } of Object.values(Object.getOwnPropertyDescriptors(object)))
+      if (typeof value === 'function' && !Object.hasOwn(value, 'prototype') && !objects.includes(value))
+        Object.freeze(value);
+  return objects;
 }
 
 function save(object: object): Saved {
