@@ -110,8 +110,7 @@ it('a node that is closed while commands arrive can start with an edited handler
   expect(await edited.read((state) => state.balance)).toBeGreaterThanOrEqual(balance);
 });
 
-// The nodes wait for each other only for a fixed time, which a busy machine can exceed.
-it('in development, nodes that close together agree after an edit', { retry: 3 }, async () => {
+it('in development, nodes that close together agree after an edit', async () => {
   const root = await mkdtemp(join(tmpdir(), 'synod-replay-'));
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   const port = await reservePorts(3);

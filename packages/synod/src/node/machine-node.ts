@@ -204,7 +204,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const drain = async () => {
       const { replay } = this.#parts;
       await this.#calls.drain();
-      if (node.knownPeers().length > 0) await replay?.awaitLastEntries();
+      if (node.knownPeers().length > 0) await replay?.awaitLastEntries(node);
       const saved = replay?.snapshot(node.replica);
       // Later entries are not in the snapshot, so nobody may see their effects here.
       this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));

@@ -8,6 +8,7 @@ import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
+import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -46,8 +47,9 @@ export interface ReplayFile {
 const snapshotAfterMs = 100;
 /** Ratio of the pause after such a snapshot to its duration. It limits the cost for a large state. */
 const pauseFactor = 20;
-/** Time for which a closing node still applies entries, in development, in milliseconds. */
-const lastEntriesMs = 200;
+/** Length of a round in which a closing node catches up, in development, in milliseconds, and the number of rounds. */
+const roundMs = 100;
+const roundsMax = 8;
 /** Maximum size of a state that is recorded, in bytes. */
 const recordedBytesMax = 256 * 1024;
 /** Recording the state takes at most one part in this many of the time, apart from a burst, in milliseconds. */
@@ -117,9 +119,23 @@ export class ReplayGuard {
     this.#replica = replica;
   }
 
-  /** Lets nodes that close together for an edit stop at the same entry, so that none applies an old one with the new code. */
-  async awaitLastEntries(): Promise<void> {
-    if (this.#replica !== undefined && !this.#isClosed) await sleep(lastEntriesMs);
+  /**
+   * Lets nodes that close together for an edit stop at the same entry, so that none applies an old one with the new
+   * code. The node stays for one round after it has everything, because the others need a quorum to catch up.
+   */
+  async awaitLastEntries(node: ClusterNode<unknown>): Promise<void> {
+    let settledIndex: LogIndex | undefined;
+    for (let round = 0; round < roundsMax && this.#replica !== undefined && !this.#isClosed; round++) {
+      await sleep(roundMs);
+      const { lastIndex, leader } = node.replica.status().engine;
+      if (lastIndex === settledIndex || (leader === undefined && round > 1)) return;
+      await node.barrier({ timeoutMs: roundMs }).then(
+        () => {
+          settledIndex = node.replica.status().engine.appliedIndex;
+        },
+        () => undefined,
+      );
+    }
   }
 
   /** Takes a snapshot, unless the state comes from a replay that is not checked yet. */
