@@ -7,8 +7,11 @@
  * - Users and roles are metadata, so a command is applied only under the permissions that it was checked against.
  * - Every new leader changes the metadata (see `lease-expiry.ts`). A command that was not applied before that change
  *   can never be applied, so it is safe to propose it again. Clients therefore get no error when the leader fails.
+ *
+ * A snapshot holds no results, so a write that this node receives only as part of a snapshot has an unknown outcome. A
+ * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
-import { isSynodError, SynodError } from '@synod/core';
+import { isSynodError, type LogIndex, SynodError } from '@synod/core';
 import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { ClusterNode } from '@synod/node';
 import { ClosedError, OutcomeUnknownError, OverloadedError, type Replica } from '@synod/replica';
@@ -33,6 +36,12 @@ interface Pending {
   readonly bytes: number;
   readonly resolve: (result: KvResult) => void;
   readonly reject: (error: unknown) => void;
+  /** Resolves with the command's index in the log. */
+  readonly submitted: Promise<LogIndex>;
+  /** Whether a snapshot was restored in the meantime, so that the command may have been applied unnoticed. */
+  mayBeInSnapshot: boolean;
+  /** The command's index, if it may be in a snapshot and the leader has answered; 0 if the leader never will. */
+  index?: LogIndex;
 }
 
 const pendingMax = 16_384;
@@ -71,11 +80,7 @@ export class ReplicatedKv {
       },
       // Deferred, so that the command that changed the metadata gets its result first.
       onMetadata: () => queueMicrotask(() => this.#rejectOutdated()),
-      onRestore: () =>
-        this.#reject(
-          () => true,
-          () => new OutcomeUnknownError('a snapshot replaced the state'),
-        ),
+      onRestore: () => this.#restored(),
     });
   }
 
@@ -87,7 +92,12 @@ export class ReplicatedKv {
    *   the command may have been applied.
    */
   write(create: () => Uint8Array, options: WriteOptions = {}): Promise<KvResult> {
-    return this.retry((leftMs) => this.#propose(create(), leftMs, options), options.timeoutMs);
+    const { clock } = this.node.platform;
+    return this.retry((leftMs) => {
+      const deadlineMs = clock.now() + leftMs;
+      const propose = () => this.#propose(create(), deadlineMs, options);
+      return this.node.hasCaughtUp ? propose() : this.barrier(leftMs).then(propose);
+    }, options.timeoutMs);
   }
 
   /** Resolves when the local state contains every write that was acknowledged before this call. */
@@ -119,8 +129,12 @@ export class ReplicatedKv {
     return this.machine.alarms.some(({ type }) => type === 'CORRUPT');
   }
 
-  /** Rejects the writes whose deadline has passed. */
+  /** Rejects the writes whose deadline has passed, and those whose result a snapshot has hidden. */
   tick(nowMs: number): void {
+    this.#reject(
+      ({ index }) => index !== undefined && index <= this.replica.status().appliedIndex,
+      () => new OutcomeUnknownError('a snapshot replaced the state'),
+    );
     this.#reject(
       ({ deadlineMs }) => deadlineMs <= nowMs,
       () => new OutcomeUnknownError('the write timed out'),
@@ -138,7 +152,7 @@ export class ReplicatedKv {
 
   #propose(
     command: Uint8Array,
-    timeoutMs: number,
+    deadlineMs: number,
     { freesSpace = false, quotaBytes }: WriteOptions,
   ): Promise<KvResult> {
     if (this.#isClosed) throw new ClosedError('the etcd server');
@@ -152,20 +166,44 @@ export class ReplicatedKv {
       ifMetadataVersion: metadataVersion,
       quotaBytes,
     });
-    this.node.submit(tagged, { freesSpace }).catch((error: unknown) => {
+    const submitted = this.node.submit(tagged, { freesSpace });
+    submitted.catch((error: unknown) => {
       // If the outcome is unknown, the command stays pending until the applied log entries reveal its outcome.
       if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);
     });
-    const deadlineMs = this.node.platform.clock.now() + timeoutMs;
     const bytes = tagged.length;
     this.#pendingBytes += bytes;
     return new Promise((resolve, reject) => {
-      this.#pending.set(request, { metadataVersion, deadlineMs, bytes, resolve, reject });
+      this.#pending.set(request, {
+        metadataVersion,
+        deadlineMs,
+        bytes,
+        resolve,
+        reject,
+        submitted,
+        mayBeInSnapshot: false,
+      });
     });
   }
 
+  /** Keeps the pending writes: those that follow the snapshot in the log still get their result. */
+  #restored(): void {
+    for (const pending of this.#pending.values()) {
+      pending.mayBeInSnapshot = true;
+      void pending.submitted
+        .catch(() => 0)
+        .then((index) => {
+          pending.index = index;
+        });
+    }
+  }
+
   #rejectOutdated(): void {
-    this.#reject(({ metadataVersion }) => metadataVersion < this.machine.metadataVersion, outdated);
+    const current = this.machine.metadataVersion;
+    this.#reject(
+      ({ metadataVersion, mayBeInSnapshot }) => metadataVersion < current && !mayBeInSnapshot,
+      outdated,
+    );
   }
 
   #reject(matches: (pending: Pending) => boolean, createError: () => Error): void {
