@@ -30,10 +30,11 @@ const server = createServer((request, response) => {
   });
 }).listen(Number(PORT), '127.0.0.1');
 
-process.once('SIGTERM', async () => {
+async function shutDown() {
   isStopping = true;
   await setTimeout(1000); // Clients close their connections, and the load balancer removes this node.
   server.close();
   await Promise.all(pending);
   await node.close();
-});
+}
+process.once('SIGTERM', () => void shutDown());
