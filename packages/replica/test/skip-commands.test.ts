@@ -108,6 +108,59 @@ describe('a command on which every node throws', () => {
   });
 });
 
+describe('a command whose voters have left', () => {
+  const at = { index: 1, term: 3 };
+  const entry = { ...at, kind: 'command', data: add(13) } as const;
+  const question = Uint8Array.of(8, 1, 3, 0);
+  const [agrees, decided] = [Uint8Array.of(9, 1, 1), Uint8Array.of(9, 1, 3)];
+  const members = ['n1', 'n4', 'n5'].map((id, position) => ({
+    id,
+    ordinal: position + 1,
+    role: 'voter' as const,
+  }));
+  const membership = { members, outgoingVoters: [] };
+
+  /** Opens n1 and lets it reach the command, at which the voters are n1, n2 and n3. */
+  async function reachCommand(storage = new MemoryNodeStorage(incarnation)) {
+    await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'] });
+    const solo = await openSolo({
+      storage: storage.reopen(),
+      membershipIds: ['n1', 'n2', 'n3'],
+      isConnected: true,
+      actsAlone: false,
+      group: { skipCommands: [at] },
+    });
+    solo.engine.emit({ committed: [entry], events: [{ type: 'membershipChanged', membership, index: 2 }] });
+    solo.replica.campaign();
+    await settled();
+    return solo;
+  }
+
+  it('is skipped when a current member knows the decision, but not when the current members merely list it', async () => {
+    const { replica, transport, tick } = await reachCommand();
+    for (const id of ['n4', 'n5']) transport.connect(id);
+    await tick(20);
+    expect(transport.sent).toContainEqual(expect.objectContaining({ to: 'n4', payload: question }));
+    for (const id of ['n4', 'n5']) transport.handler.onPayload(id, 0, agrees);
+    await settled();
+    expect(replica.status().appliedIndex).toBe(0);
+    transport.handler.onPayload('n4', 0, decided);
+    await settled();
+    expect(replica.status().appliedIndex).toBe(1);
+  });
+
+  it('is skipped again after a restart without any answer, and the decision is passed on', async () => {
+    const before = await reachCommand();
+    before.transport.handler.onPayload('n2', 0, agrees);
+    await settled();
+    await before.host.close();
+    const { replica, counter, transport } = await reachCommand(before.storage.reopen());
+    expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
+    transport.handler.onPayload('n2', 0, question);
+    expect(transport.sent.at(-1)).toMatchObject({ to: 'n2', payload: decided });
+  });
+});
+
 describe('a command on which only one node throws', () => {
   it('is not skipped there, because the others have applied it', async () => {
     await clusterThrowingOn('n3').startAll();

@@ -161,11 +161,6 @@ export class ThrowingCommands {
     this.#commands.push({ group, index, node, isSkippedByMistake, hasThrown: false });
   }
 
-  /** Whether any command throws or will throw on all nodes. */
-  get mustSkip(): boolean {
-    return this.#commands.some(({ node }) => node === undefined);
-  }
-
   /** Cancels the faults of the commands that have not thrown yet. */
   end(): void {
     this.#commands = this.#commands.filter(({ hasThrown }) => hasThrown);

@@ -21,9 +21,7 @@ export async function changeMembers(
   const outside = nodes.filter((each) => !members.includes(each));
   const isMember = members.includes(node);
   // The other groups run on the founding members, so these must stay connected.
-  const runsGroups = cluster.groups.length > 1 && cluster.founders.includes(node);
-  // A node skips a command only when a majority of the voters at that index agrees, so these must stay too.
-  const mayLeave = isMember && !runsGroups && !cluster.throwing.mustSkip;
+  const mayLeave = isMember && (cluster.groups.length === 1 || !cluster.founders.includes(node));
   const changes = [
     ...(outside.length > 0 ? ['add'] : []),
     ...(outside.length > 0 && mayLeave ? ['replace', 'replace'] : []),

@@ -102,7 +102,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
     // The index may already be applied, because a deposed leader can be far behind the other nodes.
     if (cluster.groups[group]?.commands.wasApplied(index) === true) return;
-    if (random.chance(0.5) && !cluster.isChanging) return cluster.throwing.add(group, index);
+    if (random.chance(0.5)) return cluster.throwing.add(group, index);
     // If this node were a majority by itself, it could skip a command that no other node skips.
     const isSafe = cluster.options.founders.length > 2;
     cluster.throwing.add(group, index, node.id, isSafe && random.chance(0.5));

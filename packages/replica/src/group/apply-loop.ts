@@ -9,7 +9,6 @@ import {
   type Entry,
   InvalidArgumentError,
   type LogIndex,
-  type LogPosition,
   type Membership,
   readMembership,
   type SnapshotMeta,
@@ -38,7 +37,7 @@ export interface ApplyHooks {
   /** If the command at this index is on the skip list, returns the listed term; otherwise `undefined`. */
   readonly skipAt: (index: LogIndex) => Term | undefined;
   /** Asks the other nodes whether to skip a command. {@link ApplyLoop.skipAgreed} must be called when they agree. */
-  readonly requestSkip: (at: LogPosition, membership: Membership) => void;
+  readonly requestSkip: (index: LogIndex, membership: Membership) => void;
   /** Called after a command was skipped. */
   readonly skipped: (entry: Entry) => void;
   /** Called after a successful restore: the loop can continue. */
@@ -181,7 +180,7 @@ export class ApplyLoop<Result> {
       const { entries } = item;
       for (let entry = entries[item.next]; entry !== undefined; entry = entries[item.next]) {
         if (left === 0) return true;
-        if (this.#mustWaitToSkip(entry)) return false;
+        if (this.#mustWaitToSkip(entry)) return this.#preferSnapshot();
         item.next++;
         left--;
         this.#apply(entry);
@@ -235,9 +234,16 @@ export class ApplyLoop<Result> {
     }
     if (this.#skip?.index !== index) {
       this.#skip = { index, isAgreed: false };
-      this.#hooks.requestSkip({ index, term }, this.#membership);
+      this.#hooks.requestSkip(index, this.#membership);
     }
     return !this.#skip.isAgreed;
+  }
+
+  /** Moves a queued snapshot to the front, because it covers the command that waits. Returns whether there is one. */
+  #preferSnapshot(): boolean {
+    const position = this.#queue.findIndex(({ type }) => type === 'install');
+    if (position >= 0) this.#queue.unshift(...this.#queue.splice(position, 1));
+    return position >= 0;
   }
 
   #restore(meta: SnapshotMeta): void {

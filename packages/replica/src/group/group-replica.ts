@@ -13,7 +13,6 @@ import {
   type GroupStorage,
   InvalidArgumentError,
   type LogIndex,
-  type LogPosition,
   type Membership,
   type MessageCodec,
   type NodeId,
@@ -58,7 +57,7 @@ import type {
   ReplicaState,
   ReplicaStatus,
 } from './replica.js';
-import { SkipAgreement } from './skip-agreement.js';
+import { type Skip, SkipAgreement } from './skip-agreement.js';
 import { StateCheck, type StateDifference } from './state-check.js';
 
 /** Components that a {@link GroupReplica} needs. */
@@ -81,7 +80,7 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly transport: Transport;
   readonly settings: ReplicaSettings;
   /** Commands that are not passed to the state machine. */
-  readonly skips: readonly LogPosition[];
+  readonly skips: readonly Skip[];
   readonly snapshotEveryEntries: number;
   readonly snapshotEveryBytes: number;
   readonly clock: Clock;
@@ -189,6 +188,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
         this.#applyLoop.skipAgreed(index);
         this.#driver.schedule();
       },
+      currentMembership: () => this.#currentMembership.membership,
       missed: (index) => this.#suspect(index),
       hasDigest: parts.digest !== undefined,
       failed,
@@ -432,7 +432,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       beforeCommand: (index, command) => this.#check.beforeCommand(index, command),
       applied: (from, to) => this.#applied(from, to),
       skipAt: (index) => this.#skips.termAt(index),
-      requestSkip: (at, membership) => this.#skips.ask(at, membership),
+      requestSkip: (index, membership) => this.#skips.ask(index, membership),
       skipped: ({ index, term, data }) => {
         this.#parts.events.emit(this.group, {
           type: 'commandSkipped',

@@ -27,7 +27,7 @@ export const payloadKinds = {
   skipQuestion: 8,
   /**
    * Answers a `skipQuestion`. Contains the index, and the sender's answer: it skips the command too, it has
-   * applied the command, or its snapshot covers the command.
+   * applied the command, its snapshot covers the command, or it knows that a majority has agreed.
    */
   skipAnswer: 9,
 } as const;

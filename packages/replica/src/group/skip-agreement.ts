@@ -11,9 +11,14 @@
  *   answer that no majority can agree, the asking node stops.
  * - Other nodes do not answer yet.
  *
- * The command is skipped once a majority of the voters agrees. The remaining nodes are asked until each has answered.
+ * The command is skipped once a majority of the voters at its index agrees. Later voters do not count, because they need
+ * not overlap with a majority that has applied it. The remaining nodes are asked until each has answered.
  * If one of them has applied the command in the meantime, that node stops, because its state differs from that of the
  * majority. A node that cannot tell does not answer calls until its state has been compared.
+ *
+ * The voters at that index may leave before a lagging, restarted or new node gets there. So a node that lists the
+ * command also stores the decision, and tells it to whoever asks. It asks the current members for the decision even if a
+ * snapshot has carried it past the command, so that the decision outlives those who made it.
  */
 import {
   type ByteReader,
@@ -29,6 +34,7 @@ import {
   type Term,
   type Transport,
 } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { SkipTooLateError } from '../errors.js';
 import type { Marks } from '../host/marks.js';
 import type { ApplyLoop } from './apply-loop.js';
@@ -38,7 +44,13 @@ import { payloadKinds } from './payload.js';
 const askTicks = 20;
 
 /** Encoding of the answers. */
-const answers = { applied: 0, agrees: 1, inSnapshot: 2 } as const;
+const answers = { applied: 0, agrees: 1, inSnapshot: 2, decided: 3 } as const;
+
+/** A command to skip. */
+export interface Skip extends LogPosition {
+  /** Whether a majority of the voters at its index is known to have agreed. */
+  isDecided: boolean;
+}
 
 /** Components that a skip agreement needs. */
 export interface SkipParts {
@@ -47,7 +59,10 @@ export interface SkipParts {
   readonly group: GroupId;
   readonly transport: Transport;
   /** Commands to skip. */
-  readonly skips: readonly LogPosition[];
+  readonly skips: readonly Skip[];
+  readonly marks: Marks;
+  /** Returns the newest membership that this node knows. */
+  readonly currentMembership: () => Membership;
   /** Progress of the state machine. */
   readonly applied: Pick<ApplyLoop<unknown>, 'index' | 'hasApplied'>;
   /** Called when a command may be skipped. */
@@ -61,12 +76,12 @@ export interface SkipParts {
 }
 
 interface Question {
-  readonly at: LogPosition;
+  readonly at: Skip;
+  /** The membership at the command's index. */
   readonly membership: Membership;
   readonly agreeing: Set<NodeId>;
   /** Nodes whose snapshot covers the command. */
   readonly inSnapshot: Set<NodeId>;
-  isDecided: boolean;
 }
 
 /**
@@ -83,22 +98,41 @@ export function recordSkips(
   group: GroupId,
   listed: readonly LogPosition[],
   snapshotIndex: LogIndex,
-): { readonly skips: readonly LogPosition[]; readonly recorded: Promise<void> } {
-  const name = `skipped-${group}`;
-  const covered = [...(marks.get(name) ?? '').matchAll(/(\d+)@(\d+)/g)]
-    .map(([, index, term]) => ({ index: Number(index), term: Number(term) }))
-    .filter(({ index }) => index <= snapshotIndex);
-  const skips = [...covered, ...listed.filter(({ index }) => index > snapshotIndex)];
+): { readonly skips: readonly Skip[]; readonly recorded: Promise<void> } {
+  const stored = [...(marks.get(`skipped-${group}`) ?? '').matchAll(/(\d+)@(\d+)( decided)?/g)].map(
+    ([, index, term, decided]) => ({
+      index: Number(index),
+      term: Number(term),
+      isDecided: decided !== undefined,
+    }),
+  );
+  const ahead = listed
+    .filter(({ index }) => index > snapshotIndex)
+    .map(
+      ({ index, term }) =>
+        stored.find((skip) => skip.index === index && skip.term === term) ?? {
+          index,
+          term,
+          isDecided: false,
+        },
+    );
+  const skips = [...stored.filter(({ index }) => index <= snapshotIndex), ...ahead];
   const late = listed.find(({ index }) => !skips.some((skip) => skip.index === index));
   if (late !== undefined) throw new SkipTooLateError(group, late.index, snapshotIndex);
-  const text = skips.map(({ index, term }) => `${index}@${term}`).join(' ');
-  return { skips, recorded: marks.set(name, text === '' ? undefined : text) };
+  return { skips, recorded: storeSkips(marks, group, skips) };
+}
+
+function storeSkips(marks: Marks, group: GroupId, skips: readonly Skip[]): Promise<void> {
+  const text = skips
+    .map(({ index, term, isDecided }) => `${index}@${term}${isDecided ? ' decided' : ''}`)
+    .join(' ');
+  return marks.set(`skipped-${group}`, text === '' ? undefined : text);
 }
 
 /** Commands that one replica skips. */
 export class SkipAgreement {
   readonly #parts: SkipParts;
-  readonly #terms: ReadonlyMap<LogIndex, Term>;
+  readonly #skips: ReadonlyMap<LogIndex, Skip>;
   readonly #questions = new Map<LogIndex, Question>();
   /** Indexes of the commands that a majority skips, and that were reported as missed. */
   readonly #missed = new Set<LogIndex>();
@@ -106,14 +140,14 @@ export class SkipAgreement {
 
   constructor(parts: SkipParts) {
     this.#parts = parts;
-    this.#terms = new Map(parts.skips.map(({ index, term }) => [index, term]));
+    this.#skips = new Map(parts.skips.map((skip) => [skip.index, skip]));
   }
 
   /** Explains what the state machine waits for; `undefined` if it does not wait. */
   get waitsFor(): string | undefined {
-    for (const { at, agreeing, isDecided } of this.#questions.values()) {
+    for (const { at, agreeing } of this.#questions.values()) {
       // A snapshot may have covered the command in the meantime.
-      if (isDecided || at.index <= this.#parts.applied.index) continue;
+      if (at.isDecided || at.index <= this.#parts.applied.index) continue;
       return (
         `the command at index ${at.index} will be skipped once a majority of the ` +
         `voters list it in skipCommands: so far only ${[...agreeing].join(', ')}`
@@ -124,27 +158,25 @@ export class SkipAgreement {
 
   /** Returns the term of the command to skip at an index; `undefined` if there is none. */
   termAt(index: LogIndex): Term | undefined {
-    return this.#terms.get(index);
+    return this.#skips.get(index)?.term;
   }
 
   /** Asks the other nodes, because the state machine has reached a command to skip. */
-  ask(at: LogPosition, membership: Membership): void {
-    const question = {
-      at,
-      membership,
-      agreeing: new Set([this.#parts.id]),
-      inSnapshot: new Set<NodeId>(),
-      isDecided: false,
-    };
-    this.#questions.set(at.index, question);
-    this.#send(question);
-    this.#count(question);
+  ask(index: LogIndex, membership: Membership): void {
+    const at = this.#skips.get(index);
+    invariant(at !== undefined, `the command at index ${index} must be listed`);
+    const question = { at, membership, agreeing: new Set([this.#parts.id]), inSnapshot: new Set<NodeId>() };
+    this.#questions.set(index, question);
+    this.#send(at);
+    if (at.isDecided) this.#parts.agreed(index);
+    else this.#count(question);
   }
 
   /** Advances the time by one tick. */
   tick(): void {
-    if (this.#questions.size === 0 || ++this.#ticks % askTicks !== 0) return;
-    for (const question of this.#questions.values()) this.#send(question);
+    if (this.#skips.size === 0 || ++this.#ticks % askTicks !== 0) return;
+    for (const at of this.#skips.values())
+      if (this.#questions.has(at.index) || at.index <= this.#parts.applied.index) this.#send(at);
   }
 
   /** Processes a question from a peer. */
@@ -153,7 +185,11 @@ export class SkipAgreement {
     const isDecided = reader.boolean();
     reader.end();
     const { applied, failed, missed, hasDigest } = this.#parts;
-    if (this.#terms.get(at.index) === at.term) return this.#answer(from, at, answers.agrees);
+    const skip = this.#skips.get(at.index);
+    if (skip?.term === at.term) {
+      if (isDecided) this.#decide(skip);
+      return this.#answer(from, at, skip.isDecided ? answers.decided : answers.agrees);
+    }
     if (applied.index < at.index) return;
     const hasApplied = applied.hasApplied(at.index);
     if (!isDecided) return this.#answer(from, at, hasApplied ? answers.applied : answers.inSnapshot);
@@ -172,15 +208,15 @@ export class SkipAgreement {
     const index = reader.varint();
     const answer = reader.u8();
     reader.end();
-    if (answer > answers.inSnapshot)
-      throw new DecodeError(`${answer} is not an answer about a command to skip`);
+    if (answer > answers.decided) throw new DecodeError(`${answer} is not an answer about a command to skip`);
     const question = this.#questions.get(index);
+    if (answer === answers.inSnapshot) question?.inSnapshot.add(from);
+    else if (answer !== answers.applied) question?.agreeing.add(from);
+    const at = this.#skips.get(index);
+    if (at === undefined || at.isDecided) return;
+    if (answer === answers.decided) return this.#decide(at);
     if (question === undefined) return;
-    if (answer !== answers.applied) {
-      (answer === answers.agrees ? question.agreeing : question.inSnapshot).add(from);
-      return this.#count(question);
-    }
-    if (question.isDecided) return;
+    if (answer !== answers.applied) return this.#count(question);
     const message =
       `${from} has applied the command at index ${index}, so it must not be skipped here: ` +
       'start this node without skipCommands. If it stops at the command again, its code or platform differs from the others';
@@ -192,7 +228,6 @@ export class SkipAgreement {
     const vote = new MajorityQuorum(membership).voteResult(
       (id) => agreeing.has(id) || (inSnapshot.has(id) ? false : undefined),
     );
-    if (question.isDecided) return;
     if (vote === 'lost' && at.index > this.#parts.applied.index) {
       const message =
         `the snapshots of ${[...inSnapshot].join(', ')} cover the command at index ${at.index}, and it is not in their skipCommands. ` +
@@ -200,20 +235,32 @@ export class SkipAgreement {
       return this.#parts.failed(new InvalidArgumentError(message));
     }
     if (vote !== 'won') return;
-    question.isDecided = true;
-    this.#send(question);
-    this.#parts.agreed(at.index);
+    this.#decide(at);
   }
 
-  #send({ at, membership, agreeing, isDecided }: Question): void {
-    const { transport, group } = this.#parts;
-    for (const { id } of membership.members) {
-      if (agreeing.has(id)) continue;
+  #decide(at: Skip): void {
+    if (at.isDecided) return;
+    const { marks, group, skips, agreed } = this.#parts;
+    at.isDecided = true;
+    // Nothing waits for this mark: a node that loses it asks again.
+    void storeSkips(marks, group, skips);
+    this.#send(at);
+    agreed(at.index);
+  }
+
+  /** Asks the members at the command's index that have not agreed, and the current members until it is decided. */
+  #send(at: Skip): void {
+    const { transport, group, currentMembership } = this.#parts;
+    const question = this.#questions.get(at.index);
+    const silent = question?.membership.members.filter(({ id }) => !question.agreeing.has(id)) ?? [];
+    const asked = at.isDecided ? silent : [...silent, ...currentMembership().members];
+    for (const id of new Set(asked.map((member) => member.id))) {
+      if (id === this.#parts.id) continue;
       const writer = new ByteWriter();
       writer.u8(payloadKinds.skipQuestion);
       writer.varint(at.index);
       writer.varint(at.term);
-      writer.boolean(isDecided);
+      writer.boolean(at.isDecided);
       transport.send(id, group, writer.take());
     }
   }

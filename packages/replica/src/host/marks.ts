@@ -8,7 +8,7 @@
  * | `wiped` | the peer that has recorded another incarnation of this node |
  * | `peer-writes` | the number of durable writes that each peer has reported |
  * | `diverged-GROUP` | the index at which the state differed |
- * | `skipped-GROUP` | the commands that were listed in `skipCommands` before a snapshot covered them |
+ * | `skipped-GROUP` | the commands that were listed in `skipCommands` before a snapshot covered them, and whether a majority agreed |
  */
 import { type IncarnationRegister, isSynodError } from '@synod/core';
 

@@ -108,6 +108,11 @@ const bugs: readonly PlantedBug[] = [
     from: "if (vote !== 'won') return;",
     to: "if (vote === 'lost') return;",
   }),
+  inNode('skip-decision-not-told', 'waits for the consent of voters that have left (once in Synod)', {
+    file: 'replica/group/skip-agreement.ts',
+    from: 'skip.isDecided ? answers.decided : answers.agrees',
+    to: 'answers.agrees',
+  }),
   inNode('query-error-escapes', 'lets the exception of a query end the process', {
     file: 'replica/calls/reads.ts',
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
@@ -243,6 +248,7 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'transfer-failure-unreported': ['brokenSnapshot'],
   'restored-after-close': ['restart'],
   'skipped-alone': ['throwingCommand'],
+  'skip-decision-not-told': ['throwingCommand', 'members'],
   'free-space-not-checked': ['fullDisk', 'fullDisks'],
   'failed-sync-ignored': ['diskError', 'powerLosses'],
   'tail-cut-too-far': ['powerLoss', 'powerLosses'],
