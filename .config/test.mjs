@@ -50,8 +50,8 @@ await setup();
 if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build']))) {
   // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
   await Promise.all([runChecks(quickChecks, { lowPriority: true }), runTests('tests')]);
-  await runChecks(['release']);
-  await Promise.all([runChecks(['docs'], { lowPriority: true }), runTests('processes')]);
+  await runChecks(['release', 'docs']);
+  await runTests('processes');
 }
 report();
 

@@ -115,7 +115,13 @@ export interface RuntimeWorkload<
    */
   inspect?(machine: Machine, node: NodeId): StateMachine<Result>;
   /** Starts what runs on a node beside the state machine, such as a server. It is closed with the node. */
-  serve?(node: ClusterNode<Result>, machine: Machine): { close(): void };
+  serve?(
+    node: ClusterNode<Result>,
+    machine: Machine,
+  ): {
+    /** Stops the server. */
+    close(): void;
+  };
   /** Returns the leases in a state. They must expire once the clients have ended. */
   leases?(machine: Machine): readonly unknown[];
   /** Returns a digest of the state. Equal states must have equal digests. */
