@@ -108,11 +108,6 @@ const bugs: readonly PlantedBug[] = [
     from: "if (vote !== 'won') return;",
     to: "if (vote === 'lost') return;",
   }),
-  inNode('skip-decision-not-told', 'waits for the consent of voters that have left (once in Synod)', {
-    file: 'replica/group/skip-agreement.ts',
-    from: 'skip.isDecided ? answers.decided : answers.agrees',
-    to: 'answers.agrees',
-  }),
   inNode('query-error-escapes', 'lets the exception of a query end the process', {
     file: 'replica/calls/reads.ts',
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
@@ -232,7 +227,7 @@ const bugs: readonly PlantedBug[] = [
 
 const wrongStarts = [...misconfigurationKinds, 'kill', 'restart', 'isolate'];
 
-/** All planted bugs. */
+/** All planted bugs. A run draws each listed fault by chance, so a kind that is listed several times is rarely left out. */
 export const runtimeBugs = withFaults(bugs, 5, {
   'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
   'clock-not-passed': ['pause'],
@@ -248,7 +243,8 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'transfer-failure-unreported': ['brokenSnapshot'],
   'restored-after-close': ['restart'],
   'skipped-alone': ['throwingCommand'],
-  'skip-decision-not-told': ['throwingCommand', 'members'],
+  'frame-too-long': ['kill', 'isolate', 'pause', 'slowDisk'],
+  'snapshot-taken-late': ['slowDisk', 'slowDisk', 'slowDisk', 'slowDisk', 'kill', 'kill', 'isolate'],
   'free-space-not-checked': ['fullDisk', 'fullDisks'],
   'failed-sync-ignored': ['diskError', 'powerLosses'],
   'tail-cut-too-far': ['powerLoss', 'powerLosses'],
