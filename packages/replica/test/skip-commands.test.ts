@@ -130,7 +130,10 @@ describe('a command whose voters have left', () => {
       actsAlone: false,
       group: { skipCommands: [at] },
     });
-    solo.engine.emit({ committed: [entry], events: [{ type: 'membershipChanged', membership, index: 2 }] });
+    solo.engine.emit({
+      committed: [entry],
+      events: [{ type: 'membershipChanged', membership, index: 2, reason: 'appended' }],
+    });
     solo.replica.campaign();
     await settled();
     return solo;
