@@ -90,8 +90,12 @@ async function runUp(flags: ClusterFlags): Promise<void> {
  */
 export async function waitForLeader(cluster: LocalCluster): Promise<string> {
   const { directory } = cluster.gateway;
-  const deadline = performance.now() + leaderTimeoutMs;
+  const startMs = performance.now();
+  let deadline = startMs + leaderTimeoutMs;
   for (;;) {
+    // On a busy machine, loading the program can take longer than the election.
+    const isStarting = [...cluster.processes.values()].some((node) => node.document().state === 'starting');
+    if (isStarting) deadline = Math.min(performance.now(), startMs + 2 * leaderTimeoutMs) + leaderTimeoutMs;
     const leader = directory.leader();
     if (leader?.healthy) return leader.id;
     const ended = [...cluster.processes.values()].filter((node) => !node.isAlive);
