@@ -274,6 +274,9 @@ importers:
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../apps/dashboard
+      '@synod/etcd-client':
+        specifier: workspace:*
+        version: link:../packages/etcd-client
       '@synod/etcd-server':
         specifier: workspace:*
         version: link:../packages/etcd-server
@@ -344,6 +347,18 @@ importers:
 
   packages/core: {}
 
+  packages/etcd-client:
+    dependencies:
+      '@synod/balancer':
+        specifier: workspace:^
+        version: link:../balancer
+      '@synod/core':
+        specifier: workspace:^
+        version: link:../core
+      protobufjs:
+        specifier: 8.8.1
+        version: 8.8.1
+
   packages/etcd-server:
     dependencies:
       '@node-rs/bcrypt':
@@ -352,6 +367,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/etcd-client':
+        specifier: workspace:^
+        version: link:../etcd-client
       '@synod/kv':
         specifier: workspace:^
         version: link:../kv
@@ -367,9 +385,6 @@ importers:
       jose:
         specifier: 6.3.1
         version: 6.3.1
-      protobufjs:
-        specifier: 8.8.1
-        version: 8.8.1
     devDependencies:
       '@grpc/grpc-js':
         specifier: 1.14.7

@@ -2,7 +2,7 @@
 
 import { isSynodError } from '@synod/core';
 import { parseString } from '@synod/core/internal';
-import { RpcError, rpcErrorOf, status } from './wire/rpc.js';
+import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
 const errors = {
   emptyKey: [status.invalidArgument, 'key is not provided'],

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
 import { parseKnown, parseObject, sleep } from '@synod/core/internal';
+import type { EtcdServices } from '@synod/etcd-client/wire';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
@@ -20,7 +21,6 @@ import { electionService, lockService } from './services/lock-services.js';
 import { maintenanceService } from './services/maintenance-service.js';
 import { WatchService } from './services/watch-service.js';
 import { type AutoCompaction, type EtcdSettings, etcdVersion, resolveSettings } from './settings.js';
-import type { EtcdServices } from './wire/messages.js';
 
 /** Options of {@link EtcdServer}. */
 export interface EtcdServerOptions {

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { type EtcdServices, type MethodName, RpcError, status } from '@synod/etcd-client/wire';
 export { mayEnableAuth } from './auth/accounts.js';
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
@@ -40,6 +41,3 @@ export {
 export { copyFromEtcd, copyToEtcd, type EtcdEndpoint } from './snapshot/running-etcd.js';
 export { type Etcd, type EtcdNode, type StartEtcdOptions, startEtcd } from './start-etcd.js';
 export { ClientProtocols, type ClientProtocolsOptions } from './wire/client-protocols.js';
-export type { EtcdServices } from './wire/messages.js';
-export { RpcError, status } from './wire/rpc.js';
-export type { MethodName } from './wire/schema.js';

@@ -4,6 +4,7 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { status } from '@synod/etcd-client/wire';
 import {
   encodeCompact,
   encodeDeleteRange,
@@ -25,7 +26,6 @@ import {
 import { snapshotHandler } from '../src/services/maintenance-service.js';
 import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
 import { bucketsOf, loadDatabase } from '../src/snapshot/etcd-snapshot.js';
-import { status } from '../src/wire/rpc.js';
 import { framed, rawClient, serve } from './wire/stub-server.js';
 
 const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-snapshot-'));

@@ -3,10 +3,10 @@
 import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice } from '@synod/core/internal';
+import { type Call, RpcError, status } from '@synod/etcd-client/wire';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings, TokenSettings } from '../settings.js';
-import { type Call, RpcError, status } from '../wire/rpc.js';
 import { Accounts, type Rights, root } from './accounts.js';
 
 /** Decides whether a user without the role `root` may make a request. */

@@ -1,7 +1,7 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
 import { parseBytes } from '@synod/core/internal';
+import type { Wire } from '@synod/etcd-client/wire';
 import { intervalOf, type KeyInterval, type KeyRange } from '@synod/kv';
-import type { Wire } from '../wire/messages.js';
 
 /** A stored user. */
 export interface User {

@@ -1,5 +1,6 @@
 /** The service `Auth`: logins, and the management of users and roles. */
 import { randomBytes } from 'node:crypto';
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { encodeSetMetadata } from '@synod/kv';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import {
@@ -13,8 +14,6 @@ import {
   type User,
 } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 type Handlers<Prefix extends string> = Pick<

@@ -1,6 +1,7 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
 import { isSynodError } from '@synod/core';
+import type { Call, Wire } from '@synod/etcd-client/wire';
 import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { Platform } from '@synod/node';
 import { AccessControl, type Rule } from '../auth/access-control.js';
@@ -8,8 +9,6 @@ import type { ClusterMembers } from '../members/cluster-members.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
-import type { Wire } from '../wire/messages.js';
-import type { Call } from '../wire/rpc.js';
 
 /** The store of one node, as the services use it. */
 export class Backend {

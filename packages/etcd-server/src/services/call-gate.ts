@@ -1,8 +1,17 @@
 /** Behaviour common to all methods: error conversion, etcd's "require leader" metadata, and server shutdown. */
+
+import {
+  type Call,
+  type EtcdServices,
+  type Method,
+  type MethodName,
+  methods,
+  type RpcError,
+  type Sink,
+  type Streaming,
+  type Unary,
+} from '@synod/etcd-client/wire';
 import { etcdError, toEtcdError } from '../errors.js';
-import type { EtcdServices } from '../wire/messages.js';
-import type { Call, RpcError, Sink, Streaming, Unary } from '../wire/rpc.js';
-import { type Method, type MethodName, methods } from '../wire/schema.js';
 
 /** Observes a call. It must return the result of `handle`. For a unary call, it may return a promise of that result. */
 export type CallInterceptor = (

@@ -1,7 +1,7 @@
 /** The service `Cluster`: authorizes changes of members and passes them to `ClusterMembers`. */
+
+import type { Call, EtcdServices } from '@synod/etcd-client/wire';
 import { rootOnly } from '../auth/access-control.js';
-import type { EtcdServices } from '../wire/messages.js';
-import type { Call } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 /** Creates the handlers. */

@@ -1,5 +1,6 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import type * as kv from '@synod/kv';
 import {
   encodeCompact,
@@ -17,8 +18,6 @@ import {
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 /** Creates the handlers. */

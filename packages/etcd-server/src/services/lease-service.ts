@@ -1,10 +1,10 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
+
+import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
 import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, RpcError } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { canWriteLease } from './kv-service.js';
 

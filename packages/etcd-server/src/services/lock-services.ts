@@ -3,6 +3,8 @@
  * election can be shared with programs that use that library. Each contender creates the key `NAME/LEASE`, and the
  * contender whose key has the lowest create revision is the owner.
  */
+
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import {
   encodeTransaction,
   intervalOf,
@@ -16,8 +18,6 @@ import {
 } from '@synod/kv';
 import { etcdError } from '../errors.js';
 import type { Subscriber } from '../watch/change-feed.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 import { keyOf, transact } from './kv-service.js';
 import { grantLease } from './lease-service.js';

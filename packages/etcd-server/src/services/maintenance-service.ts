@@ -1,12 +1,11 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots and leadership transfer. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { encodeSetAlarm, type KvStateMachine } from '@synod/kv';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { etcdVersion } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, RpcError, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 // Indexed by the numeric values of etcd's enums.

@@ -1,10 +1,10 @@
 /** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
+
+import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
 import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
-import type { EtcdServices, Wire } from '../wire/messages.js';
-import { type Call, status } from '../wire/rpc.js';
 import type { Backend } from './backend.js';
 
 /** Maximum number of watches on one node. */

@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, SynodError } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
+import { decode, encode } from '@synod/etcd-client/wire';
 import { type KeyValue, type KvContents, KvStateMachine, keyText, widestKvLimits } from '@synod/kv';
 import { Accounts, accountChanges, grantOf, type MetadataChange, permissionOf } from '../auth/accounts.js';
-import { decode, encode } from '../wire/protobuf.js';
 import { BboltReader, type Buckets, type ByteFile, bboltFile, type Entry, sortedByKey } from './bbolt.js';
 
 /** A snapshot that is being produced. */

@@ -8,12 +8,19 @@ import { unescape as decodePercent } from 'node:querystring';
 import type { SecureContextOptions } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
+import {
+  ByteQueue,
+  type Decoded,
+  decode,
+  encodeFrame,
+  messageType,
+  prefixBytes,
+  RpcError,
+  rpcErrorOf,
+  status,
+  type Wire,
+} from '@synod/etcd-client/wire';
 import type { KeyValue, KvStateMachine } from '@synod/kv';
-import { ByteQueue } from '../wire/byte-queue.js';
-import type { Wire } from '../wire/messages.js';
-import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
-import { RpcError, rpcErrorOf, status } from '../wire/rpc.js';
-import { messageType } from '../wire/schema.js';
 import { readEtcdSnapshot } from './etcd-snapshot.js';
 
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

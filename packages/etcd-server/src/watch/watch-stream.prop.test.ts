@@ -1,3 +1,4 @@
+import type { Wire } from '@synod/etcd-client/wire';
 import {
   encodeCompact,
   encodeDeleteRange,
@@ -10,7 +11,6 @@ import {
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { BufferBudget } from '../wire/buffer-budget.js';
-import type { Wire } from '../wire/messages.js';
 import { ChangeFeed } from './change-feed.js';
 import { WatchStream } from './watch-stream.js';
 

@@ -4,10 +4,10 @@
  * reported a gap. With this design, a slow client needs only a small buffer, and every watch either gets each event
  * once and in order, or is canceled because the history was compacted.
  */
+
+import type { Sink, Wire } from '@synod/etcd-client/wire';
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
-import type { Wire } from '../wire/messages.js';
-import type { Sink } from '../wire/rpc.js';
 import {
   type ChangeFeed,
   eventOverheadBytes,

@@ -1,5 +1,5 @@
 /** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
-import { RpcError, status } from './rpc.js';
+import { RpcError, status } from '@synod/etcd-client/wire';
 
 /** A call that holds memory. */
 export interface Holder {

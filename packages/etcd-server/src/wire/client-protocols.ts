@@ -6,11 +6,10 @@ import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
+import { type EtcdServices, type MethodName, methods, type StandardServices } from '@synod/etcd-client/wire';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';
-import type { EtcdServices, StandardServices } from './messages.js';
-import { type MethodName, methods } from './schema.js';
 import { type CallHost, type Route, serverStopped } from './server-call.js';
 import { healthService, reflectionService } from './standard-services.js';
 

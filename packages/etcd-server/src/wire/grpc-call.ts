@@ -1,8 +1,8 @@
 /** A gRPC call on an HTTP/2 stream ("gRPC over HTTP2" in the gRPC repository). Codes and texts of errors are etcd's. */
+
+import { decode, encodeFrame, prefixBytes, RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './http2-stream.js';
-import { decode, encodeFrame, prefixBytes } from './protobuf.js';
-import { RpcError, rpcErrorOf, status } from './rpc.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 
 const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };

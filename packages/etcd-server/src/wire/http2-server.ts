@@ -1,11 +1,11 @@
 /** The HTTP/2 connections of a server: the memory of their streams, and the routing of each stream. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { GrpcCall, refuse } from './grpc-call.js';
 import { errorCodes } from './http2-frames.js';
 import { Http2Session } from './http2-session.js';
 import type { Http2Stream } from './http2-stream.js';
-import { RpcError, rpcErrorOf, status } from './rpc.js';
 import type { CallHost, Route } from './server-call.js';
 
 /** Settings of HTTP/2 connections. */

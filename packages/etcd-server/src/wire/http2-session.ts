@@ -6,7 +6,7 @@
  */
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
-import { ByteQueue } from './byte-queue.js';
+import { ByteQueue } from '@synod/etcd-client/wire';
 import { HeaderDecoder } from './hpack.js';
 import {
   defaultWindowBytes,

@@ -1,10 +1,8 @@
 /** The routes of etcd's JSON gateway, and the limit of its concurrent calls. */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { decodeJson, encodeJson, JsonScanner } from './json.js';
-import type { EtcdServices } from './messages.js';
-import { encodedSize } from './protobuf.js';
-import { type RpcError, rpcErrorOf, status } from './rpc.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 
 /** The path of each method below `/v3/`. */

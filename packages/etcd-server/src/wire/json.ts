@@ -9,7 +9,7 @@ import {
   type MessageType,
   saturate,
   setField,
-} from './schema.js';
+} from '@synod/etcd-client/wire';
 
 /**
  * Text under construction. When `text` gets long, it is moved to a buffer in `earlier`, because both heap size and

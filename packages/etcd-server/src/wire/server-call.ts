@@ -1,9 +1,10 @@
 /** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
 import type { EventEmitter } from 'node:events';
-import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
-import { ByteQueue } from './byte-queue.js';
 import {
+  ByteQueue,
   type Call,
+  type Method,
+  type MethodName,
   RpcError,
   rpcErrorOf,
   type Sink,
@@ -11,8 +12,8 @@ import {
   type StreamListener,
   status,
   type Unary,
-} from './rpc.js';
-import type { Method, MethodName } from './schema.js';
+} from '@synod/etcd-client/wire';
+import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 
 /** A method and its implementation. */
 export interface Route extends Method {

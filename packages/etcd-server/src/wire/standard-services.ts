@@ -1,8 +1,16 @@
 /** The services that gRPC servers offer besides their own: health and reflection. */
-import type { StandardServices, Wire } from './messages.js';
-import { encode } from './protobuf.js';
-import { RpcError, status } from './rpc.js';
-import { type Field, files, messageType, methods, type SchemaFile } from './schema.js';
+import {
+  encode,
+  type Field,
+  files,
+  messageType,
+  methods,
+  RpcError,
+  type SchemaFile,
+  type StandardServices,
+  status,
+  type Wire,
+} from '@synod/etcd-client/wire';
 
 const serving = 1;
 const notServing = 2;

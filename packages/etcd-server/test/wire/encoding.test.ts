@@ -1,17 +1,19 @@
 /** The encodings of all messages, compared with the message classes of protobuf.js. */
 import { deepStrictEqual } from 'node:assert';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
-import { expect, test } from 'vitest';
-import { decodeJson, encodeJson } from '../../src/wire/json.js';
-import { decode, encode, encodedSize } from '../../src/wire/protobuf.js';
 import {
+  decode,
+  encode,
+  encodedSize,
   files,
   type Message,
   MessageFactory,
   type MessageType,
   messageType,
   setField,
-} from '../../src/wire/schema.js';
+} from '@synod/etcd-client/wire';
+import { expect, test } from 'vitest';
+import { decodeJson, encodeJson } from '../../src/wire/json.js';
 import { definitions } from './stub-server.js';
 
 const samples = {

@@ -1,9 +1,9 @@
 /** The JSON gateway. The expected statuses and codes are those of etcd 3.4.23. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { RpcError, status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
 import { expect, test, vi } from 'vitest';
-import { RpcError, status } from '../../src/wire/rpc.js';
 import { echo, serve } from './stub-server.js';
 
 async function post(url: string, body = '', headers = {}): Promise<[number, string]> {

@@ -6,11 +6,10 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as grpc from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer, type ServiceDefinition } from '@grpc/proto-loader';
+import { type Call, encode, RpcError, status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { describe, expect, test, vi } from 'vitest';
-import { encode } from '../../src/wire/protobuf.js';
-import { type Call, RpcError, status } from '../../src/wire/rpc.js';
 import { codecOf, echo, framed, grpcClient, rawClient, type Stubs, serve, statusOf } from './stub-server.js';
 
 const requestSizes = [27182, 8, 1828, 45904];

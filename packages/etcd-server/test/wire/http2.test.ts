@@ -2,12 +2,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Random } from '@synod/core';
+import { encode, status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
 import { expect, onTestFinished, test } from 'vitest';
 import { encodeHeaders, HeaderDecoder } from '../../src/wire/hpack.js';
 import { errorCodes, flags, frameTypes } from '../../src/wire/http2-frames.js';
-import { encode } from '../../src/wire/protobuf.js';
-import { status } from '../../src/wire/rpc.js';
 import { echo, framed, rawClient, serve } from './stub-server.js';
 
 const request = encodeHeaders({

@@ -2,11 +2,9 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect } from 'node:net';
+import { encode, status, type Wire } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
 import { expect, test, vi } from 'vitest';
-import type { Wire } from '../../src/wire/messages.js';
-import { encode } from '../../src/wire/protobuf.js';
-import { status } from '../../src/wire/rpc.js';
 import { codecOf, echo, framed, rawClient, serve, statusOf } from './stub-server.js';
 
 function putOf(bytes: number): Buffer {

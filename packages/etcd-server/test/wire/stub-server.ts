@@ -7,10 +7,9 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
+import { type EtcdServices, files, type Message, methods } from '@synod/etcd-client/wire';
 import { onTestFinished } from 'vitest';
 import { ClientProtocols, type ClientProtocolsOptions } from '../../src/wire/client-protocols.js';
-import type { EtcdServices } from '../../src/wire/messages.js';
-import { files, type Message, methods } from '../../src/wire/schema.js';
 
 export type Stubs = { [Service in keyof EtcdServices]?: Partial<EtcdServices[Service]> };
 
@@ -18,7 +17,7 @@ export type Stubs = { [Service in keyof EtcdServices]?: Partial<EtcdServices[Ser
 export const definitions = loadSync(
   files.map(({ name }) => name),
   {
-    includeDirs: [fileURLToPath(new URL('../../proto', import.meta.url))],
+    includeDirs: [fileURLToPath(new URL('../../../etcd-client/proto', import.meta.url))],
     longs: String,
   },
 );

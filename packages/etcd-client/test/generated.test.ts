@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import protobuf from 'protobufjs';
 import { expect, test } from 'vitest';
 
-const directory = new URL('../../proto/', import.meta.url);
+const directory = new URL('../proto/', import.meta.url);
 const root = new protobuf.Root();
 const declared = new Set<protobuf.ReflectionObject>();
 const files = ['etcd', 'grpc']
@@ -13,7 +13,7 @@ const files = ['etcd', 'grpc']
 root.resolveAll();
 
 test('the schema tables agree with the .proto files', async () => {
-  await expect(tablesSource()).toMatchFileSnapshot('../../src/wire/schema-files.ts');
+  await expect(tablesSource()).toMatchFileSnapshot('../src/wire/schema-files.ts');
 });
 
 function parseFile(name: string) {

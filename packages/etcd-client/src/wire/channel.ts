@@ -1,0 +1,46 @@
+/** The contract between the client and a way to reach one server, such as HTTP/2 or direct calls within a process. */
+import type { RpcError } from './rpc.js';
+import type { Method } from './schema.js';
+
+/** Carries calls to one server. It does not retry, time out or log in: the client does. */
+export interface Channel {
+  /** Name of the server in error messages, such as its URL. */
+  readonly name: string;
+  /**
+   * Starts a call with one request and any number of responses. The request side of a bidirectional call is closed
+   * after the request. Never throws, and calls `receiver` only after it has returned.
+   */
+  start(request: ChannelRequest, receiver: Receiver): Exchange;
+  /** Releases the resources of the channel. The client has cancelled its calls before. */
+  close(): void;
+}
+
+/** The request of a call. */
+export interface ChannelRequest {
+  readonly method: Method;
+  /** The message with the prefix of gRPC, as `encodeFrame` returns it. */
+  readonly frame: Buffer;
+  /** The call's metadata, by name in lower case: `hasleader`, and `token` after a login. */
+  readonly metadata: Readonly<Record<string, string>>;
+}
+
+/** Receives the responses of a call. */
+export interface Receiver {
+  /** Takes a message with the prefix of gRPC. After it returns false, the channel pauses until {@link Exchange.resume}. */
+  onFrame(frame: Buffer): boolean;
+  /**
+   * Called once, after the last response.
+   *
+   * @param error - Why the call failed. With the status `unavailable`, the client turns to another channel.
+   * @param isUnsent - True only if the server has certainly not begun the call, so that even a write may be repeated.
+   */
+  onEnd(error?: RpcError, isUnsent?: boolean): void;
+}
+
+/** A call in progress. Both methods do nothing once it has ended. */
+export interface Exchange {
+  /** Continues to deliver responses. */
+  resume(): void;
+  /** Cancels the call. The client ignores whatever the receiver gets afterwards. */
+  cancel(): void;
+}

@@ -1,0 +1,12 @@
+/**
+ * The protobuf codec of etcd's API and the client's transport, shared with `@synod/etcd-server`. Applications do not
+ * need this entry point, and it may change in any release.
+ *
+ * @module wire
+ */
+export { ByteQueue } from './byte-queue.js';
+export type { Channel, ChannelRequest, Exchange, Receiver } from './channel.js';
+export type * from './messages.js';
+export * from './protobuf.js';
+export * from './rpc.js';
+export * from './schema.js';
