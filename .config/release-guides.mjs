@@ -5,7 +5,6 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { root } from './pm.mjs';
@@ -54,11 +53,13 @@ function filesOf(example) {
  * printed another line, and restarts n1. Returns the number at the end of each printed line.
  */
 async function restartOneNode(cwd, program, meanwhile) {
-  const lines = [];
+  // All nodes append to one file, which keeps the order of their lines. Separate pipes lose it while this process is busy.
+  const file = path.join(cwd, `${program}.log`);
+  const output = fs.openSync(file, 'a');
+  const lines = () => fs.readFileSync(file, 'utf8').split('\n').slice(0, -1);
   const nodes = [];
   const start = (id) => {
-    const child = spawn(process.execPath, [program, id], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
-    createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
+    const child = spawn(process.execPath, [program, id], { cwd, env, stdio: ['ignore', output, 'inherit'] });
     nodes.push({ child, closed: once(child, 'close') });
   };
   const kill = ({ child, closed }) => {
@@ -66,9 +67,10 @@ async function restartOneNode(cwd, program, meanwhile) {
     return closed;
   };
   const printed = async (wanted) => {
-    const [from, endMs] = [lines.length, performance.now() + waitMsMax];
-    while (!wanted.every((id) => lines.slice(from).some((line) => line.startsWith(id)))) {
-      assert.ok(performance.now() < endMs, `${program}: not all of ${wanted} printed:\n${lines.join('\n')}`);
+    const [from, endMs] = [lines().length, performance.now() + waitMsMax];
+    const hasPrinted = (id) => lines().some((line, index) => index >= from && line.startsWith(id));
+    while (!wanted.every(hasPrinted)) {
+      assert.ok(performance.now() < endMs, `${program}: not all of ${wanted} printed:\n${lines().join('\n')}`);
       await setTimeout(50);
     }
   };
@@ -82,6 +84,7 @@ async function restartOneNode(cwd, program, meanwhile) {
     await printed(['n1']);
   } finally {
     await Promise.all(nodes.map(kill));
+    fs.closeSync(output);
   }
-  return lines.map((line) => Number(line.split(' ').at(-1)));
+  return lines().map((line) => Number(line.split(' ').at(-1)));
 }
