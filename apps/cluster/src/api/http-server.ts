@@ -26,6 +26,7 @@ import {
   sendAnswer,
   sendError,
 } from '@synod/telemetry/internal';
+import { paceInput, runLater } from '@synod/transport-ws';
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { ClientPortSecurity } from '../security/security-options.js';
@@ -88,6 +89,7 @@ export class HttpServer {
     if (security.tls !== undefined) this.#secure = this.#secureServer(security.tls, options);
     this.#plain = http.createServer(options);
     for (const server of this.servers) {
+      server.on(server === this.#plain ? 'connection' : 'secureConnection', paceInput);
       server.on('request', handle).on('checkContinue', handle).on('checkExpectation', handle);
       server.on('clientError', (cause, socket) => {
         const refused = respondToMalformed(cause, socket);
@@ -212,10 +214,12 @@ export class HttpServer {
     if (socket.destroyed) return;
     const serve = (isTls: boolean): void => {
       socket.allowHalfOpen = !isTls;
-      (isTls ? this.#secure : this.#plain)?.emit('connection', socket);
+      if (!isTls) this.#plain.emit('connection', socket.resume());
+      // A handshake takes about a millisecond, and thousands of clients can start one at once.
+      else runLater(() => socket.destroyed || this.#secure?.emit('connection', socket));
     };
-    if (schemes.length === 1) serve(schemes[0] === 'https');
-    else detectTls(socket, this.#limits.headersTimeoutMs, serve);
+    if (!schemes.includes('https')) serve(false);
+    else detectTls(socket, this.#limits.headersTimeoutMs, (isTls) => serve(isTls || schemes.length === 1));
   }
 
   #secureServer(tls: TlsMaterial, options: http.ServerOptions): https.Server {

@@ -41,7 +41,7 @@ async function removeStaleSocket(path: string): Promise<void> {
 }
 
 /**
- * Detects whether a client starts a TLS handshake. No bytes are consumed.
+ * Detects whether a client starts a TLS handshake. No bytes are consumed, and the socket is left paused.
  *
  * @param timeoutMs - Time after which a silent connection is closed.
  * @param onDetected - Called with the result, unless the connection ends first.
@@ -51,9 +51,7 @@ export function detectTls(socket: Socket, timeoutMs: number, onDetected: (isTls:
   socket.on('error', destroy).setTimeout(timeoutMs, destroy);
   socket.once('data', (bytes: Buffer) => {
     socket.setTimeout(0, destroy).pause().unshift(bytes);
-    const isTls = bytes[0] === tlsHandshakeType;
-    onDetected(isTls);
-    if (!isTls) socket.resume();
+    onDetected(bytes[0] === tlsHandshakeType);
   });
 }
 

@@ -7,6 +7,7 @@ import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { type EtcdServices, type MethodName, methods, type StandardServices } from '@synod/etcd-client/wire';
+import { paceInput } from '@synod/transport-ws';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';
@@ -167,7 +168,9 @@ function divertHttp2(server: http.Server, undecided: Set<Socket>, onHttp2: (sock
       code: 'UNSUPPORTED',
       message: 'the etcd API needs Node.js: the HTTP server of this runtime does not expose its connections',
     });
-  server.off(event, serveHttp1).on(event, (socket: Socket) => {
+  // HTTP/2 paces its frames itself.
+  server.off(event, serveHttp1).off(event, paceInput);
+  server.on(event, (socket: Socket) => {
     if (socket.destroyed) return;
     if (socket instanceof tls.TLSSocket && socket.alpnProtocol === 'h2') return onHttp2(socket);
     undecided.add(socket);
@@ -176,6 +179,7 @@ function divertHttp2(server: http.Server, undecided: Set<Socket>, onHttp2: (sock
       if (protocol === 'http2') onHttp2(socket);
       if (protocol !== 'http1') return;
       serveHttp1.call(server, socket);
+      paceInput(socket);
       socket.resume();
     });
   });

@@ -7,7 +7,15 @@ type Field = readonly [name: string, value?: string];
 export interface HeaderList {
   readonly headers: Map<string, string>;
   readonly bytes: number;
+  /** Whether a field, or the order of the fields, violates RFC 9113 §8.2 or §8.3. */
+  readonly isMalformed: boolean;
 }
+
+/** Maximum size of a header list. Fields beyond it only update the table. */
+export const headerBytesMax = 16 * 1024;
+
+const pseudoHeaders = [':method', ':scheme', ':path', ':authority'];
+const connectionHeaders = ['connection', 'proxy-connection', 'keep-alive', 'transfer-encoding', 'upgrade'];
 
 /** The static table (RFC 7541, Appendix A). */
 const staticTable: readonly Field[] = [
@@ -110,13 +118,21 @@ export class HeaderDecoder {
   decode(block: Uint8Array): HeaderList {
     const headers = new Map<string, string>();
     let bytes = 0;
+    let isMalformed = false;
+    let allowsPseudo = true;
     for (const reader = new ByteReader(block); reader.remaining > 0; ) {
       const field = this.#read(reader);
+      if (field === undefined && bytes > 0) throw new DecodeError('the table size changes after a field');
       if (field === undefined) continue;
-      headers.set(field[0], field[1] ?? '');
       bytes += sizeOf(field);
+      if (bytes > headerBytesMax) continue;
+      const [name, value = ''] = field;
+      allowsPseudo &&= pseudoHeaders.includes(name);
+      isMalformed ||= allowsPseudo ? headers.has(name) : !isAllowed(name, value, headers);
+      isMalformed ||= /[\0\r\n]|^[ \t]|[ \t]$/.test(value);
+      headers.set(name, value);
     }
-    return { headers, bytes };
+    return { headers, bytes, isMalformed };
   }
 
   /** Reads an indexed field (§6.1), a change of the table's size (§6.3) or a literal field (§6.2). */
@@ -165,6 +181,13 @@ export function encodeHeaders(headers: Readonly<Record<string, string>>): Uint8A
     }
   }
   return writer.copy();
+}
+
+/** Returns whether a request may have a field that is not a pseudo-header. */
+function isAllowed(name: string, value: string, earlier: ReadonlyMap<string, string>): boolean {
+  if (name === 'te') return value.toLowerCase() === 'trailers';
+  if (name === 'content-length') return /^\d+$/.test(value) && (earlier.get(name) ?? value) === value;
+  return /^[!-9;-@[-~]+$/.test(name) && !connectionHeaders.includes(name);
 }
 
 function sizeOf(field: Field): number {

@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 export const frameTypes = {
   data: 0,
   headers: 1,
+  priority: 2,
   reset: 3,
   settings: 4,
   pushPromise: 5,
@@ -64,10 +65,12 @@ export class FrameWriter {
   /** @param onWritten - Called after each write to the socket, when there may be space for more data. */
   constructor(socket: Socket, onWritten: () => void) {
     this.#socket = socket;
-    this.#onWritten = () => {
-      if (socket.isPaused() && socket.writableLength < pauseBytes) socket.resume();
-      onWritten();
-    };
+    this.#onWritten = onWritten;
+  }
+
+  /** Whether the peer has left so much unread that the connection must stop reading. */
+  get isCongested(): boolean {
+    return this.#socket.writableLength >= pauseBytes;
   }
 
   /** Number of data bytes that the next frame may have. */
@@ -129,6 +132,5 @@ export class FrameWriter {
     this.#bytes = 0;
     if (at === 0 || !this.#socket.writable) return;
     this.#socket.write(bytes, this.#onWritten);
-    if (this.#socket.writableLength >= pauseBytes) this.#socket.pause();
   }
 }

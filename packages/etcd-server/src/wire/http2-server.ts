@@ -60,6 +60,8 @@ export class Http2Server {
   /** Serves a connection. */
   accept(socket: Socket): void {
     socket.setKeepAlive(true, keepAliveMs).setNoDelay();
+    // RFC 9113 §9.2.1.
+    if (socket instanceof TLSSocket) socket.disableRenegotiation();
     const streamsMax = Math.min(this.#options.streamsMax ?? Infinity, 2 ** 31 - 1);
     const session = new Http2Session(socket, streamsMax, (stream, headerBytes) =>
       this.#open(connection, stream, streamBytes + headerBytes),

@@ -7,7 +7,8 @@
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
-import { HeaderDecoder } from './hpack.js';
+import { runLater, turnHasTime } from '@synod/transport-ws';
+import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
   defaultWindowBytes,
   errorCodes,
@@ -24,6 +25,7 @@ interface OpenBlock {
   readonly id: number;
   readonly endsStream: boolean;
   readonly parts: Buffer[];
+  bytes: number;
 }
 
 /** A violation of the protocol that ends the connection (§5.4.1). */
@@ -37,7 +39,7 @@ class ConnectionError extends Error {
 }
 
 const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-const settingIds = { streamsMax: 3, initialWindow: 4, headerBytesMax: 6 };
+const settingIds = { enablePush: 2, streamsMax: 3, initialWindow: 4, frameBytesMax: 5, headerBytesMax: 6 };
 const settingBytes = 6;
 /**
  * Received data is consumed immediately, so this window limits only the bytes in flight. Each call enforces its own
@@ -45,8 +47,13 @@ const settingBytes = 6;
  */
 const receiveWindowBytes = 4 * 1024 * 1024;
 const int31Max = 2 ** 31 - 1;
-const headerBytesMax = 16 * 1024;
-const blockFramesMax = 8;
+/** Maximum size of the frames of a header block. Huffman coding can make headers almost four times as long. */
+const blockBytesMax = 4 * headerBytesMax;
+/** What an empty frame counts towards that limit, since no client needs many of them. */
+const emptyFrameBytes = blockBytesMax / 8;
+const priorityBytes = 5;
+/** Number of reset streams for which frames that were already in flight are ignored (§5.1). */
+const resetIdsMax = 1024;
 /** Time for the client to send its preface, and to close a connection that the server has ended. */
 const waitMs = 10_000;
 /**
@@ -66,11 +73,16 @@ export class Http2Session implements StreamOwner {
   readonly #streams = new Map<number, Http2Stream>();
   readonly #input = new ByteQueue();
   readonly #decoder = new HeaderDecoder();
+  readonly #resetIds = new Set<number>();
   #timer: NodeJS.Timeout;
   #block: OpenBlock | undefined;
   #hasPreface = false;
-  #isDraining = false;
+  #hasSettings = false;
+  /** Whether received frames wait for a later turn of the event loop. */
+  #isWaiting = false;
   #lastId = 0;
+  /** The last stream id that GOAWAY has named, once the connection is draining. */
+  #finalId: number | undefined;
   #consumedBytes = 0;
   /** Time at which the token bucket of {@link workLimit} will be full again. */
   #workRestoredMs = 0;
@@ -83,7 +95,10 @@ export class Http2Session implements StreamOwner {
     this.#socket = socket;
     this.#streamsMax = streamsMax;
     this.#onStream = onStream;
-    this.writer = new FrameWriter(socket, () => this.#resumeBlocked());
+    this.writer = new FrameWriter(socket, () => {
+      this.#regulateInput();
+      this.#resumeBlocked();
+    });
     const settings = [
       encodeSetting(settingIds.streamsMax, streamsMax),
       encodeSetting(settingIds.initialWindow, receiveWindowBytes),
@@ -95,20 +110,23 @@ export class Http2Session implements StreamOwner {
     this.#timer = setTimeout(destroy, waitMs);
     socket.on('close', () => {
       clearTimeout(this.#timer);
-      for (const stream of this.#streams.values()) stream.close();
+      this.#closeStreams();
     });
     socket
       .on('error', destroy)
       .on('end', destroy)
-      .on('data', (chunk: Buffer) => this.#receive(chunk))
+      .on('data', (chunk: Buffer) => {
+        this.#input.append(chunk);
+        if (!this.#isWaiting) this.#receive();
+      })
       .resume();
   }
 
   /** Refuses new streams, and ends the connection when the open ones are complete (§6.8). */
   drain(code: number = errorCodes.none): void {
-    if (this.#isDraining) return;
-    this.#isDraining = true;
-    this.writer.writeNumbers(frameTypes.goAway, 0, this.#lastId, code);
+    if (this.#finalId !== undefined && code === errorCodes.none) return;
+    this.#finalId ??= this.#lastId;
+    this.writer.writeNumbers(frameTypes.goAway, 0, this.#finalId, code);
     this.#endIfDrained();
   }
 
@@ -121,34 +139,52 @@ export class Http2Session implements StreamOwner {
     this.#timer = setTimeout(() => this.#socket.destroy(), lingerMs);
   }
 
+  sendReset(id: number, code: number): void {
+    this.writer.writeNumbers(frameTypes.reset, id, code);
+    if (this.#resetIds.add(id).size <= resetIdsMax) return;
+    const [oldest = id] = this.#resetIds;
+    this.#resetIds.delete(oldest);
+  }
+
   remove(stream: Http2Stream): void {
     this.#streams.delete(stream.id);
     this.blocked.delete(stream);
     this.#endIfDrained();
   }
 
-  #receive(chunk: Buffer): void {
-    if (!this.#socket.writable) return;
-    this.#input.append(chunk);
+  /** Handles received frames for as long as this turn of the event loop has time. */
+  #receive(): void {
+    this.#isWaiting = !turnHasTime();
     try {
-      if (!this.#hasPreface) {
-        if (this.#input.bytes.length < preface.length) return;
-        check(this.#input.take(preface.length).equals(preface));
-        this.#hasPreface = true;
-        clearTimeout(this.#timer);
-      }
-      this.#input.take(this.#readFrames(this.#input.bytes));
+      if (!this.#socket.writable) this.#input.take();
+      else if (!this.#isWaiting && this.#readPreface()) this.#input.take(this.#readFrames(this.#input.bytes));
     } catch (error) {
       if (error instanceof ConnectionError) this.drain(error.code);
       else this.drain(error instanceof DecodeError ? errorCodes.compression : errorCodes.internal);
-      for (const stream of this.#streams.values()) stream.close();
+      this.end(waitMs);
+      this.#closeStreams();
     }
+    if (this.#isWaiting) runLater(() => this.#receive());
+    this.#regulateInput();
   }
 
-  /** Handles the complete frames, and returns their length. */
+  #regulateInput(): void {
+    if (this.#isWaiting || this.writer.isCongested) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** Returns whether the preface has arrived. */
+  #readPreface(): boolean {
+    if (this.#hasPreface || this.#input.bytes.length < preface.length) return this.#hasPreface;
+    check(this.#input.take(preface.length).equals(preface));
+    this.#hasPreface = true;
+    return true;
+  }
+
+  /** Handles complete frames until the time is up, and returns their length. */
   #readFrames(bytes: Buffer): number {
     let at = 0;
-    while (at + frameHeaderBytes <= bytes.length) {
+    while (at + frameHeaderBytes <= bytes.length && !this.#isWaiting) {
       const length = bytes.readUIntBE(at, 3);
       check(length <= payloadBytesMax, errorCodes.frameSize);
       const end = at + frameHeaderBytes + length;
@@ -156,11 +192,13 @@ export class Http2Session implements StreamOwner {
       const id = bytes.readUInt32BE(at + 5) & int31Max;
       this.#handleFrame(bytes[at + 3] ?? 0, bytes[at + 4] ?? 0, id, bytes.subarray(end - length, end));
       at = end;
+      this.#isWaiting = at < bytes.length && !turnHasTime();
     }
     return at;
   }
 
   #handleFrame(type: number, frameFlags: number, id: number, payload: Buffer): void {
+    check(this.#hasSettings || (type === frameTypes.settings && !(frameFlags & flags.ack)));
     check(type === frameTypes.continuation ? this.#block?.id === id : this.#block === undefined);
     switch (type) {
       case frameTypes.headers:
@@ -175,49 +213,74 @@ export class Http2Session implements StreamOwner {
         this.#countWork(1);
         return this.#streamOf(id)?.close();
       case frameTypes.settings:
+        check(id === 0);
+        if (frameFlags & flags.ack) return check(payload.length === 0, errorCodes.frameSize);
+        return this.#handleSettings(payload);
       case frameTypes.ping:
         check(id === 0);
-        if (frameFlags & flags.ack) return;
-        if (type === frameTypes.settings) return this.#handleSettings(payload);
         check(payload.length === 8, errorCodes.frameSize);
-        return this.writer.acknowledgePing(payload);
+        return frameFlags & flags.ack ? undefined : this.writer.acknowledgePing(payload);
+      case frameTypes.priority:
+        return checkPriority(id, payload);
+      case frameTypes.goAway:
+        check(id === 0);
+        return check(payload.length >= 8, errorCodes.frameSize);
       default:
-        // Other frames need no reaction, and unknown ones must be ignored (§5.5).
+        // Unknown frames must be ignored (§5.5).
         check(type !== frameTypes.pushPromise);
     }
   }
 
   #handleBlockPart(frameFlags: number, id: number, payload: Buffer): void {
-    const priorityBytes = frameFlags & flags.priority ? 5 : 0;
-    const part = this.#block === undefined ? contentOf(frameFlags, payload, priorityBytes) : payload;
-    this.#block ??= { id, endsStream: (frameFlags & flags.endStream) !== 0, parts: [] };
+    let part = payload;
+    if (this.#block === undefined) {
+      check(id % 2 === 1);
+      const hasPriority = (frameFlags & flags.priority) !== 0;
+      part = contentOf(frameFlags, payload, hasPriority ? priorityBytes : 0);
+      if (hasPriority) checkPriority(id, contentOf(frameFlags, payload, 0).subarray(0, priorityBytes));
+      this.#block = { id, endsStream: (frameFlags & flags.endStream) !== 0, parts: [], bytes: 0 };
+    }
     const { parts, endsStream } = this.#block;
-    check(parts.push(part) <= blockFramesMax, errorCodes.excessiveLoad);
-    if (!(frameFlags & flags.endHeaders)) return;
+    this.#block.bytes += part.length === 0 ? emptyFrameBytes : frameHeaderBytes + part.length;
+    check(this.#block.bytes <= blockBytesMax, errorCodes.excessiveLoad);
+    // A copy, so that small parts do not keep the socket's read buffers alive.
+    if (!(frameFlags & flags.endHeaders)) return void parts.push(Buffer.from(part));
     this.#block = undefined;
     // Every block is decoded, even that of a refused stream, because any block can change the header table.
-    const { headers, bytes } = this.#decoder.decode(parts.length === 1 ? part : Buffer.concat(parts));
-    check(id % 2 === 1);
-    if (id > this.#lastId) {
-      this.#lastId = id;
-      const stream = new Http2Stream(this, id, headers);
-      if (this.#isDraining || this.#streams.size >= this.#streamsMax)
-        return stream.reset(errorCodes.refusedStream);
-      if (bytes > headerBytesMax) return stream.reset(errorCodes.excessiveLoad);
-      this.#streams.set(id, stream);
-      this.#onStream(stream, bytes);
-    } else check(endsStream);
+    const list = this.#decoder.decode(parts.length === 0 ? part : Buffer.concat([...parts, part]));
+    if (id > this.#lastId) this.#openStream(id, list);
+    // A stream id is used only once, so these must be trailers (§5.1.1, §8.1). Pseudo-headers would come first.
+    else check(endsStream && !list.isMalformed && !list.headers.keys().next().value?.startsWith(':'));
     if (endsStream) this.#handleData(flags.endStream, id, Buffer.alloc(0));
+  }
+
+  #openStream(id: number, list: HeaderList): void {
+    this.#lastId = id;
+    if (list.bytes > headerBytesMax) return this.sendReset(id, errorCodes.excessiveLoad);
+    if (!isRequest(list)) return this.sendReset(id, errorCodes.protocol);
+    if (this.#finalId !== undefined || this.#streams.size >= this.#streamsMax)
+      return this.sendReset(id, errorCodes.refusedStream);
+    const stream = new Http2Stream(this, id, list.headers);
+    this.#streams.set(id, stream);
+    this.#onStream(stream, list.bytes);
   }
 
   #handleData(frameFlags: number, id: number, payload: Buffer): void {
     const stream = this.#streamOf(id);
     const data = contentOf(frameFlags, payload, 0);
     this.#consumedBytes = this.#updateWindow(0, this.#consumedBytes + payload.length);
-    if (stream === undefined) return;
+    if (stream === undefined) {
+      if (!this.#resetIds.has(id)) this.sendReset(id, errorCodes.streamClosed);
+      return;
+    }
     if (stream.isRequestComplete) return stream.reset(errorCodes.streamClosed);
     stream.consumedBytes = this.#updateWindow(id, stream.consumedBytes + payload.length);
     stream.isRequestComplete = (frameFlags & flags.endStream) !== 0;
+    if (stream.missingBytes !== undefined) {
+      stream.missingBytes -= data.length;
+      if (stream.missingBytes < 0 || (stream.isRequestComplete && stream.missingBytes > 0))
+        return stream.reset(errorCodes.protocol);
+    }
     if (data.length > 0) stream.emit('data', data);
     if (stream.isRequestComplete) stream.emit('end');
   }
@@ -246,20 +309,25 @@ export class Http2Session implements StreamOwner {
   #handleSettings(payload: Buffer): void {
     check(payload.length % settingBytes === 0, errorCodes.frameSize);
     const before = this.initialWindow;
-    for (let at = 0; at < payload.length; at += settingBytes)
-      if (payload.readUInt16BE(at) === settingIds.initialWindow)
-        this.initialWindow = payload.readUInt32BE(at + 2);
-    check(this.initialWindow <= int31Max, errorCodes.flowControl);
+    for (let at = 0; at < payload.length; at += settingBytes) {
+      const [setting, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
+      if (setting === settingIds.enablePush) check(value <= 1);
+      if (setting === settingIds.frameBytesMax) check(value >= payloadBytesMax && value < 2 ** 24);
+      if (setting === settingIds.initialWindow) this.initialWindow = value;
+      check(this.initialWindow <= int31Max, errorCodes.flowControl);
+    }
+    if (!this.#hasSettings) clearTimeout(this.#timer);
+    this.#hasSettings = true;
     this.writer.write(frameTypes.settings, flags.ack, 0, Buffer.alloc(0));
     if (this.initialWindow <= before) return;
     this.#countWork(this.#streams.size / 100);
-    for (const stream of this.#streams.values()) stream.resume();
+    for (const stream of this.#streams.values()) {
+      check(this.initialWindow + stream.credit <= int31Max, errorCodes.flowControl);
+      stream.resume();
+    }
   }
 
-  /**
-   * Returns an open stream, or undefined for a closed stream. A frame for a closed stream is not an error, because it
-   * may have been in flight when the stream closed.
-   */
+  /** Returns an open stream, or undefined for a closed stream. A frame for an idle stream is an error (§5.1). */
   #streamOf(id: number): Http2Stream | undefined {
     check(id % 2 === 1 && id <= this.#lastId);
     return this.#streams.get(id);
@@ -273,6 +341,13 @@ export class Http2Session implements StreamOwner {
     }
   }
 
+  #closeStreams(): void {
+    for (const stream of this.#streams.values()) {
+      if (!turnHasTime()) return runLater(() => this.#closeStreams());
+      stream.close();
+    }
+  }
+
   #countWork(units: number): void {
     const nowMs = performance.now();
     this.#workRestoredMs = Math.max(this.#workRestoredMs, nowMs) + units / workLimit.perMs;
@@ -280,12 +355,25 @@ export class Http2Session implements StreamOwner {
   }
 
   #endIfDrained(): void {
-    if (this.#isDraining && this.#streams.size === 0 && this.#socket.writable) this.end(waitMs);
+    if (this.#finalId !== undefined && this.#streams.size === 0 && this.#socket.writable) this.end(waitMs);
   }
 }
 
 function check(condition: boolean, code: number = errorCodes.protocol): void {
   if (!condition) throw new ConnectionError(code);
+}
+
+/** Returns whether the headers are those of a well-formed request (§8.3.1). */
+function isRequest({ headers, isMalformed }: HeaderList): boolean {
+  const hasPath = /^\/|^\*$/.test(headers.get(':path') ?? '');
+  return !isMalformed && hasPath && Boolean(headers.get(':method')) && Boolean(headers.get(':scheme'));
+}
+
+/** Priorities are ignored, but a stream must not depend on itself (RFC 7540 §5.3.1). */
+function checkPriority(id: number, priority: Buffer): void {
+  check(id !== 0);
+  check(priority.length === priorityBytes, errorCodes.frameSize);
+  check((priority.readUInt32BE(0) & int31Max) !== id);
 }
 
 function readNumber(payload: Buffer): number {
@@ -297,6 +385,7 @@ function readNumber(payload: Buffer): number {
 function contentOf(frameFlags: number, payload: Buffer, skippedBytes: number): Buffer {
   const isPadded = (frameFlags & flags.padded) !== 0;
   const start = skippedBytes + Number(isPadded);
+  check(start <= payload.length, errorCodes.frameSize);
   const end = payload.length - (isPadded ? (payload[0] ?? 0) : 0);
   check(start <= end);
   return start === 0 ? payload : payload.subarray(start, end);

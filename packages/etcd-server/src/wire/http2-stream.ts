@@ -9,6 +9,7 @@ export interface StreamOwner {
   readonly initialWindow: number;
   /** Streams that are blocked by the connection's window or by a full socket. They are resumed in this order. */
   readonly blocked: Set<Http2Stream>;
+  sendReset(id: number, code: number): void;
   remove(stream: Http2Stream): void;
 }
 
@@ -31,6 +32,8 @@ export class Http2Stream extends EventEmitter {
   credit = 0;
   /** Received bytes for which no window update has been sent yet. */
   consumedBytes = 0;
+  /** Bytes that the request must still send, if it has the header `content-length`. */
+  missingBytes: number | undefined;
   readonly #owner: StreamOwner;
   readonly #queue: {
     bytes: Uint8Array;
@@ -45,6 +48,7 @@ export class Http2Stream extends EventEmitter {
     this.#owner = owner;
     this.id = id;
     this.headers = headers;
+    if (headers.has('content-length')) this.missingBytes = Number(headers.get('content-length'));
   }
 
   /** Sends the encoded headers of the response. */
@@ -87,7 +91,7 @@ export class Http2Stream extends EventEmitter {
 
   /** Closes the stream, and tells the peer. */
   reset(code: number): void {
-    if (!this.isClosed) this.#owner.writer.writeNumbers(frameTypes.reset, this.id, code);
+    if (!this.isClosed) this.#owner.sendReset(this.id, code);
     this.close();
   }
 

@@ -13,6 +13,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/wire';
+import { runLater, turnHasTime } from '@synod/transport-ws';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 
 /** A method and its implementation. */
@@ -69,6 +70,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #inputState: 'open' | 'ended' | 'done' = 'open';
   #listener: StreamListener<object> | undefined;
   #isHandling = false;
+  /** Whether the requests of a stream wait for a later turn of the event loop. */
+  #isWaiting = false;
   #isFull = false;
   #isEnded = false;
   #error: RpcError | undefined;
@@ -201,13 +204,15 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #startDeadline(): void {
     if (this.#deadline !== undefined || this.#isEnded) return;
     const { timeoutMs } = this;
-    if (timeoutMs !== undefined) this.#deadline = setTimeout(() => this.end(deadlineExceeded), timeoutMs);
+    if (timeoutMs !== undefined)
+      this.#deadline = setTimeout(runLater, timeoutMs, () => this.end(deadlineExceeded));
   }
 
   /** Passes complete requests to the handler for as long as it is ready for them. */
   #process(): void {
     try {
       while (this.#inputState !== 'done' && !this.#isHandling && !this.#isFull && !this.isDisconnected) {
+        if (this.route.kind === 'bidirectional' && this.#awaitsTurn()) break;
         const length = this.frameLength(this.#input.bytes);
         if (length > 0) this.#handle(this.decode(this.#input.take(length)));
         else if (this.#inputState === 'ended') this.#handleEnd();
@@ -219,6 +224,17 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     } catch (error) {
       this.end(rpcErrorOf(error));
     }
+  }
+
+  /** Returns true if the time of this turn is up. One chunk or a backlog can hold thousands of requests. */
+  #awaitsTurn(): boolean {
+    if (this.#isWaiting || this.#input.bytes.length === 0 || turnHasTime()) return this.#isWaiting;
+    this.#isWaiting = true;
+    runLater(() => {
+      this.#isWaiting = false;
+      this.#process();
+    });
+    return true;
   }
 
   #handle(request: object): void {

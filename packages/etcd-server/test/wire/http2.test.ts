@@ -1,21 +1,23 @@
 /** The HTTP/2 layer, against Node's client and against raw frames. */
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { Random } from '@synod/core';
 import { encode, status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { encodeHeaders, HeaderDecoder } from '../../src/wire/hpack.js';
 import { errorCodes, flags, frameTypes } from '../../src/wire/http2-frames.js';
-import { echo, framed, rawClient, serve } from './stub-server.js';
+import { echo, frame, framed, preface, rawClient, serve } from './stub-server.js';
 
-const request = encodeHeaders({
+const fields = {
   ':method': 'POST',
+  ':scheme': 'http',
   ':path': '/etcdserverpb.KV/Put',
   // As `etcdctl endpoint status` sends it.
   ':authority': 'http://127.0.0.1:2379',
   'content-type': 'application/grpc',
-});
+};
+const request = encodeHeaders(fields);
 const call = Buffer.concat([
   frame(frameTypes.headers, flags.padded | flags.priority, 1, [
     2,
@@ -33,23 +35,31 @@ const call = Buffer.concat([
   frame(frameTypes.data, flags.padded | flags.endStream, 1, [1, ...framed(), 0]),
 ]);
 
-function frame(type: number, frameFlags: number, id: number, payload: Iterable<number> = []): Buffer {
-  const bytes = Buffer.from([0, 0, 0, type, frameFlags, 0, 0, 0, id, ...payload]);
-  bytes.writeUIntBE(bytes.length - 9, 0, 3);
-  return bytes;
-}
+const opening = frame(frameTypes.headers, flags.endHeaders, 1, request);
+const body = frame(frameTypes.data, flags.endStream, 1, framed());
+const lastHeaders = flags.endHeaders | flags.endStream;
+const setting = (id: number, ...value: number[]) => frame(frameTypes.settings, 0, 0, [0, id, ...value]);
 
-function send(port: number, frames: Buffer) {
+function send(port: number, frames: Buffer, start = preface) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   onTestFinished(() => void socket.destroy());
-  socket.write(
-    Buffer.concat([
-      Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
-      frame(frameTypes.settings, 0, 0),
-      frames,
-    ]),
-  );
+  socket.write(Buffer.concat([start, frames]));
   return socket;
+}
+
+/** Returns the type and the last byte of the first DATA, RST_STREAM or GOAWAY frame. That byte is the error code. */
+async function outcomeOf(socket: Socket): Promise<unknown> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of socket) {
+    bytes = Buffer.concat([bytes, chunk]);
+    while (bytes.length >= 9 && bytes.length >= 9 + bytes.readUIntBE(0, 3)) {
+      const [type, end] = [bytes[3], 9 + bytes.readUIntBE(0, 3)];
+      if (type === frameTypes.data || type === frameTypes.reset || type === frameTypes.goAway)
+        return [type, bytes[end - 1]];
+      bytes = bytes.subarray(end);
+    }
+  }
+  return 'closed';
 }
 
 test('accepts a URL as authority, padding, priorities, continuations and unknown frames', async () => {
@@ -126,9 +136,100 @@ test.each([
     Buffer.concat([frame(frameTypes.headers, 0, 1), Buffer.alloc(900, frame(frameTypes.continuation, 0, 1))]),
     errorCodes.excessiveLoad,
   ],
+  [
+    'a header block without an end',
+    Buffer.concat([
+      frame(frameTypes.headers, 0, 1, request),
+      Buffer.alloc(70_000, frame(frameTypes.continuation, 0, 1, [0x82])),
+    ]),
+    errorCodes.excessiveLoad,
+  ],
+  [
+    'a table size after a field',
+    frame(frameTypes.headers, flags.endHeaders, 1, [...request, 0x20]),
+    errorCodes.compression,
+  ],
+  [
+    'a stream id below an earlier one',
+    Buffer.concat([3, 1].map((id) => frame(frameTypes.headers, id === 1 ? lastHeaders : 4, id, request))),
+    errorCodes.protocol,
+  ],
+  [
+    'a pseudo-header in trailers',
+    Buffer.concat([opening, frame(frameTypes.headers, lastHeaders, 1, [0x83])]),
+    errorCodes.protocol,
+  ],
+  ['headers without their priority', frame(frameTypes.headers, flags.priority, 1, [0]), errorCodes.frameSize],
+  ['a priority for stream 0', frame(frameTypes.priority, 0, 0, [0, 0, 0, 1, 0]), errorCodes.protocol],
+  ['a short priority', frame(frameTypes.priority, 0, 1, [0, 0, 0, 0]), errorCodes.frameSize],
+  ['a stream that depends on itself', frame(frameTypes.priority, 0, 1, [0, 0, 0, 1, 0]), errorCodes.protocol],
+  ['an acknowledgment with settings', frame(frameTypes.settings, flags.ack, 0, [0]), errorCodes.frameSize],
+  ['a short acknowledgment of a ping', frame(frameTypes.ping, flags.ack, 0, [0]), errorCodes.frameSize],
+  ['ENABLE_PUSH 2', setting(2, 0, 0, 0, 2), errorCodes.protocol],
+  ['a small MAX_FRAME_SIZE', setting(5, 0, 0, 63, 255), errorCodes.protocol],
+  ['a large MAX_FRAME_SIZE', setting(5, 1, 0, 0, 0), errorCodes.protocol],
+  [
+    'an initial window that overflows a stream',
+    Buffer.concat([
+      opening,
+      frame(frameTypes.windowUpdate, 0, 1, [0, 0, 0, 1]),
+      setting(4, 127, 255, 255, 255),
+    ]),
+    errorCodes.flowControl,
+  ],
+  ['GOAWAY on a stream', frame(frameTypes.goAway, 0, 1, Buffer.alloc(8)), errorCodes.protocol],
+  ['a short GOAWAY', frame(frameTypes.goAway, 0, 0, Buffer.alloc(7)), errorCodes.frameSize],
 ])('%s ends the connection', async (_, frames, code) => {
   const goAway = Buffer.concat(await send((await serve({})).port, frames).toArray()).subarray(-17);
   expect([goAway[3], goAway.at(-1)]).toEqual([frameTypes.goAway, code]);
+});
+
+test('a preface without settings ends the connection', async () => {
+  const socket = send((await serve({})).port, call, preface.subarray(0, -9));
+  expect(await outcomeOf(socket)).toEqual([frameTypes.goAway, errorCodes.protocol]);
+});
+
+const { ':scheme': _scheme, ...withoutScheme } = fields;
+test.each<[string, ...Record<string, string>[]]>([
+  ['an upper-case name', fields, { 'X-A': 'b' }],
+  ['an empty name', fields, { '': 'b' }],
+  ['a colon in a name', fields, { 'a:b': 'c' }],
+  ['a line break in a value', fields, { a: 'b\r\nc: d' }],
+  ['a space before a value', fields, { a: ' b' }],
+  ['a pseudo-header of responses', { ':status': '200' }, fields],
+  ['a pseudo-header after another field', { a: 'b' }, fields],
+  ['two paths', { ':path': '/other' }, fields],
+  ['an empty path', { ...fields, ':path': '' }],
+  ['no scheme', withoutScheme],
+  ['a connection header', fields, { connection: 'close' }],
+  ['te other than trailers', fields, { te: 'gzip' }],
+  ['more data than its length', fields, { 'content-length': '4' }],
+  ['less data than its length', fields, { 'content-length': '6' }],
+  ['two lengths', fields, { 'content-length': '4' }, { 'content-length': '5' }],
+])('a request with %s is reset and not served', async (_, ...parts) => {
+  const Put = vi.fn(() => ({}));
+  const headers = frame(frameTypes.headers, flags.endHeaders, 1, Buffer.concat(parts.map(encodeHeaders)));
+  const socket = send((await serve({ KV: { Put } })).port, Buffer.concat([headers, body]));
+  expect(await outcomeOf(socket)).toEqual([frameTypes.reset, errorCodes.protocol]);
+  expect(Put).not.toHaveBeenCalled();
+});
+
+test('data after the client has reset its stream is answered with STREAM_CLOSED', async () => {
+  const frames = Buffer.concat([opening, frame(frameTypes.reset, 0, 1, [0, 0, 0, 8]), body]);
+  const socket = send((await serve({})).port, frames);
+  expect(await outcomeOf(socket)).toEqual([frameTypes.reset, errorCodes.streamClosed]);
+});
+
+test('serves a request with one frame for each byte of its headers, a length and trailers', async () => {
+  const [first = 0, ...rest] = encodeHeaders({ ...fields, te: 'trailers', 'content-length': '5' });
+  const frames = Buffer.concat([
+    frame(frameTypes.headers, 0, 1, [first]),
+    ...rest.map((byte) => frame(frameTypes.continuation, 0, 1, [byte])),
+    frame(frameTypes.continuation, flags.endHeaders, 1),
+    frame(frameTypes.data, 0, 1, framed()),
+    frame(frameTypes.headers, lastHeaders, 1, encodeHeaders({ a: 'b' })),
+  ]);
+  expect(await outcomeOf(send((await serve({})).port, frames))).toEqual([frameTypes.data, 0]);
 });
 
 test('damaged frames affect only their own connection', { timeout: 600_000 }, async () => {

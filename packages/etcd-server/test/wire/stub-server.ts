@@ -131,3 +131,14 @@ export function framed(message: Uint8Array = Buffer.alloc(0)): Buffer {
   frame.writeUInt32BE(message.length, 1);
   return frame;
 }
+
+/** Returns a frame of HTTP/2. */
+export function frame(type: number, flags: number, id: number, payload: Iterable<number> = []): Buffer {
+  const bytes = Buffer.from([0, 0, 0, type, flags, 0, 0, 0, 0, ...payload]);
+  bytes.writeUIntBE(bytes.length - 9, 0, 3);
+  bytes.writeUInt32BE(id, 5);
+  return bytes;
+}
+
+/** The start of an HTTP/2 connection, with empty settings. */
+export const preface = Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), frame(4, 0, 0)]);

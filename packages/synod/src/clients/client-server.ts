@@ -11,7 +11,7 @@ import {
   parseKnown,
 } from '@synod/core/internal';
 import { isLoopback } from '@synod/node/system';
-import { mountAt } from '@synod/transport-ws';
+import { mountAt, paceInput } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
 import { type Offer, ServedClient, type View } from './served-client.js';
@@ -159,7 +159,7 @@ export class ClientServer {
       { requestTimeout: handshakeMs, maxHeaderSize: headerBytesMax },
       (_, response) => void response.writeHead(426, { Connection: 'close' }).end(),
     );
-    server.on('connection', (socket) => this.#admit(socket));
+    server.on('connection', (socket) => this.#admit(socket)).on('connection', paceInput);
     server.on('upgrade', (request, _, head) => this.#upgrade(request, head));
     await new Promise<void>((resolve, reject) => {
       server.listen(port, host, resolve);

@@ -24,6 +24,7 @@ import { socketOptions, type TransportSettings } from '../options.js';
 import type { ListenAddress } from '../transport-contract.js';
 import { HandshakeRate, type PendingHandshakes, remoteOf } from './listener-limits.js';
 import { mountAt, urlBelow } from './shared-server.js';
+import { endPacing, paceInput } from './turns.js';
 
 /** The headers of a WebSocket upgrade take a few hundred bytes. */
 const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
@@ -152,7 +153,12 @@ export class Listener implements TransportListener {
       if (socket.remoteAddress === undefined) socket.destroy();
       else if (!this.#accept(socket)) socket.resetAndDestroy();
     });
-    server.on('upgrade', (request, _stream, head) => this.#upgrade(request, head));
+    server.on(this.#tls === undefined ? 'connection' : 'secureConnection', paceInput);
+    server.on('upgrade', (request, _stream, head) => {
+      // The messages of peers must not wait behind the input of clients.
+      endPacing(request.socket);
+      this.#upgrade(request, head);
+    });
     server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
       // A connection that merely breaks does not count as refused.
       if (error.code?.startsWith('HPE_')) this.#reject('MALFORMED_HTTP', socket);
