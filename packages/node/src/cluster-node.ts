@@ -38,7 +38,7 @@ export interface NodeStatus {
   readonly state: NodeState;
   /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
   readonly isReady: boolean;
-  /** Whether the node knows that its removal from the cluster is committed. */
+  /** Whether the node knows that its removal from the cluster is complete. */
   readonly isRemoved: boolean;
   /** Why the node has failed, what it waits for, or which peers it cannot work with; `undefined` if all is well. */
   readonly reason: string | undefined;
@@ -275,13 +275,10 @@ export class ClusterNode<Result> {
   status(): NodeStatus {
     const { addresses, problems } = this.#parts;
     const [host, replica] = [this.#parts.host.status(), this.replica.status()];
-    const { membership, membershipIndex = 0, commitIndex } = replica.engine;
+    const { membership, membershipIndex = 0, isMembershipPending } = replica.engine;
     const isMember = membership.members.some(({ id }) => id === this.id);
     const isRemoved =
-      !isMember &&
-      !membership.outgoingVoters.includes(this.id) &&
-      membershipIndex >= Math.max(1, addresses.knownIndex) &&
-      membershipIndex <= commitIndex;
+      !isMember && !isMembershipPending && membershipIndex >= Math.max(1, addresses.knownIndex);
     const isReady = this.#state === 'running' && isMember && this.#hasCaughtUp && this.leader !== undefined;
     const peers = addresses.others().map(({ id }) => id);
     const reason = this.#hasEnded

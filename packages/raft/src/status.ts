@@ -43,6 +43,8 @@ export function statusOf(state: RaftState): EngineStatus {
     membership: state.membership,
     appliedMembership: state.memberships.at(state.appliedIndex) ?? state.membership,
     membershipIndex: state.memberships.latest.index,
+    isMembershipPending:
+      state.memberships.latest.index > state.commitIndex || state.membership.outgoingVoters.length > 0,
     ...(state.transfer === undefined ? {} : { transferTo: state.transfer.to }),
     ...leaseStatus(state),
     peers,

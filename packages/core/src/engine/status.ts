@@ -63,6 +63,11 @@ export interface EngineStatus {
   readonly membership: Membership;
   /** Index of the entry that contains this membership; 0 for the founding members. */
   readonly membershipIndex?: LogIndex;
+  /**
+   * Whether the change to this membership is incomplete, as far as this node knows: it may still be undone, or the new
+   * voters may still need the old ones to elect a leader. A committed `membershipIndex` does not rule out the latter.
+   */
+  readonly isMembershipPending?: boolean;
   /** Membership in effect at the applied index. A snapshot at that index stores this membership. */
   readonly appliedMembership?: Membership;
   /**

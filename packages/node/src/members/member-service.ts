@@ -239,18 +239,17 @@ export class MemberService {
   }
 
   /**
-   * Waits until the last change is committed. A plan must not start from members that may be replaced: a request that is
+   * Waits until the last change is complete. A plan must not start from members that may be replaced: a request that is
    * repeated would seem complete, or be refused as invalid.
    */
   async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
     const { replica, platform, retries } = this.#parts;
     for (; replica.isLeader && !retries.hasEnded; await retries.pause(pauseMs / 5)) {
-      const { membership, membershipIndex = 0, commitIndex } = replica.status().engine;
-      if (membershipIndex <= commitIndex && membership.outgoingVoters.length === 0)
-        return { membership, membershipIndex };
+      const { membership, membershipIndex = 0, isMembershipPending } = replica.status().engine;
+      if (!isMembershipPending) return { membership, membershipIndex };
       if (platform.clock.now() >= endMs)
         throw new NotReadyError(
-          'the previous change of members is not committed yet: check that a majority is running',
+          'the previous change of members is not complete yet: check that a majority is running',
         );
     }
     throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);

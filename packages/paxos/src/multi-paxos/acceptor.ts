@@ -6,7 +6,7 @@
  */
 import type { LogIndex, Term } from '@synod/core';
 import { holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
-import { markDecided, rememberReplaced } from './decisions.js';
+import { durablyDecided, markDecided, rememberReplaced } from './decisions.js';
 import type { Accept, Heartbeat, MultiPaxosMessage, Prepare, Vote } from './messages.js';
 import { slotsAheadMax } from './options.js';
 import { adoptBallot, becomeFollower, haltForDataLoss, ignore, report } from './roles.js';
@@ -219,17 +219,13 @@ export function receiveHeartbeat(state: PaxosState, message: Heartbeat): void {
   });
 }
 
-/** Returns the slot up to which this node knows all decisions and has their values on disk. */
-function durablyDecided(state: PaxosState): LogIndex {
-  return Math.min(state.commitIndex, state.slots.durableIndex);
-}
-
 /** Acknowledges all votes since the last acknowledgement. The message is sent once they are durable. */
 export function acknowledge(state: PaxosState): void {
   if (!state.answerDue || state.leader === undefined || state.leader === state.id) return;
   state.answerDue = false;
   const ranges = state.acknowledgements.take();
-  const decided = durablyDecided(state);
+  // The message waits for the save that records a membership decision, so it can already report the decision.
+  const decided = Math.min(state.commitIndex, state.slots.durableIndex);
   for (let first = 0; first === 0 || first < ranges.length; first += answerRangesMax) {
     state.outbox.sendWhenSaved({
       from: state.id,

@@ -71,7 +71,7 @@ export function announce(state: PaxosState): void {
 
 function sendDecidedIndex(state: PaxosState, to: NodeId): void {
   const { id: from, promised: ballot, commitIndex: decided } = state;
-  state.outbox.send({ from, to, type: 'learned', ballot, entries: [], decided });
+  state.outbox.sendWhenSaved({ from, to, type: 'learned', ballot, entries: [], decided });
 }
 
 /**

@@ -115,13 +115,21 @@ export function emitCommitted(state: PaxosState): void {
 
 /**
  * Whether the new members can continue without the old members (the nodes that decided the change). This requires that
- * a phase-2 quorum of the new members has everything up to the membership entry.
+ * a phase-2 quorum of the new members has stored everything up to the membership entry, and that the entry is decided.
  */
-export function newMembersHaveChange({ memberships, quorums, progress, slots, id }: PaxosState): boolean {
-  const { index } = memberships.latest;
-  const holds = (voter: NodeId) =>
-    voter === id ? slots.durableIndex >= index : (progress.get(voter)?.decided ?? 0) >= index;
-  return quorums.phase2(holds) === 'won';
+export function newMembersHaveChange(state: PaxosState): boolean {
+  const { memberships, quorums, progress, id } = state;
+  const decidedOn = (voter: NodeId) =>
+    voter === id ? durablyDecided(state) : (progress.get(voter)?.decided ?? 0);
+  return quorums.reachedByPhase2(decidedOn) >= memberships.latest.index;
+}
+
+/**
+ * Returns the slot up to which this node knows all decisions and has their values on disk. The latest membership entry
+ * counts only once the decided index on disk includes it.
+ */
+export function durablyDecided({ commitIndex, memberships, membershipSave, slots }: PaxosState): LogIndex {
+  return Math.min(membershipSave === 0 ? commitIndex : memberships.latest.index - 1, slots.durableIndex);
 }
 
 /**

@@ -1,11 +1,11 @@
 /**
  * The leader's tasks: accepts commands, replicates values, receives votes, and checks that it still reaches a quorum.
  */
-import type { NodeId, ProposedCommand, Refusal } from '@synod/core';
+import type { LogIndex, NodeId, ProposedCommand, Refusal } from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
 import { entryBytes } from '@synod/core/internal';
 import { requestDecisions } from './catch-up.js';
-import { countVotes } from './decisions.js';
+import { countVotes, newMembersHaveChange } from './decisions.js';
 import { prepare } from './leadership.js';
 import type { Accepted, HeartbeatAnswer } from './messages.js';
 import type { Progress } from './progress.js';
@@ -104,11 +104,20 @@ export function broadcastHeartbeat(state: PaxosState): void {
       to: peer,
       type: 'heartbeat',
       ballot: state.proposer.ballot,
-      decided: state.commitIndex,
+      decided: decidedFor(state, peer),
       held: progress.matchIndex,
       round,
     });
   }
+}
+
+/**
+ * Returns the decided index to send to a peer. A removed node may shut down when it learns of its removal, so it is
+ * told only once the new members no longer need it.
+ */
+function decidedFor(state: PaxosState, peer: NodeId): LogIndex {
+  const isTold = state.peers.includes(peer) || newMembersHaveChange(state);
+  return isTold ? state.commitIndex : state.memberships.latest.index - 1;
 }
 
 /**
@@ -138,7 +147,7 @@ function replicateTo(state: PaxosState, peer: NodeId, progress: Progress): void 
     sendAccept(state, peer, progress, entries);
     progress.sent(from, through, bytes);
   }
-  if (progress.sentDecided < Math.min(state.commitIndex, progress.nextIndex - 1))
+  if (progress.sentDecided < Math.min(decidedFor(state, peer), progress.nextIndex - 1))
     sendAccept(state, peer, progress, []);
 }
 
@@ -148,14 +157,14 @@ function sendAccept(
   progress: Progress,
   entries: ReturnType<PaxosState['slots']['slice']>['entries'],
 ): void {
-  progress.sentDecided = state.commitIndex;
+  progress.sentDecided = decidedFor(state, peer);
   state.outbox.send({
     from: state.id,
     to: peer,
     type: 'accept',
     ballot: state.proposer.ballot,
     entries,
-    decided: state.commitIndex,
+    decided: progress.sentDecided,
   });
 }
 

@@ -17,6 +17,9 @@ import type { PaxosState } from './state.js';
 /** Puts the membership of a decided entry into effect for the slots after it. */
 export function applyDecidedMembership(state: PaxosState, entry: Entry, reason: string): void {
   state.memberships.append(entry);
+  // A node that forgot this decision in a crash would need the old members for an election.
+  state.hardStateChanged = true;
+  state.membershipSave = Number.POSITIVE_INFINITY;
   updateMembership(state, entry.index, reason);
 }
 
@@ -28,6 +31,7 @@ export function applySnapshotMembership(
   reason: string,
 ): void {
   state.memberships.reset({ index, membership });
+  state.membershipSave = 0;
   updateMembership(state, index, reason);
 }
 
@@ -37,6 +41,7 @@ function updateMembership(state: PaxosState, index: LogIndex, reason: string): v
     return haltForDataLoss(state, `its quorum rule differs from that of the group: ${problem}`, true);
   Object.assign(state, membershipInEffect(state));
   state.votersKnow = false;
+  state.ledChange = state.role === 'leader';
   const { membership } = state;
   report(state, { type: 'membershipChanged', membership, index, reason });
   switch (state.role) {

@@ -263,6 +263,7 @@ function tickSaves(state: PaxosState): void {
 function saved(state: PaxosState, receipt: SaveReceipt): void {
   state.slots.saved(receipt);
   state.startNumberDurable = true;
+  if (receipt.sequence >= state.membershipSave) state.membershipSave = 0;
   const { proposer } = state;
   if (proposer.save > 0 && receipt.sequence >= proposer.save) {
     proposer.save = 0;
@@ -297,6 +298,8 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
   if (withHardState) state.savedDecided = decided;
   if (withHardState && state.proposer.save === Number.POSITIVE_INFINITY)
     state.proposer.save = receipt.sequence;
+  if (state.membershipSave === Number.POSITIVE_INFINITY && decided >= state.memberships.latest.index)
+    state.membershipSave = receipt.sequence;
   return {
     receipt,
     discardThrough,

@@ -19,7 +19,7 @@ import {
 import { entryBytes } from '@synod/core/internal';
 import { newMembersHaveChange } from './decisions.js';
 import { knowsDecisions } from './reads.js';
-import { findRuleProblem } from './roles.js';
+import { findRuleProblem, mayLead } from './roles.js';
 import type { PaxosState } from './state.js';
 import { stepDownAndTransfer } from './transfer.js';
 
@@ -60,7 +60,9 @@ function reasonNoQuorums({ settings }: PaxosState, target: Membership): Reason |
 function reasonTooEarly(state: PaxosState): Reason | undefined {
   const { proposer, commitIndex } = state;
   const isUnderWay =
-    proposer.stopSign > commitIndex || proposer.queue.some(({ kind }) => kind === 'membership');
+    proposer.stopSign > commitIndex ||
+    proposer.queue.some(({ kind }) => kind === 'membership') ||
+    !newMembersHaveChange(state);
   if (isUnderWay)
     return { code: 'NOT_READY', reason: 'a membership change is in progress: wait until it is complete' };
   if (!knowsDecisions(state)) {
@@ -88,14 +90,21 @@ function reasonLagging(state: PaxosState, target: Membership): Reason | undefine
 
 /**
  * Steps down if this leader is not a voter of the decided membership. Only the old members voted on the change, so the
- * new members may not know of it yet. The leader therefore stays until a quorum of them has learned the decision. By
+ * new members may not know of it yet. The leader therefore stays until a quorum of them has stored the decision. By
  * then the leader has answered the caller that requested the change.
  */
 export function stepDownWhenRemoved(state: PaxosState): void {
   const { quorums, memberships, emittedIndex } = state;
   if (quorums.isVoter(state.id) || emittedIndex < memberships.latest.index || !newMembersHaveChange(state))
     return;
+  state.votersKnow = true;
   stepDownAndTransfer(state, 'this node is not a voter in the newly decided membership');
+}
+
+/** Whether the new members may still need this node, or another old member, to learn of the latest membership. */
+export function isMembershipPending(state: PaxosState): boolean {
+  if (state.role === 'leader') return !newMembersHaveChange(state);
+  return state.ledChange && !state.votersKnow && !mayLead(state);
 }
 
 /** Stops replicating to removed nodes once they know of their removal or no longer answer. */

@@ -112,6 +112,11 @@ export interface PaxosState {
   hardStateChanged: boolean;
   /** Decided index in the last saved hard state. */
   savedDecided: LogIndex;
+  /**
+   * Sequence number of the save that records that the latest membership is decided; 0 once it is durable, `Infinity`
+   * until it is included in a save.
+   */
+  membershipSave: number;
   /** Ticks since the election timer was last reset. */
   electionElapsed: number;
   heartbeatElapsed: number;
@@ -148,6 +153,8 @@ export interface PaxosState {
   learnPause: number;
   /** Whether a current voter has confirmed that it knows the latest membership. Used by nodes that are not voters. */
   votersKnow: boolean;
+  /** Whether this node was the leader when it learned the latest membership. It may be the only node that knows it. */
+  ledChange: boolean;
   proposer: Proposer;
   /** The leader's replication state of each acceptor; empty on other nodes. */
   progress: Map<NodeId, Progress>;

@@ -11,6 +11,7 @@ import {
 } from '@synod/core';
 import { explainPassive, leaseStatus } from '@synod/core/engine-parts';
 import { pendingReads } from './reads.js';
+import { isMembershipPending } from './reconfiguration.js';
 import type { PaxosState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */
@@ -44,6 +45,7 @@ export function statusOf(state: PaxosState): EngineStatus {
     membership: state.membership,
     appliedMembership: state.memberships.at(state.appliedIndex) ?? state.membership,
     membershipIndex: state.memberships.latest.index,
+    isMembershipPending: isMembershipPending(state),
     ...(state.role === 'leader' ? { awaitsPromises: !state.proposer.established } : {}),
     ...(state.transfer === undefined ? {} : { transferTo: state.transfer.to }),
     ...leaseStatus(state),
@@ -98,6 +100,10 @@ export function fingerprintOf(state: PaxosState, view: FingerprintView): Fingerp
     addMembership(digest, state.snapshot.membership, view);
   }
   digest.boolean(state.hardStateChanged).number(state.savedDecided).number(state.uncommittedBytes);
+  digest
+    .boolean(state.ledChange)
+    .boolean(state.membershipSave === Number.POSITIVE_INFINITY)
+    .number(state.slots.savesThrough(state.membershipSave));
   digest.boolean(state.votersKnow).boolean(state.yielded).boolean(state.answerDue).number(state.probe);
   digest.number(state.acknowledgements.ranges.length);
   for (const { from, through } of state.acknowledgements.ranges) digest.number(from).number(through);

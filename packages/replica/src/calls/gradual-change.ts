@@ -67,10 +67,10 @@ export async function changeMembershipWhenCaughtUp(
   let expected = options.ifMembershipIndex ?? replica.status().engine.membershipIndex ?? 0;
   let waitsFor = '';
   for (;;) {
-    const { membership, commitIndex, membershipIndex = 0 } = replica.status().engine;
+    const { membership, isMembershipPending, membershipIndex = 0 } = replica.status().engine;
     // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
     // membership matches the target, and the engine then refuses the change.
-    const isKnown = replica.isLeader && membershipIndex === expected && expected <= commitIndex;
+    const isKnown = replica.isLeader && membershipIndex === expected && !isMembershipPending;
     if (isKnown && matches(membership, target)) return expected;
     const leftMs = endMs - clock.now();
     if (leftMs <= 0) throw new TimedOutError(`the members did not change in ${timeoutMs} ms${waitsFor}`);

@@ -74,8 +74,8 @@ const bugs: readonly PlantedBug[] = [
   ),
   inNode('uncommitted-members-used', 'plans a change from members that are not committed (once in Synod)', {
     file: 'node/members/member-service.ts',
-    from: 'membershipIndex <= commitIndex && membership.outgoingVoters.length === 0',
-    to: 'true',
+    from: 'if (!isMembershipPending) return',
+    to: 'return',
   }),
   inEtcd('outdated-write-applied', 'applies a command of an earlier leader that was already proposed again', {
     file: 'etcd-server/replication/replicated-kv.ts',
