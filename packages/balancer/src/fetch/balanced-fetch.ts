@@ -7,6 +7,7 @@ import { RetryBudget } from '../retries.js';
 import { type Attempt, type AttemptResult, discard, startAttempt } from './attempt.js';
 import { type OutgoingRequest, readOutgoing } from './outgoing-request.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
+import { isServerSource, ServerFeed } from './server-feed.js';
 import {
   type BalancedFetchOptions,
   type Balancing,
@@ -29,6 +30,8 @@ export interface BalancedFetch {
    * @throws InvalidArgumentError when an address is not valid or is given twice.
    */
   update(servers: readonly (string | URL | Server)[]): void;
+  /** Stops following the source of servers, if one was given. Later requests go to the last set. */
+  close(): void;
 }
 
 /**
@@ -40,7 +43,8 @@ export interface BalancedFetch {
  * there is no retry, the caller gets the response or the error of `fetch`. Invalid arguments are rejected with the same
  * errors as in `fetch`, without contacting a server.
  *
- * @param servers - Addresses of the servers.
+ * @param servers - Addresses of the servers, or a source that yields the whole set whenever it changes, such as
+ * `client.discover()` of `@synod/etcd-client`. Requests wait up to ten seconds for its first set.
  * @param options - Strategy, health, retries, hedging.
  * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  * @example
@@ -50,14 +54,16 @@ export interface BalancedFetch {
  * ```
  */
 export function balancedFetch(
-  servers: readonly (string | URL | Server)[],
+  servers: readonly (string | URL | Server)[] | AsyncIterable<readonly (string | URL | Server)[]>,
   options: BalancedFetchOptions = {},
 ): BalancedFetch {
-  const balancing = resolveBalancing(servers, options, fetchNames);
+  const balancing = resolveBalancing(isServerSource(servers) ? [] : servers, options, fetchNames);
   checkFetchOptions(options);
   const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
   parseInteger(retriesMax, 'retriesMax', 0, 1_000);
   const { balancer, nowMs } = balancing;
+  const update = (set: readonly (string | URL | Server)[]) => updateServers(balancing, set);
+  const feed = isServerSource(servers) ? new ServerFeed(servers, update, options.onSourceError) : undefined;
   const settings = {
     ...balancing,
     attemptTimeoutMs,
@@ -88,6 +94,7 @@ export function balancedFetch(
     const read = readOutgoing(input, init);
     // As with `fetch` itself, the first request is sent synchronously whenever possible.
     const outgoing = read instanceof Promise ? await read : read;
+    if (feed?.hasSet === false) await feed.firstSet(outgoing.signal ?? undefined);
     throwIfAborted(outgoing);
     budget.request(nowMs());
     const tried: string[] = [];
@@ -109,10 +116,7 @@ export function balancedFetch(
     }
   };
 
-  return Object.assign(send, {
-    balancer,
-    update: (set: readonly (string | URL | Server)[]) => updateServers(balancing, set),
-  });
+  return Object.assign(send, { balancer, update, close: () => feed?.close() });
 }
 
 /** Throws the caller's abort reason, as `fetch` does. A body that is a stream is cancelled with the same reason. */

@@ -13,6 +13,10 @@ export interface Server extends Omit<Endpoint, 'id'> {
   readonly url: string | URL;
   /** Unique name within the set. Default: the address. */
   readonly id?: string;
+  /** Ignored. Service discovery reports it beside `url`. */
+  readonly address?: string;
+  /** Ignored. Service discovery reports it beside `url`. */
+  readonly metadata?: unknown;
 }
 
 /** A server as an endpoint. */
@@ -39,8 +43,12 @@ export function endpointsOf(servers: readonly (string | URL | Server)[]): readon
     const {
       url: address,
       id,
+      address: _address,
+      metadata: _metadata,
       ...rest
-    } = isServer ? parseKnown(server, 'a server', ['url', 'id', 'weight', 'priority']) : { url: server };
+    } = isServer
+      ? parseKnown(server, 'a server', ['url', 'id', 'weight', 'priority', 'address', 'metadata'])
+      : { url: server };
     const url = parse(address);
     const prefix = url.pathname.replace(/\/$/, '');
     return { ...rest, id: id ?? `${url.origin}${prefix}`, origin: url.origin, prefix };
@@ -69,8 +77,8 @@ function show(value: unknown): string {
 
 /** No server can take the request: the set is empty, or no server is available. Nothing was sent. */
 export class NoServerError extends SynodError {
-  /** @param reason - Reason that the balancer gave. */
-  constructor(reason: 'empty' | 'drained' | 'unavailable' | 'excluded') {
+  /** @param reason - Reason that the balancer gave, or `unknown` if the first set of servers has not arrived. */
+  constructor(reason: 'empty' | 'drained' | 'unavailable' | 'excluded' | 'unknown') {
     super({
       code: 'NO_SERVER',
       message: `no server can take this request: ${explanations[reason]}`,
@@ -81,7 +89,8 @@ export class NoServerError extends SynodError {
 }
 
 const explanations = {
-  empty: 'the set of servers is empty; add servers with update()',
+  unknown: 'the first set of servers has not arrived yet; check the service discovery',
+  empty: 'the set of servers is empty; register a server, or add servers with update()',
   drained: 'all servers have weight 0',
   unavailable: 'no server is healthy at the moment; try again later',
   excluded: 'all healthy servers were already tried',

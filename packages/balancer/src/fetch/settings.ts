@@ -64,6 +64,11 @@ export interface BalancedFetchOptions extends BalancingOptions {
   readonly attemptTimeoutMs?: number;
   /** Function that sends the requests. Default: the global `fetch`. */
   readonly fetch?: typeof fetch;
+  /**
+   * Called when the source of servers fails or yields an invalid set. Requests then go to the last valid set; without one,
+   * they reject with this error.
+   */
+  readonly onSourceError?: (error: unknown) => void;
 }
 
 /** Settings with the defaults filled in. */
@@ -74,7 +79,7 @@ export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> 
 
 const balancingNames = ['strategy', 'health', 'nowMs', 'isFailure', 'keyOf'];
 /** Names of the options that only `balancedFetch` has. */
-export const fetchNames = ['retriesMax', 'budget', 'hedging', 'attemptTimeoutMs', 'fetch'];
+export const fetchNames = ['retriesMax', 'budget', 'hedging', 'attemptTimeoutMs', 'fetch', 'onSourceError'];
 
 const failures = new Set([502, 503, 504]);
 
@@ -137,7 +142,8 @@ export function updateServers(
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function checkFetchOptions(options: BalancedFetchOptions): void {
-  const { budget, hedging, attemptTimeoutMs, fetch: sends } = options;
+  const { budget, hedging, attemptTimeoutMs, fetch: sends, onSourceError } = options;
+  if (onSourceError !== undefined) parseFunction(onSourceError, 'onSourceError');
   if (budget !== undefined) parseFunctions(budget, 'budget', ['request', 'tryRetry']);
   if (hedging !== undefined) parseFunctions(hedging, 'hedging', ['answered', 'tryHedge']);
   if (sends !== undefined) parseFunction(sends, 'fetch');

@@ -1,0 +1,73 @@
+/** Follows a source of server sets, such as a service registry. */
+import { deferred, onAbort } from '@synod/core/internal';
+import { NoServerError, type Server } from './server.js';
+
+type Servers = readonly (string | URL | Server)[];
+
+const firstSetMsMax = 10_000;
+
+/** Returns whether the caller gave a source of sets instead of one set. */
+export function isServerSource(servers: Servers | AsyncIterable<Servers>): servers is AsyncIterable<Servers> {
+  return typeof servers === 'object' && servers !== null && Symbol.asyncIterator in servers;
+}
+
+/** Applies each set that a source yields. */
+export class ServerFeed {
+  /** Whether a valid set has been applied. */
+  hasSet = false;
+  readonly #sets: AsyncIterator<Servers>;
+  readonly #onError: ((error: unknown) => void) | undefined;
+  /** Settled by the first set, or by the first failure. */
+  readonly #first = deferred();
+  #isClosed = false;
+
+  constructor(
+    source: AsyncIterable<Servers>,
+    update: (set: Servers) => void,
+    onError?: (error: unknown) => void,
+  ) {
+    this.#sets = source[Symbol.asyncIterator]();
+    this.#onError = onError;
+    this.#follow(update).catch(this.#fail);
+  }
+
+  /** Waits for the first set, or until the signal is aborted. */
+  async firstSet(signal: AbortSignal | undefined): Promise<void> {
+    if (signal?.aborted) return;
+    const { promise, resolve, reject } = deferred();
+    const timer = setTimeout(() => reject(new NoServerError('unknown')), firstSetMsMax);
+    const stopListening = onAbort(signal, () => resolve());
+    this.#first.promise.then(resolve, reject);
+    await promise.finally(() => {
+      clearTimeout(timer);
+      stopListening();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#first.resolve();
+    Promise.resolve(this.#sets.return?.()).catch(this.#fail);
+  }
+
+  async #follow(update: (set: Servers) => void): Promise<void> {
+    for (let next = await this.#sets.next(); !next.done && !this.#isClosed; next = await this.#sets.next()) {
+      try {
+        update(next.value);
+        this.hasSet = true;
+        this.#first.resolve();
+      } catch (error) {
+        this.#fail(error);
+      }
+    }
+    this.#first.resolve();
+  }
+
+  readonly #fail = (error: unknown): void => {
+    this.#first.reject(error);
+    // An exception of the listener must not end the updates or the process.
+    Promise.resolve(error)
+      .then(this.#onError)
+      .catch(() => {});
+  };
+}
