@@ -1,6 +1,35 @@
 /**
  * A client for etcd with typed keys, watches, locks, leader election and service discovery.
  *
+ * @example
+ * ```ts
+ * import { connect } from '@synod/etcd-client';
+ *
+ * const client = connect('http://127.0.0.1:2379');
+ * await client.lead('scheduler', ({ signal, token }) => runJobs(signal, token));
+ * ```
+ *
  * @packageDocumentation
  */
-export {};
+export { InvalidArgumentError } from '@synod/core';
+export type { CallOptions, StreamOptions } from './cancellation.js';
+export { type Client, connect } from './client.js';
+export type { ClientOptions, ConnectOptions, TlsOptions } from './connection/settings.js';
+export { EtcdError, type EtcdErrorCode } from './errors.js';
+export type { Schema, SchemaResult } from './keys/formats.js';
+export type {
+  Change,
+  Changes,
+  Entry,
+  Keys,
+  ListOptions,
+  PutOptions,
+  WatchOptions,
+  WriteOptions,
+} from './keys/keys.js';
+export type { Mirror } from './keys/mirror.js';
+export type { Condition, Transaction, TransactionResult, Write } from './keys/transaction.js';
+export type { Leader, LeadOptions } from './recipes/election.js';
+export type { Lock, LockOptions } from './recipes/lock.js';
+export type { DiscoveredInstance, Instance, RegisterOptions, Registration } from './recipes/registry.js';
+export type { Session, SessionOptions } from './recipes/session.js';

@@ -8,7 +8,7 @@ export interface Channel {
   readonly name: string;
   /**
    * Starts a call with one request and any number of responses. The request side of a bidirectional call is closed
-   * after the request. Never throws, and calls `receiver` only after it has returned.
+   * after the request; that of a watch may stay open. Never throws, and calls `receiver` only after it has returned.
    */
   start(request: ChannelRequest, receiver: Receiver): Exchange;
   /** Releases the resources of the channel. The client has cancelled its calls before. */
@@ -39,6 +39,8 @@ export interface Receiver {
 
 /** A call in progress. Both methods do nothing once it has ended. */
 export interface Exchange {
+  /** True while the request has not been sent, so that a cancellation leaves no effect. */
+  readonly isUnsent?: boolean;
   /** Continues to deliver responses. */
   resume(): void;
   /** Cancels the call. The client ignores whatever the receiver gets afterwards. */

@@ -91,15 +91,17 @@ function writeField(writer: protobuf.Writer, field: Field, value: unknown): void
 /**
  * Decodes a message. The result shares no memory with `bytes`. Unknown fields are skipped.
  *
+ * @param factory - Limits the number of nested messages. The default suits requests.
  * @throws Error when the encoding is malformed.
  */
 export function decode<Name extends MessageName>(
   name: Name,
   bytes: Uint8Array,
   start = 0,
+  factory = new MessageFactory(),
 ): Decoded<Wire<Name>> {
   const reader = protobuf.Reader.create(bytes).skip(start);
-  return readMessage(reader, messageType(name), new MessageFactory(), 0) as Decoded<Wire<Name>>;
+  return readMessage(reader, messageType(name), factory, 0) as Decoded<Wire<Name>>;
 }
 
 function readMessage(

@@ -166,14 +166,18 @@ export function saturate(value: number): number {
 }
 
 const depthMax = 600;
-const messagesMax = 200_000;
 
 /**
  * Creates the message objects while one input is decoded. It limits their nesting depth and their number, to bound
  * stack and memory use.
  */
 export class MessageFactory {
+  readonly #messagesMax: number;
   #count = 0;
+
+  constructor(messagesMax = 200_000) {
+    this.#messagesMax = messagesMax;
+  }
 
   /**
    * Returns a message with default values.
@@ -183,7 +187,7 @@ export class MessageFactory {
    */
   create(type: MessageType, depth: number): Message {
     this.#count += 1;
-    if (depth > depthMax || this.#count > messagesMax)
+    if (depth > depthMax || this.#count > this.#messagesMax)
       throw new RpcError(status.invalidArgument, 'etcdserver: too many operations in txn request');
     const message: Message = {};
     for (const field of type.fields) message[field.property] = field.isRepeated ? [] : field.zero;

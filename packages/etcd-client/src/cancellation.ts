@@ -1,0 +1,130 @@
+/** Signals and time limits: the options that carry them, and waits that obey them. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/internal';
+import { EtcdError } from './errors.js';
+
+/** Options of every operation that waits for the store. */
+export interface CallOptions {
+  /** Cancels the operation, which then rejects with `ABORTED`. */
+  readonly signal?: AbortSignal | undefined;
+  /** Time limit in milliseconds, including retries. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of an iteration that has no end of its own. */
+export interface StreamOptions {
+  /** Ends the iteration without an error, as `break` and closing the client do. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Checks `signal` and `timeoutMs`, and that there are no unknown options.
+ *
+ * @param names - All allowed options.
+ */
+export function parseOptions<Options extends CallOptions>(
+  options: Options,
+  names: readonly string[] = ['signal', 'timeoutMs'],
+): Options {
+  const { signal, timeoutMs } = parseKnown(options, 'options', names);
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function')
+    throw new InvalidArgumentError(`signal is ${describeValue(signal)}: it must be an AbortSignal`);
+  if (timeoutMs !== undefined) parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+  return options;
+}
+
+/**
+ * A signal that follows other signals. It must be ended, which detaches it from them: `AbortSignal.any` of Node 20 leaks
+ * memory with a long-lived parent.
+ */
+export class Scope {
+  readonly #controller = new AbortController();
+  readonly #cleanUps: (() => void)[] = [];
+  readonly signal: AbortSignal = this.#controller.signal;
+
+  constructor(...parents: readonly (AbortSignal | undefined)[]) {
+    for (const parent of parents) this.#cleanUps.push(onAbort(parent, () => this.end(parent?.reason)));
+    const aborted = parents.find((parent) => parent?.aborted);
+    if (aborted !== undefined) this.end(aborted.reason);
+  }
+
+  /** Ends the scope with `TIMED_OUT` after a time, if one is given. `problem` says what has not happened by then. */
+  limit(timeoutMs: number | undefined, problem: string): this {
+    if (timeoutMs === undefined || this.signal.aborted) return this;
+    const timeOut = () => this.end(new EtcdError('TIMED_OUT', `${problem} within ${timeoutMs} ms`));
+    const timer = setTimeout(timeOut, timeoutMs);
+    this.#cleanUps.push(() => clearTimeout(timer));
+    return this;
+  }
+
+  /** Aborts the signal. Only the first call has an effect. */
+  end(reason: unknown = 'ended'): void {
+    for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
+    this.#controller.abort(reason);
+  }
+}
+
+/**
+ * Waits for a promise, but at most for a time and until a signal is aborted.
+ *
+ * @param promise - Without one, this is a pause.
+ * @returns The promise's value, or `undefined` if the wait ended before.
+ */
+export function waitAtMost<Value>(
+  limitMs: number,
+  signal?: AbortSignal,
+  promise?: Promise<Value>,
+): Promise<Value | undefined> {
+  let stopListening: () => void;
+  let timer: NodeJS.Timeout;
+  return new Promise<Value | undefined>((resolve, reject) => {
+    const giveUp = () => resolve(undefined);
+    stopListening = onAbort(signal, giveUp);
+    timer = setTimeout(giveUp, Math.min(Math.max(limitMs, 0), timerDelayMsMax));
+    promise?.then(resolve, reject);
+    if (signal?.aborted) giveUp();
+  }).finally(() => {
+    stopListening();
+    clearTimeout(timer);
+  });
+}
+
+/** Returns the pause before a retry in milliseconds: exponential up to half a second, with jitter. */
+export function backoffMs(failures: number): number {
+  return Math.min(10 * 2 ** failures, 500) * (0.5 + Math.random() / 2);
+}
+
+/**
+ * Returns an iterable that runs a generator for each iteration. The iteration ends without an error when one of the
+ * signals is aborted or `return` is called. A plain generator would ignore `return` while it waits.
+ */
+export function cancellable<Value>(
+  signals: readonly (AbortSignal | undefined)[],
+  generate: (signal: AbortSignal) => AsyncIterable<Value>,
+): AsyncIterable<Value> {
+  async function* run(scope: Scope): AsyncGenerator<Value, undefined> {
+    try {
+      for await (const value of generate(scope.signal)) {
+        if (scope.signal.aborted) return;
+        yield value;
+      }
+    } catch (error) {
+      if (!scope.signal.aborted) throw error;
+    } finally {
+      scope.end();
+    }
+  }
+  return {
+    [Symbol.asyncIterator]() {
+      const scope = new Scope(...signals);
+      const values = run(scope);
+      return {
+        next: () => values.next(),
+        return() {
+          scope.end();
+          return values.return(undefined);
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,137 @@
+/** The client: the one object from which keys, locks, elections and the registry are reached. */
+import { invariant, parseObject } from '@synod/core/internal';
+import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
+import { Connection } from './connection/connection.js';
+import { type ClientOptions, type ConnectOptions, openChannels } from './connection/settings.js';
+import { parseFormat, type Schema } from './keys/formats.js';
+import { type Keys, PrefixKeys } from './keys/keys.js';
+import { Prefix } from './keys/ranges.js';
+import { type Transaction, type TransactionResult, transact } from './keys/transaction.js';
+import { type Leader, type LeadOptions, lead, observeLeader } from './recipes/election.js';
+import { acquire, type Lock, type LockOptions, lockOf, parseClaim } from './recipes/lock.js';
+import {
+  type DiscoveredInstance,
+  discover,
+  type Instance,
+  type RegisterOptions,
+  type Registration,
+  register,
+} from './recipes/registry.js';
+import { openLease, type Session, type SessionOptions } from './recipes/session.js';
+import type { Channel } from './wire/channel.js';
+
+/**
+ * A client of etcd or of a store with the same API. One is enough for a process. Operations reject with an `EtcdError`,
+ * or with an `InvalidArgumentError` if an argument is wrong.
+ */
+export interface Client extends AsyncDisposable {
+  /** Returns the keys that begin with a prefix, with strings as values. */
+  keys(prefix: string, format: 'text'): Keys<string>;
+  /** Returns the keys that begin with a prefix, with bytes as values. */
+  keys(prefix: string, format: 'bytes'): Keys<Uint8Array>;
+  /** Returns the keys that begin with a prefix, with JSON values that a schema validates on every read and write. */
+  keys<Value, Input = Value>(prefix: string, schema: Schema<Value, Input>): Keys<Value, Input>;
+  /**
+   * Returns the keys that begin with a prefix, with JSON values. Their type is not checked.
+   *
+   * @param prefix - Such as `flags/`. The empty prefix stands for all keys.
+   */
+  keys<Value = unknown>(prefix: string, format?: 'json'): Keys<Value>;
+  /**
+   * Applies several writes at once if all conditions hold. A false condition is not an error: check `succeeded`.
+   *
+   * @example
+   * ```ts
+   * const pears = await stock.get('pears');
+   * const { succeeded } = await client.txn({
+   *   when: [lock.guard, stock.unchanged('pears', pears)],
+   *   write: [stock.putting('pears', { left: 9 }), orders.deleting('17')],
+   * });
+   * ```
+   */
+  txn(transaction: Transaction, options?: CallOptions): Promise<TransactionResult>;
+  /** Starts a session. Keys that are written with it disappear when it is closed or this process dies. */
+  session(options?: SessionOptions): Promise<Session>;
+  /**
+   * Waits for a lock. Waiters get it in the order of their arrival. It is not reentrant: a second call waits, even in the
+   * same process. It excludes `etcdctl lock` with the same name, and as there, `jobs` also waits for `jobs/7`.
+   *
+   * @throws EtcdError `TIMED_OUT` or `ABORTED`, and `SESSION_LOST` if the place in the queue was lost.
+   */
+  lock(name: string, options?: LockOptions): Promise<Lock>;
+  /** Like {@link lock}, but returns `undefined` instead of waiting if the lock is taken. */
+  tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>;
+  /**
+   * Waits until this process is the leader, and runs `work`. If the leadership is lost, aborts the work's signal, waits
+   * for the work to end, and campaigns again. What the work throws after its signal was aborted is ignored.
+   *
+   * @param work - Must stop when its signal is aborted. The leadership lasts only until the promise that it returns settles.
+   * @returns Resolves when the work has ended by itself, `options.signal` is aborted or the client is closed. Rejects if
+   * the work fails while this process leads. In each case it has resigned.
+   */
+  lead(name: string, work: (lock: Lock) => unknown, options?: LeadOptions): Promise<void>;
+  /** Yields the leader of an election, or `undefined` if there is none: first the current one, then after each change. */
+  leader(name: string, options?: StreamOptions): AsyncIterable<Leader | undefined>;
+  /**
+   * Lists an instance of a service while this process lives and `isReady` returns true. After an outage, it is listed
+   * again. Resolves when the instance is listed, or has been found not ready.
+   */
+  register(service: string, instance: Instance, options?: RegisterOptions): Promise<Registration>;
+  /**
+   * Yields all instances of a service: first the current ones, then after each change. While the store is unreachable,
+   * it waits. Pass it to `balancedFetch` of `@synod/balancer/fetch` to spread requests over the instances.
+   */
+  discover(service: string, options?: StreamOptions): AsyncIterable<readonly DiscoveredInstance[]>;
+  /**
+   * Ends all watches and mirrors, releases all locks, sessions and registrations, and disconnects. It waits at most three
+   * seconds for the store and for the work of leaders; what is not released by then expires. `await using` calls it.
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * Returns a client for a cluster. It connects at the first operation, and uses one server until that fails.
+ *
+ * @param endpoints - Client URLs of the servers, in the order in which they are tried. A string may contain several,
+ * separated by commas. `host:port` means HTTP, or HTTPS if `tls` is given.
+ * @param options - Certificates, user and default time limit.
+ * @throws InvalidArgumentError when an endpoint or an option is not valid.
+ * @example
+ * ```ts
+ * await using client = connect(['http://10.0.0.1:2379', 'http://10.0.0.2:2379']);
+ * await client.keys('flags/').put('dark', true);
+ * ```
+ */
+export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
+  return createClient(openChannels(endpoints, parseObject(options, 'options').tls), options);
+}
+
+/** Returns a client that reaches the store through channels: at least one, in the order in which they are tried. */
+export function createClient(channels: readonly Channel[], options: ClientOptions = {}): Client {
+  const connection = new Connection(channels, options);
+  const keys = (prefix: string, format?: Parameters<typeof parseFormat>[0]) =>
+    new PrefixKeys(connection, new Prefix(prefix), parseFormat(format));
+  const close = () => connection.close();
+  return {
+    // The overloads only name the type that the format produces.
+    keys: keys as Client['keys'],
+    txn: (transaction, given = {}) => transact(connection, transaction, given),
+    session: async (given = {}) =>
+      await openLease(connection, 'the session', parseOptions(given, ['signal', 'timeoutMs', 'ttlMs'])),
+    async lock(name, given = {}) {
+      const ticket = await acquire(connection, parseClaim('lock', name, given), given, true);
+      invariant(ticket !== undefined, 'a wait for a lock must end with the lock or an error');
+      return lockOf(ticket);
+    },
+    async tryLock(name, given = {}) {
+      const ticket = await acquire(connection, parseClaim('lock', name, given), given, false);
+      return ticket && lockOf(ticket);
+    },
+    lead: (name, work, given = {}) => lead(connection, name, work, given),
+    leader: (name, given = {}) => observeLeader(connection, name, given),
+    register: (service, instance, given = {}) => register(connection, service, instance, given),
+    discover: (service, given = {}) => discover(connection, service, given),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

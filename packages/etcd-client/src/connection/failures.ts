@@ -1,0 +1,46 @@
+/** What a failed attempt means: whether it may have had an effect, and whether to try again. The texts are etcd's. */
+import type { EtcdErrorCode } from '../errors.js';
+import { type RpcError, status } from '../wire/rpc.js';
+
+/** The meaning of a failed attempt. */
+export interface Verdict {
+  /** `failOver`: another server, or this one later, may succeed. `logIn`: the token is missing or no longer valid. */
+  readonly remedy: 'failOver' | 'logIn' | 'none';
+  /** Whether the server has certainly not applied the request. */
+  readonly isDefinite: boolean;
+  readonly code: EtcdErrorCode;
+}
+
+/** Temporary refusals that a server makes before it proposes a request. */
+const notProposed =
+  /^(etcdserver: (no leader|too many requests|not capable|rpc not supported for learner)|raft proposal dropped)$/;
+const staleToken = /invalid auth token|user name is empty|revision (of auth store|in header) is old/;
+const refusals: readonly number[] = [
+  status.invalidArgument,
+  status.notFound,
+  status.permissionDenied,
+  status.failedPrecondition,
+  status.outOfRange,
+  status.unimplemented,
+  status.unauthenticated,
+];
+
+/** Classifies the error of an attempt. Whatever is not known to be a refusal may have been applied. */
+export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
+  if (isUnsent || notProposed.test(message))
+    return { remedy: 'failOver', isDefinite: true, code: 'UNAVAILABLE' };
+  if (staleToken.test(message)) return { remedy: 'logIn', isDefinite: true, code: 'UNAUTHENTICATED' };
+  if (refusals.includes(code) || /permission denied|message larger than max/.test(message))
+    return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
+  // etcd can apply the write that fills its database, and still report this error.
+  if (message.endsWith('database space exceeded'))
+    return { remedy: 'none', isDefinite: false, code: 'REFUSED' };
+  return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE' };
+}
+
+function codeOfRefusal(code: number, message: string): EtcdErrorCode {
+  if (code === status.permissionDenied || message.includes('permission denied')) return 'PERMISSION_DENIED';
+  if (code === status.unauthenticated || message.includes('authentication failed')) return 'UNAUTHENTICATED';
+  if (message.endsWith('has been compacted')) return 'COMPACTED';
+  return message.endsWith('lease not found') ? 'SESSION_LOST' : 'REFUSED';
+}

@@ -1,0 +1,254 @@
+/** gRPC calls to one server over `node:http2`, and the detection of a server that no longer answers. */
+import * as http2 from 'node:http2';
+import { unescape as decodePercent } from 'node:querystring';
+import type { ConnectionOptions } from 'node:tls';
+import { describeThrown } from '@synod/core/internal';
+import { ByteQueue } from '../wire/byte-queue.js';
+import type { Channel, ChannelRequest, Exchange, Receiver } from '../wire/channel.js';
+import { prefixBytes } from '../wire/protobuf.js';
+import { RpcError, status } from '../wire/rpc.js';
+
+/** Silence is counted in ticks of a timer, so that a blocked event loop of this process does not count against a server. */
+const tickMs = 500;
+const ticksUntil = {
+  /** Calls stop waiting for a new connection, so that they can try another server. */
+  impatient: 2,
+  probe: 4,
+  dead: 10,
+};
+/** Bytes that a server may send to a stream whose reader has paused. */
+const streamWindowBytes = 1 << 20;
+/** Stream ids are odd numbers of 31 bits, so a connection must be replaced before they run out. */
+const streamsPerLinkMax = 1e9;
+
+/** A channel that connects when it is first used, and again after a failure. */
+export class Http2Channel implements Channel {
+  readonly name: string;
+  readonly #tls: ConnectionOptions;
+  /** Usually one. There are more while one is shutting down, or has as many streams as the server allows. */
+  readonly #links = new Set<Link>();
+
+  constructor(origin: string, tls: ConnectionOptions) {
+    this.name = origin;
+    this.#tls = tls;
+  }
+
+  start(request: ChannelRequest, receiver: Receiver): Exchange {
+    const call = new Http2Call(request, receiver);
+    this.#place(call);
+    return call;
+  }
+
+  close(): void {
+    for (const link of this.#links) link.destroy('the client is closed');
+  }
+
+  readonly #place = (call: Http2Call): void => {
+    for (const link of this.#links) if (link.tryAdd(call)) return;
+    const link: Link = new Link(this.name, this.#tls, this.#place, () => this.#links.delete(link));
+    this.#links.add(link);
+    link.tryAdd(call);
+  };
+}
+
+/** One HTTP/2 connection. It keeps the process alive only while it has calls. */
+class Link {
+  readonly #session: http2.ClientHttp2Session;
+  readonly #calls = new Set<Http2Call>();
+  readonly #timer = setInterval(() => this.#tick(), tickMs);
+  readonly #onDestroyed: () => void;
+  /** The server's limit of concurrent streams. Nothing is sent before it is known, which shows that the server is there. */
+  #streamsMax: number | undefined;
+  #streams = 0;
+  #bytesRead = 0;
+  #silentTicks = 0;
+
+  constructor(
+    origin: string,
+    tls: ConnectionOptions,
+    place: (call: Http2Call) => void,
+    onDestroyed: () => void,
+  ) {
+    this.#onDestroyed = onDestroyed;
+    // The default of maxSessionMemory, 10 MB, would reset streams when a few large values are in flight.
+    const settings = { initialWindowSize: streamWindowBytes, enablePush: false };
+    const session = http2.connect(origin, { settings, maxSessionMemory: 4096, ...tls });
+    this.#session = session;
+    session.unref();
+    session.once('remoteSettings', ({ maxConcurrentStreams = Number.POSITIVE_INFINITY }) => {
+      if (session.destroyed) return;
+      // One stream is left for the probe.
+      this.#streamsMax = Math.max(1, maxConcurrentStreams - 1);
+      session.setLocalWindowSize(16 * streamWindowBytes);
+      const waiting = [...this.#calls];
+      this.#calls.clear();
+      for (const call of waiting) place(call);
+    });
+    // A server that shuts down waits for its streams, and a watch would never end.
+    session.on('goaway', () => {
+      for (const call of this.#calls) if (call.isWatch) call.fail('the server is shutting down');
+    });
+    session.on('error', (error) => this.destroy(describeError(error)));
+    session.on('close', () => this.destroy('the connection was closed'));
+  }
+
+  /** Takes a call, unless the connection is closing or full. */
+  tryAdd(call: Http2Call): boolean {
+    const session = this.#session;
+    if (this.#streams >= streamsPerLinkMax) session.close();
+    if (session.closed || session.destroyed) return false;
+    if (this.#streamsMax !== undefined && this.#calls.size >= this.#streamsMax) return false;
+    if (this.#calls.add(call).size === 1) this.#timer.ref();
+    call.onEnded = this.#remove;
+    if (this.#streamsMax === undefined) return true;
+    this.#streams++;
+    call.send(session);
+    return true;
+  }
+
+  destroy(problem: string): void {
+    clearInterval(this.#timer);
+    this.#onDestroyed();
+    this.#session.destroy();
+    for (const call of this.#calls) call.fail(problem);
+  }
+
+  readonly #remove = (call: Http2Call): void => {
+    this.#calls.delete(call);
+    if (this.#calls.size === 0) this.#timer.unref();
+  };
+
+  #tick(): void {
+    const isConnected = this.#streamsMax !== undefined;
+    const bytesRead = this.#session.socket?.bytesRead ?? 0;
+    const isSilent = !isConnected || (this.#calls.size > 0 && bytesRead === this.#bytesRead);
+    this.#bytesRead = bytesRead;
+    this.#silentTicks = isSilent ? this.#silentTicks + 1 : 0;
+    if (this.#silentTicks >= ticksUntil.dead) this.destroy(`no answer for ${ticksUntil.dead * tickMs} ms`);
+    else if (isConnected && this.#silentTicks === ticksUntil.probe) this.#probe();
+    else if (!isConnected && this.#silentTicks >= ticksUntil.impatient)
+      for (const call of this.#calls) call.fail('no connection could be established');
+  }
+
+  /** Asks for any answer. An HTTP/2 ping would not do: etcd closes a connection that sends them this often. */
+  #probe(): void {
+    if (this.#session.closed || this.#session.destroyed) return;
+    const stream = this.#session.request(headersOf('/grpc.health.v1.Health/Check', {}));
+    stream.on('error', () => {}).resume();
+    stream.end(Buffer.alloc(prefixBytes));
+  }
+}
+
+/** One call, on a stream of its own. */
+class Http2Call implements Exchange {
+  onEnded: ((call: Http2Call) => void) | undefined;
+  readonly #request: ChannelRequest;
+  readonly #receiver: Receiver;
+  readonly #queue = new ByteQueue();
+  #stream: http2.ClientHttp2Stream | undefined;
+  /** The trailers, or the headers until the trailers arrive. */
+  #headers: http2.IncomingHttpHeaders = {};
+  #hasEnded = false;
+
+  constructor(request: ChannelRequest, receiver: Receiver) {
+    this.#request = request;
+    this.#receiver = receiver;
+  }
+
+  get isUnsent(): boolean {
+    return this.#stream === undefined || this.#stream.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM;
+  }
+
+  get isWatch(): boolean {
+    return this.#request.method.method === 'Watch';
+  }
+
+  send(session: http2.ClientHttp2Session): void {
+    const { method, frame, metadata } = this.#request;
+    const stream = session.request(headersOf(`/${method.service}/${method.method}`, metadata));
+    this.#stream = stream;
+    const finish = () => this.#finish();
+    stream.on('response', (headers) => {
+      this.#headers = headers;
+      if (headers['grpc-status'] === undefined && !headers['content-type']?.startsWith('application/grpc'))
+        this.fail(`the answer has the HTTP status ${headers[':status']} and is not from an etcd server`);
+    });
+    stream.on('trailers', (trailers) => {
+      this.#headers = trailers;
+    });
+    stream.on('data', (chunk: Buffer) => this.#receive(chunk));
+    stream.on('error', (error) => this.fail(describeError(error)));
+    stream.on('end', finish).on('close', finish);
+    // etcd's gRPC proxy ends a watch whose request side is closed.
+    if (this.isWatch) stream.write(frame);
+    else stream.end(frame);
+  }
+
+  resume(): void {
+    this.#stream?.resume();
+  }
+
+  cancel(): void {
+    if (this.#end()) this.#reset();
+  }
+
+  fail(problem: string): void {
+    if (!this.#end()) return;
+    const { isUnsent } = this;
+    this.#reset();
+    this.#receiver.onEnd(new RpcError(status.unavailable, problem), isUnsent);
+  }
+
+  #receive(chunk: Buffer): void {
+    const queue = this.#queue;
+    queue.append(chunk);
+    while (!this.#hasEnded && queue.bytes.length >= prefixBytes) {
+      const length = prefixBytes + queue.bytes.readUInt32BE(1);
+      if (length > queue.bytes.length) break;
+      if (!this.#receiver.onFrame(queue.take(length))) this.#stream?.pause();
+    }
+  }
+
+  #finish(): void {
+    if (this.#hasEnded) return;
+    const { 'grpc-status': code, 'grpc-message': message = '' } = this.#headers;
+    if (code === undefined) this.fail('the connection was closed');
+    else {
+      this.#end();
+      if (this.isWatch) this.#reset();
+      this.#receiver.onEnd(
+        code === '0' ? undefined : new RpcError(Number(code), decodePercent(String(message))),
+      );
+    }
+  }
+
+  /** Returns false if the call had ended before. */
+  #end(): boolean {
+    if (this.#hasEnded) return false;
+    this.#hasEnded = true;
+    this.onEnded?.(this);
+    return true;
+  }
+
+  /** Node frees a stream only when its data has been read. */
+  #reset(): void {
+    this.#stream?.removeAllListeners('data').resume().close(http2.constants.NGHTTP2_CANCEL);
+  }
+}
+
+function headersOf(path: string, metadata: ChannelRequest['metadata']): http2.OutgoingHttpHeaders {
+  return {
+    ':method': 'POST',
+    ':path': path,
+    'content-type': 'application/grpc',
+    te: 'trailers',
+    ...metadata,
+  };
+}
+
+/** A host name with several addresses fails with an `AggregateError` that has no message. */
+function describeError(error: unknown): string {
+  return error instanceof AggregateError
+    ? error.errors.map(describeThrown).join(', ')
+    : describeThrown(error).trim();
+}

@@ -1,0 +1,137 @@
+/** The options of a client, their checks and their defaults. */
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import { InvalidArgumentError } from '@synod/core';
+import {
+  describeThrown,
+  describeValue,
+  parseArray,
+  parseFunction,
+  parseKnown,
+  parseString,
+} from '@synod/core/internal';
+import { parseOptions } from '../cancellation.js';
+import type { Channel } from '../wire/channel.js';
+import { Http2Channel } from './http2-channel.js';
+
+/** Options of a client, however it reaches the store. */
+export interface ClientOptions {
+  /** The user, if the store has authentication enabled. The client logs in again whenever its token has expired. */
+  readonly user?: { readonly name: string; readonly password: string } | undefined;
+  /** A token to send with every call as `authorization: Bearer`, such as that of `synod node --token-file`. */
+  readonly token?: string | undefined;
+  /** Default time limit of an operation in milliseconds, including retries. Default 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Receives the problems that no caller sees, because the client handles them in the background: a store that stays
+   * unreachable, an invalid value in a mirror, a lost leadership. Default: `process.emitWarning`.
+   */
+  readonly onWarning?: ((problem: Error) => void) | undefined;
+}
+
+/** Options of `connect`. */
+export interface ConnectOptions extends ClientOptions {
+  /** Certificates for `https` endpoints. */
+  readonly tls?: TlsOptions | undefined;
+}
+
+/** Certificates in PEM format: the contents of the files, not their names. */
+export interface TlsOptions {
+  /** The authorities that sign the servers' certificates. Default: those that Node trusts. */
+  readonly ca?: string | Buffer | (string | Buffer)[] | undefined;
+  /** The client's certificate, if the servers ask for one. Without `user`, etcd takes its common name as the user. */
+  readonly cert?: string | Buffer | undefined;
+  /** The private key of `cert`. */
+  readonly key?: string | Buffer | undefined;
+  /** The name that the servers' certificates must have. Default: the host of each endpoint. */
+  readonly servername?: string | undefined;
+}
+
+/** The options with their defaults. */
+export interface ClientSettings {
+  readonly user: ClientOptions['user'];
+  readonly token: string | undefined;
+  readonly timeoutMs: number;
+  /** Reports that something in the background has failed. Never throws. */
+  warn(subject: string, cause: unknown): void;
+}
+
+/** Checks the options and fills in the defaults. `tls` is checked by {@link openChannels}. */
+export function resolveSettings(options: ClientOptions): ClientSettings {
+  const {
+    user,
+    token,
+    timeoutMs = 10_000,
+    onWarning = emitWarning,
+  } = parseOptions(options, ['user', 'token', 'timeoutMs', 'onWarning', 'tls']);
+  parseFunction(onWarning, 'onWarning');
+  if (user !== undefined) {
+    // The messages omit the values, which can contain the password.
+    if (typeof user?.name !== 'string' || user.name === '' || typeof user.password !== 'string')
+      throw new InvalidArgumentError(
+        'user is not valid: it must be { name, password } with two strings, and the name must not be empty',
+      );
+  }
+  if (token !== undefined && (typeof token !== 'string' || !/^[ -~]+$/.test(token)))
+    throw new InvalidArgumentError(
+      'token is not valid: it must be a string of printable ASCII characters, without a line break',
+    );
+  let previous = { message: '', atMs: 0 };
+  const warn = (subject: string, cause: unknown) => {
+    const message = `${subject}: ${describeThrown(cause)}`;
+    if (message === previous.message && performance.now() < previous.atMs + 60_000) return;
+    previous = { message, atMs: performance.now() };
+    // An exception of the listener must not stop a renewal or a watch.
+    Promise.resolve(new Error(message, { cause })).then(onWarning).catch(emitWarning);
+  };
+  return { user: user && { name: user.name, password: user.password }, token, timeoutMs, warn };
+}
+
+function emitWarning(problem: unknown): void {
+  process.emitWarning(describeThrown(problem), { type: 'SynodWarning' });
+}
+
+/** Checks endpoints and certificates, and returns a channel for each endpoint. Nothing is connected yet. */
+export function openChannels(endpoints: string | readonly string[], tls?: TlsOptions): Channel[] {
+  const list = typeof endpoints === 'string' ? endpoints.split(',') : parseArray(endpoints, 'endpoints');
+  if (list.length === 0)
+    throw new InvalidArgumentError('endpoints is empty: give at least one, such as "http://127.0.0.1:2379"');
+  const secure = tls === undefined ? {} : parseTls(tls);
+  const origins = new Set(list.map((endpoint) => parseEndpoint(endpoint, tls !== undefined)));
+  return [...origins].map((origin) => new Http2Channel(origin, secure));
+}
+
+function parseEndpoint(endpoint: unknown, hasTls: boolean): string {
+  const text = parseString(endpoint, 'an endpoint').trim();
+  if (text.includes('@'))
+    throw new InvalidArgumentError('an endpoint contains credentials: pass them in the option user');
+  const full = text.includes('://') || !/:\d+$/.test(text) ? text : `${hasTls ? 'https' : 'http'}://${text}`;
+  const url = URL.canParse(full) ? new URL(full) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== `${url.origin}/`)
+    throw new InvalidArgumentError(
+      `an endpoint is ${describeValue(endpoint)}: it must be host:port or a URL without a path, such as "http://127.0.0.1:2379"`,
+    );
+  if (hasTls && url.protocol === 'http:')
+    throw new InvalidArgumentError(
+      `tls is given, but the endpoint ${url.origin} is not encrypted: use https://`,
+    );
+  return url.origin;
+}
+
+function parseTls(tls: TlsOptions): ConnectionOptions {
+  const { ca, cert, key, servername } = parseKnown(tls, 'tls', ['ca', 'cert', 'key', 'servername']);
+  for (const [name, pem] of Object.entries({ ca, cert, key }))
+    if (pem !== undefined && !String(pem).includes('-----BEGIN'))
+      throw new InvalidArgumentError(
+        `tls.${name} is not in PEM format: pass the content of the file, not its name`,
+      );
+  if ((cert === undefined) !== (key === undefined))
+    throw new InvalidArgumentError('tls has only one of cert and key: give both or neither');
+  const name = servername === undefined ? {} : { servername: parseString(servername, 'tls.servername') };
+  try {
+    return { secureContext: createSecureContext({ ca, cert, key }), ...name };
+  } catch (error) {
+    throw new InvalidArgumentError(
+      `tls cannot be used (${describeThrown(error)}): give a certificate with its own, unencrypted key`,
+    );
+  }
+}

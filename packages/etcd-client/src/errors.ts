@@ -1,0 +1,70 @@
+/** The errors of the client. */
+import { type Effect, SynodError } from '@synod/core';
+
+/**
+ * Why an operation failed.
+ *
+ * - `TIMED_OUT`: the time limit has passed. The message names the last problem, such as a refused connection.
+ * - `UNAVAILABLE`: the server or the connection failed after a write was sent.
+ * - `ABORTED`: the caller's signal was aborted. Its reason is the `cause`.
+ * - `CLOSED`: the client or the session was closed, or the lock was released.
+ * - `SESSION_LOST`: a session or a lock has expired, may have expired, or was removed by somebody else.
+ * - `CONDITION_FAILED`: a condition in `when` was false, so nothing was written.
+ * - `COMPACTED`: the store has discarded the history that a watch or a list needs.
+ * - `INVALID_VALUE`: a value is not JSON, or does not match the schema.
+ * - `UNAUTHENTICATED`: the name or the password is wrong or missing.
+ * - `PERMISSION_DENIED`: the user may not access the key.
+ * - `REFUSED`: the server refused the request for another reason, such as its size or a full database.
+ */
+export type EtcdErrorCode =
+  | 'TIMED_OUT'
+  | 'UNAVAILABLE'
+  | 'ABORTED'
+  | 'CLOSED'
+  | 'SESSION_LOST'
+  | 'CONDITION_FAILED'
+  | 'COMPACTED'
+  | 'INVALID_VALUE'
+  | 'UNAUTHENTICATED'
+  | 'PERMISSION_DENIED'
+  | 'REFUSED';
+
+const transientCodes: readonly EtcdErrorCode[] = ['TIMED_OUT', 'UNAVAILABLE', 'SESSION_LOST'];
+
+/**
+ * A failed operation. If `effect` is `none`, nothing was written. If it is `unknown`, the write may have been applied or
+ * may still be applied: read the key before you repeat it. Invalid arguments throw an `InvalidArgumentError` instead.
+ */
+export class EtcdError extends SynodError {
+  /** Why the operation failed. */
+  declare readonly code: EtcdErrorCode;
+
+  /**
+   * @param code - Why the operation failed.
+   * @param message - What was wrong, and what to do.
+   * @param effect - Whether a write may have been applied.
+   * @param cause - The underlying error.
+   */
+  constructor(code: EtcdErrorCode, message: string, effect: Effect = 'none', cause?: unknown) {
+    const advice = effect === 'unknown' ? '. The write may have been applied: read before repeating it' : '';
+    const retryable = effect === 'none' && transientCodes.includes(code);
+    super({ code, message: message + advice, effect, retryable, cause });
+  }
+}
+
+/** Returns the error for an aborted operation. A reason of this package, such as a lost lock, keeps its code. */
+export function abortError({ reason }: AbortSignal, effect: Effect = 'none'): EtcdError {
+  return reason instanceof EtcdError
+    ? new EtcdError(reason.code, reason.message, effect, reason.cause)
+    : new EtcdError('ABORTED', 'the operation was aborted by its caller', effect, reason);
+}
+
+/** Returns whether a caught value is an {@link EtcdError} with this code. */
+export function hasCode(error: unknown, code: EtcdErrorCode): boolean {
+  return error instanceof EtcdError && error.code === code;
+}
+
+/** Returns whether a caught value is an {@link EtcdError} that may go away without anybody's action. */
+export function isTransient(error: unknown): error is EtcdError {
+  return error instanceof EtcdError && error.retryable;
+}

@@ -1,0 +1,98 @@
+/** How values are converted to the bytes in the store and back. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeThrown, describeValue, parseBytes, parseString } from '@synod/core/internal';
+import { EtcdError } from '../errors.js';
+
+/** A validator of Zod, Valibot, ArkType or another library that implements [Standard Schema](https://standardschema.dev). */
+export interface Schema<Output, Input = Output> {
+  /** The properties of the standard that the client uses. */
+  readonly '~standard': {
+    /** Validates a value. */
+    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
+    /** The types of the schema; not present at run time. */
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+/** The result of a validation: the value, or what is wrong with it. */
+export type SchemaResult<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | {
+      readonly issues: readonly {
+        readonly message: string;
+        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+      }[];
+    };
+
+/** A conversion of values. */
+export interface Format<Value> {
+  /** Returns bytes that share no memory with the value. */
+  encode(value: unknown): Uint8Array;
+  /** Throws if the bytes are not valid. */
+  decode(bytes: Uint8Array): Value | Promise<Value>;
+  /** Whether `decode` can refuse what `encode` returns. */
+  readonly validates?: boolean;
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+const text: Format<string> = {
+  encode: (value) => Buffer.from(parseString(value, 'the value')),
+  decode: (bytes) => utf8.decode(bytes),
+};
+
+const bytes: Format<Uint8Array> = {
+  encode: (value) => Buffer.from(parseBytes(value, 'the value')),
+  decode: (stored) => stored,
+};
+
+/** JSON without validation. */
+export const json: Format<unknown> = {
+  encode(value) {
+    let reason = 'JSON cannot represent it';
+    try {
+      const encoded: string | undefined = JSON.stringify(value);
+      if (encoded !== undefined) return Buffer.from(encoded);
+    } catch (error) {
+      reason = describeThrown(error);
+    }
+    throw new InvalidArgumentError(`the value is ${describeValue(value)}: it must be JSON data (${reason})`);
+  },
+  decode: (stored) => JSON.parse(utf8.decode(stored)),
+};
+
+/** Returns the format for the second argument of `client.keys`. */
+export function parseFormat(format: Schema<unknown> | 'json' | 'text' | 'bytes' = 'json'): Format<unknown> {
+  if (format === 'json' || format === 'text' || format === 'bytes') return { json, text, bytes }[format];
+  if (typeof format?.['~standard']?.validate !== 'function')
+    throw new InvalidArgumentError(
+      `the format is ${describeValue(format)}: it must be "json", "text", "bytes" or a Standard Schema`,
+    );
+  return {
+    validates: true,
+    encode: json.encode,
+    async decode(stored) {
+      const result = await format['~standard'].validate(json.decode(stored));
+      if (result.issues === undefined) return result.value;
+      const issues = result.issues.map(({ message, path = [] }) => {
+        const names = path.map((part) => String(typeof part === 'object' ? part.key : part));
+        return names.length === 0 ? message : `${names.join('.')}: ${message}`;
+      });
+      throw new Error(issues.join('; '));
+    },
+  };
+}
+
+/** Decodes the value of a key. Rejects with `INVALID_VALUE`. */
+export async function decodeValue<Value>(
+  format: Format<Value>,
+  key: Uint8Array,
+  stored: Uint8Array,
+): Promise<Value> {
+  try {
+    return await format.decode(stored);
+  } catch (error) {
+    const message = `the value of ${describeValue(Buffer.from(key).toString())} is not valid: ${describeThrown(error)}`;
+    throw new EtcdError('INVALID_VALUE', message, 'none', error);
+  }
+}

@@ -1,0 +1,308 @@
+/** The keys under a prefix, with typed values. */
+import { describeValue, parseFunction, parseInteger, parseObject } from '@synod/core/internal';
+import {
+  backoffMs,
+  type CallOptions,
+  cancellable,
+  parseOptions,
+  Scope,
+  type StreamOptions,
+  waitAtMost,
+} from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { abortError, EtcdError } from '../errors.js';
+import { leaseOf, type Session } from '../recipes/session.js';
+import { decodeValue, type Format } from './formats.js';
+import { type Mirror, openMirror } from './mirror.js';
+import { type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
+import { type Condition, type Operation, parseConditions, revisionIs, type Write } from './transaction.js';
+import { type Batch, watchRange } from './watch.js';
+
+/** A key with its value. A revision is a number that the store increases with every write. */
+export interface Entry<Value> {
+  /** The key without the prefix. */
+  readonly key: string;
+  /** The value. */
+  readonly value: Value;
+  /** The revision in which the key was created. */
+  readonly createRevision: number;
+  /** The revision in which the key was last written. */
+  readonly modRevision: number;
+}
+
+/** A change of a key. `invalid` is a write of a value that does not match the format or the schema. */
+export type Change<Value> =
+  | ({ readonly type: 'put' } & Entry<Value>)
+  | { readonly type: 'delete'; readonly key: string }
+  | { readonly type: 'invalid'; readonly key: string; readonly error: EtcdError };
+
+/** All changes that one revision made under a prefix. */
+export interface Changes<Value> {
+  /** The revision. To continue later, watch from this number plus one. */
+  readonly revision: number;
+  /** The changes; at least one. */
+  readonly changes: readonly Change<Value>[];
+}
+
+/** Options of a write. */
+export interface WriteOptions extends CallOptions {
+  /** Conditions, such as `lock.guard`. Unless all hold, nothing is written and the call rejects with `CONDITION_FAILED`. */
+  readonly when?: readonly Condition[] | undefined;
+}
+
+/** Options of a write that stores a value. */
+export interface PutOptions extends WriteOptions {
+  /** The store deletes the key when this session ends. */
+  readonly session?: Session | undefined;
+}
+
+/** Options of {@link Keys.list}. `timeoutMs` applies to each page. */
+export interface ListOptions extends CallOptions {
+  /** The revision to read. Default: the current one. */
+  readonly revision?: number | undefined;
+}
+
+/** Options of {@link Keys.watch}. */
+export interface WatchOptions extends StreamOptions {
+  /**
+   * The first revision to report. Default: the one after the current revision, which the call starts to read. To be sure
+   * to see a write that follows at once, pass `(await keys.revision()) + 1`.
+   */
+  readonly from?: number | undefined;
+}
+
+/**
+ * The keys under a prefix. Keys in arguments and results are relative to the prefix. Reads are linearizable: they see
+ * every write that was acknowledged before.
+ *
+ * @typeParam Value - The type of values that are read.
+ * @typeParam Input - The type of values that are written. It differs only for a schema with defaults or conversions.
+ */
+export interface Keys<Value, Input = Value> {
+  /** Returns a key's entry, or `undefined` if it does not exist. Rejects with `INVALID_VALUE` if its value is invalid. */
+  get(key: string, options?: CallOptions): Promise<Entry<Value> | undefined>;
+  /** Writes a value and returns the revision. Without `session`, the key no longer belongs to any session. */
+  put(key: string, value: Input, options?: PutOptions): Promise<number>;
+  /** Deletes a key, and returns whether it existed. */
+  delete(key: string, options?: WriteOptions): Promise<boolean>;
+  /** Deletes all keys under the prefix, and returns their number. */
+  clear(options?: WriteOptions): Promise<number>;
+  /**
+   * Replaces a value by a function of it, without losing concurrent updates (compare-and-set). The key stays in its
+   * session, unless another one is given.
+   *
+   * @param change - Gets the current value, or `undefined`. It runs again if somebody else wrote the key meanwhile.
+   */
+  update(
+    key: string,
+    change: (old: Value | undefined) => Input | Promise<Input>,
+    options?: PutOptions,
+  ): Promise<Entry<Value>>;
+  /** Yields all entries in the order of their keys. They are read in pages, all from one revision. */
+  list(options?: ListOptions): AsyncIterable<Entry<Value>>;
+  /** Returns the current revision of the store, for {@link list} and {@link watch}. */
+  revision(options?: CallOptions): Promise<number>;
+  /**
+   * Yields every change once and in order, one revision at a time, also across broken connections. It waits for a store
+   * that has become unreachable. Throws `COMPACTED` if the store has discarded changes that were not yet reported.
+   */
+  watch(options?: WatchOptions): AsyncIterable<Changes<Value>>;
+  /** Loads all keys into a local copy that follows the store. The options apply to the loading; `timeoutMs` to each page. */
+  mirror(options?: CallOptions): Promise<Mirror<Value>>;
+  /**
+   * Returns the condition that a key has not been written since it was read.
+   *
+   * @param since - The result of {@link get}. `undefined` means that the key must not exist.
+   */
+  unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition;
+  /** Returns a write of a value, for `client.txn`. */
+  putting(key: string, value: Input, options?: Pick<PutOptions, 'session'>): Write;
+  /** Returns a deletion, for `client.txn`. */
+  deleting(key: string): Write;
+}
+
+const writeOptions = ['signal', 'timeoutMs', 'when'];
+const putOptions = [...writeOptions, 'session'];
+
+/** The implementation of {@link Keys}. */
+export class PrefixKeys<Value> implements Keys<Value, unknown> {
+  readonly #connection: Connection;
+  readonly #prefix: Prefix;
+  readonly #format: Format<Value>;
+
+  constructor(connection: Connection, prefix: Prefix, format: Format<Value>) {
+    this.#connection = connection;
+    this.#prefix = prefix;
+    this.#format = format;
+  }
+
+  async get(key: string, options: CallOptions = {}): Promise<Entry<Value> | undefined> {
+    const policy = { isRepeatable: true, ...parseOptions(options) };
+    const { kvs } = await this.#connection.call('Range', { key: this.#prefix.keyOf(key) }, policy);
+    return kvs[0] && (await this.#entryOf(kvs[0]));
+  }
+
+  async put(key: string, value: unknown, options: PutOptions = {}): Promise<number> {
+    const { session, when } = parseOptions(options, putOptions);
+    const { request, validate } = this.putting(key, value, { session });
+    if (validate !== undefined) await validate();
+    if (when !== undefined) return revisionOf(await this.#writeIf(request, key, options));
+    return revisionOf(await this.#connection.call('Put', { ...request.requestPut }, options));
+  }
+
+  async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
+    const { responses } = await this.#writeIf(
+      this.deleting(key).request,
+      key,
+      parseOptions(options, writeOptions),
+    );
+    return responses[0]?.responseDeleteRange?.deleted === 1;
+  }
+
+  async clear(options: WriteOptions = {}): Promise<number> {
+    const request = { requestDeleteRange: this.#prefix.range };
+    const { responses } = await this.#writeIf(request, '', parseOptions(options, writeOptions));
+    return responses[0]?.responseDeleteRange?.deleted ?? 0;
+  }
+
+  async update(
+    name: string,
+    change: (old: Value | undefined) => unknown,
+    options: PutOptions = {},
+  ): Promise<Entry<Value>> {
+    const {
+      timeoutMs = this.#connection.settings.timeoutMs,
+      when,
+      session,
+    } = parseOptions(options, putOptions);
+    parseFunction(change, 'change');
+    const [key, conditions, lease] = [
+      this.#prefix.keyOf(name),
+      parseConditions(when),
+      session && leaseOf(session),
+    ];
+    const scope = new Scope(options.signal).limit(timeoutMs, `${this.#describe(name)} could not be updated`);
+    const { signal } = scope;
+    try {
+      for (let conflicts = 0; ; conflicts++) {
+        const [old] = (
+          await this.#connection.call('Range', { key }, { isRepeatable: true, signal, timeoutMs })
+        ).kvs;
+        const changing = Promise.resolve(change(old && (await this.#entryOf(old)).value));
+        const changed = await waitAtMost(Number.POSITIVE_INFINITY, signal, changing);
+        if (signal.aborted) throw abortError(signal);
+        const bytes = this.#format.encode(changed);
+        const value = await decodeValue(this.#format, key, bytes);
+        const request = {
+          compare: [revisionIs(key, 'modRevision', old?.modRevision ?? 0).compare, ...conditions],
+          success: [{ requestPut: { key, value: bytes, lease: lease ?? old?.lease ?? 0n } }],
+          failure: conditions.length === 0 ? [] : [{ requestTxn: { compare: conditions } }],
+        };
+        const response = await this.#connection.call('Txn', request, { signal, timeoutMs });
+        const modRevision = revisionOf(response);
+        if (response.succeeded)
+          return { key: name, value, createRevision: old?.createRevision ?? modRevision, modRevision };
+        if (response.responses[0]?.responseTxn?.succeeded === false) throw this.#conditionFailed(name);
+        await waitAtMost(backoffMs(conflicts - 2), signal);
+      }
+    } finally {
+      scope.end();
+    }
+  }
+
+  async *list(options: ListOptions = {}): AsyncGenerator<Entry<Value>> {
+    const { revision, ...policy } = parseOptions(options, ['signal', 'timeoutMs', 'revision']);
+    const at = revision === undefined ? 0 : parseInteger(revision, 'revision', 1);
+    for await (const { kvs } of readPages(this.#connection, this.#prefix.range, at, policy))
+      for (const kv of kvs) yield await this.#entryOf(kv);
+  }
+
+  async revision(options: CallOptions = {}): Promise<number> {
+    return await readRevision(this.#connection, { key: this.#prefix.range.key }, parseOptions(options));
+  }
+
+  watch(options: WatchOptions = {}): AsyncIterable<Changes<Value>> {
+    const { from, signal } = parseOptions(options, ['signal', 'from']);
+    const start =
+      from === undefined
+        ? this.revision({ signal }).then((now) => now + 1)
+        : Promise.resolve(parseInteger(from, 'from', 1));
+    // The iteration reports the error, if there is an iteration.
+    start.catch(() => {});
+    return cancellable([signal, this.#connection.closing], (ended) => this.#watch(start, ended));
+  }
+
+  async mirror(options: CallOptions = {}): Promise<Mirror<Value>> {
+    const convert = ({ key, value }: Stored) => decodeValue(this.#format, key, value);
+    return await openMirror(this.#connection, this.#prefix, convert, parseOptions(options));
+  }
+
+  unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition {
+    const revision =
+      since === undefined ? 0 : parseInteger(parseObject(since, 'since').modRevision, 'since.modRevision', 1);
+    return revisionIs(this.#prefix.keyOf(key), 'modRevision', revision);
+  }
+
+  putting(name: string, input: unknown, options: PutOptions = {}): Operation {
+    const { session } = parseOptions(options, ['session']);
+    const [key, value] = [this.#prefix.keyOf(name), this.#format.encode(input)];
+    // The stored form is validated, so that nothing is written that could not be read.
+    const validate = this.#format.validates ? () => decodeValue(this.#format, key, value) : undefined;
+    const lease = session === undefined ? 0n : leaseOf(session);
+    return { kind: 'write', request: { requestPut: { key, value, lease } }, validate };
+  }
+
+  deleting(key: string): Operation {
+    return { kind: 'write', request: { requestDeleteRange: { key: this.#prefix.keyOf(key) } } };
+  }
+
+  async #writeIf(request: Operation['request'], key: string, options: WriteOptions) {
+    const response = await this.#connection.call(
+      'Txn',
+      { compare: parseConditions(options.when), success: [request] },
+      options,
+    );
+    if (!response.succeeded) throw this.#conditionFailed(key);
+    return response;
+  }
+
+  async *#watch(start: Promise<number>, signal: AbortSignal): AsyncGenerator<Changes<Value>> {
+    const from = await waitAtMost(Number.POSITIVE_INFINITY, signal, start);
+    if (from === undefined) return;
+    for await (const { revision, events } of watchRange(this.#connection, {
+      range: this.#prefix.range,
+      from,
+      signal,
+    })) {
+      const changes: Change<Value>[] = [];
+      for (const event of events) changes.push(await this.#changeOf(event));
+      yield { revision, changes };
+    }
+  }
+
+  async #changeOf({ isDelete, kv }: Batch['events'][number]): Promise<Change<Value>> {
+    const key = this.#prefix.nameOf(kv.key);
+    if (isDelete) return { type: 'delete', key };
+    return await this.#entryOf(kv).then(
+      (entry) => ({ type: 'put', ...entry }),
+      (error: EtcdError) => ({ type: 'invalid', key, error }),
+    );
+  }
+
+  async #entryOf({ key, value: bytes, createRevision, modRevision }: Stored): Promise<Entry<Value>> {
+    const value = await decodeValue(this.#format, key, bytes);
+    return { key: this.#prefix.nameOf(key), value, createRevision, modRevision };
+  }
+
+  #conditionFailed(key: string): EtcdError {
+    const reason = 'a lock is no longer held, or a key has changed';
+    return new EtcdError(
+      'CONDITION_FAILED',
+      `${this.#describe(key)} was not written, because a condition is false: ${reason}`,
+    );
+  }
+
+  #describe(key: string): string {
+    return describeValue(this.#prefix.text + key);
+  }
+}

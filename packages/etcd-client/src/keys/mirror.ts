@@ -1,0 +1,197 @@
+/** A local copy of the keys under a prefix, kept current by a watch. */
+import { deferred, describeValue, onAbort } from '@synod/core/internal';
+import { type CallOptions, cancellable, Scope, waitAtMost } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { hasCode, isTransient } from '../errors.js';
+import { type Prefix, readPages, type Stored } from './ranges.js';
+import { type Batch, watchRange } from './watch.js';
+
+/**
+ * A local copy of the keys under a prefix. It always equals the store at some revision, and never goes back to an earlier
+ * one. Keys with an invalid value are left out and reported to `onWarning`.
+ *
+ * Iterating yields the current state, and then the newest state whenever it has changed, until the mirror is closed. A
+ * slow reader skips intermediate states.
+ */
+export interface Mirror<Value> extends AsyncIterable<ReadonlyMap<string, Value>>, AsyncDisposable {
+  /** The values, by key without the prefix. A map that you have read does not change: read the property again. */
+  readonly current: ReadonlyMap<string, Value>;
+  /** The revision of the store that `current` equals. */
+  readonly revision: number;
+  /** False while the mirror knows that it cannot follow the store. It then keeps its state and reconnects. */
+  readonly isConnected: boolean;
+  /** Stops following the store, and ends all iterations. `await using` calls it. */
+  close(): Promise<void>;
+}
+
+/** Converts a stored key. If it throws, the key is left out with a warning; if it returns `undefined`, without one. */
+type Convert<Value> = (kv: Stored) => Value | undefined | Promise<Value | undefined>;
+
+const retryMs = 1000;
+
+/** Loads a prefix and starts to follow it. The options apply to the loading; `timeoutMs` to each page. */
+export async function openMirror<Value>(
+  connection: Connection,
+  prefix: Prefix,
+  convert: Convert<Value>,
+  options: CallOptions,
+): Promise<Mirror<Value>> {
+  const mirror = new PrefixMirror(connection, prefix, convert);
+  await mirror.start(options);
+  return mirror;
+}
+
+/** Yields the states of a mirror of its own. It waits for a store that is unreachable at the start. */
+export async function* statesOf<Value>(
+  connection: Connection,
+  prefix: Prefix,
+  convert: Convert<Value>,
+  signal: AbortSignal,
+): AsyncGenerator<ReadonlyMap<string, Value>> {
+  const open = () =>
+    openMirror(connection, prefix, convert, { signal }).catch(async (error: unknown) => {
+      if (signal.aborted || !isTransient(error)) throw error;
+      connection.settings.warn(`${describeValue(prefix.text)} cannot be read yet`, error);
+      return await waitAtMost<never>(retryMs, signal);
+    });
+  let mirror = await open();
+  while (mirror === undefined) mirror = await open();
+  const stopListening = onAbort(signal, () => void mirror.close());
+  try {
+    if (!signal.aborted) yield* mirror;
+  } finally {
+    stopListening();
+    await mirror.close();
+  }
+}
+
+class PrefixMirror<Value> implements Mirror<Value> {
+  revision = 0;
+  isConnected = true;
+  readonly #connection: Connection;
+  readonly #prefix: Prefix;
+  readonly #convert: Convert<Value>;
+  readonly #scope: Scope;
+  #values = new Map<string, Value>();
+  /** Whether a caller has the map, so that it must be copied before the next change. */
+  #isShared = false;
+  #changed = deferred();
+
+  constructor(connection: Connection, prefix: Prefix, convert: Convert<Value>) {
+    this.#connection = connection;
+    this.#prefix = prefix;
+    this.#convert = convert;
+    this.#scope = new Scope(connection.closing);
+    onAbort(this.#scope.signal, () => {
+      this.isConnected = false;
+    });
+  }
+
+  get current(): ReadonlyMap<string, Value> {
+    this.#isShared = true;
+    return this.#values;
+  }
+
+  async start(options: CallOptions): Promise<void> {
+    try {
+      await this.#load(options);
+    } catch (error) {
+      this.#scope.end();
+      throw error;
+    }
+    void this.#follow();
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<ReadonlyMap<string, Value>> {
+    return cancellable([this.#scope.signal], (signal) => this.#states(signal))[Symbol.asyncIterator]();
+  }
+
+  async close(): Promise<void> {
+    this.#scope.end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async *#states(signal: AbortSignal): AsyncGenerator<ReadonlyMap<string, Value>> {
+    while (!signal.aborted) {
+      const changed = this.#changed.promise;
+      yield this.current;
+      await waitAtMost(Number.POSITIVE_INFINITY, signal, changed);
+    }
+  }
+
+  /** Replaces the state by that of the store. Starts again if the revision is compacted between two pages. */
+  async #load(options: CallOptions): Promise<void> {
+    const values = new Map<string, Value>();
+    let revision = 0;
+    try {
+      for await (const page of readPages(this.#connection, this.#prefix.range, 0, options)) {
+        revision = page.revision;
+        for (const kv of page.kvs) {
+          const value = await this.#valueOf(kv);
+          if (value !== undefined) values.set(this.#prefix.nameOf(kv.key), value);
+        }
+      }
+    } catch (error) {
+      if (!hasCode(error, 'COMPACTED')) throw error;
+      return await this.#load(options);
+    }
+    this.#publish(values, revision);
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#scope;
+    const { range, text } = this.#prefix;
+    const onConnected = (isConnected: boolean) => {
+      this.isConnected = isConnected && !signal.aborted;
+    };
+    for (let mustLoad = false; !signal.aborted; mustLoad = true) {
+      try {
+        if (mustLoad) await this.#load({ signal });
+        const plan = { range, from: this.revision + 1, signal, onConnected };
+        for await (const batch of watchRange(this.#connection, plan)) await this.#apply(batch);
+      } catch (error) {
+        this.isConnected = false;
+        if (signal.aborted || hasCode(error, 'COMPACTED')) continue;
+        this.#connection.settings.warn(
+          `the mirror of ${describeValue(text)} keeps its state and tries again`,
+          error,
+        );
+        await waitAtMost(retryMs, signal);
+      }
+    }
+  }
+
+  async #apply({ revision, events }: Batch): Promise<void> {
+    // All values are converted first, so that nobody sees a part of a revision.
+    const changes = new Map<string, Value | undefined>();
+    for (const { isDelete, kv } of events)
+      changes.set(this.#prefix.nameOf(kv.key), isDelete ? undefined : await this.#valueOf(kv));
+    if (this.#scope.signal.aborted) return;
+    const values = this.#isShared ? new Map(this.#values) : this.#values;
+    for (const [key, value] of changes) {
+      if (value === undefined) values.delete(key);
+      else values.set(key, value);
+    }
+    this.#publish(values, revision);
+  }
+
+  async #valueOf(kv: Stored): Promise<Value | undefined> {
+    try {
+      return await this.#convert(kv);
+    } catch (error) {
+      this.#connection.settings.warn('a key is ignored', error);
+      return undefined;
+    }
+  }
+
+  #publish(values: Map<string, Value>, revision: number): void {
+    this.#values = values;
+    this.#isShared = false;
+    this.revision = revision;
+    this.#changed.resolve();
+    this.#changed = deferred();
+  }
+}

@@ -1,0 +1,105 @@
+/** Ranges of keys, and reading them in pages. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseString } from '@synod/core/internal';
+import type { CallOptions } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import type { Wire } from '../wire/messages.js';
+import type { Decoded } from '../wire/protobuf.js';
+
+/** One key, or the keys from `key` to before `rangeEnd`. */
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd?: Uint8Array;
+}
+
+/** A key with its value and revisions, as the store returns it. */
+export type Stored = Decoded<Wire<'KeyValue'>>;
+
+const pageKeysMax = 1000;
+
+/** All keys that begin with a text. */
+export class Prefix {
+  readonly text: string;
+  readonly range: KeyRange;
+  readonly #length: number;
+
+  constructor(text: string) {
+    this.text = parseKey(text, 'the prefix');
+    const key = Buffer.from(text);
+    this.#length = key.length;
+    // UTF-8 has no byte 255, so the last byte can be incremented. In etcd, the range from 0 to 0 means all keys.
+    const rangeEnd = key.map((byte, at) => (at === key.length - 1 ? byte + 1 : byte));
+    this.range = text === '' ? { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) } : { key, rangeEnd };
+  }
+
+  /** Returns the prefix `name/`, under which a lock, an election or a service has its keys. */
+  static ofName(name: string, subject: string): Prefix {
+    if (parseKey(name, subject) === '')
+      throw new InvalidArgumentError(`${subject} is empty: give a name such as "jobs"`);
+    return new Prefix(`${name}/`);
+  }
+
+  /** Returns the full key for a key relative to the prefix. */
+  keyOf(key: string): Buffer {
+    const full = this.text + parseKey(key, 'the key');
+    if (full === '')
+      throw new InvalidArgumentError(
+        'the key and the prefix are both empty: a key needs at least one character',
+      );
+    return Buffer.from(full);
+  }
+
+  /** Returns a full key without the prefix. */
+  nameOf(key: Uint8Array): string {
+    return Buffer.from(key.buffer, key.byteOffset, key.length).toString('utf8', this.#length);
+  }
+}
+
+/** UTF-8 would turn all unpaired surrogates into the same character, and so different keys into one. */
+function parseKey(key: unknown, subject: string): string {
+  const text = parseString(key, subject);
+  if (!/\p{Surrogate}/u.test(text)) return text;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(key)}: it must be Unicode text without unpaired surrogates`,
+  );
+}
+
+/** Returns the revision in the header of a response. */
+export function revisionOf({
+  header,
+}: {
+  readonly header: { readonly revision: number } | undefined;
+}): number {
+  return header?.revision ?? 0;
+}
+
+/** Returns the current revision of the store. Rejects unless the user may read the range. */
+export async function readRevision(
+  connection: Connection,
+  range: KeyRange,
+  options: CallOptions,
+): Promise<number> {
+  return revisionOf(
+    await connection.call('Range', { countOnly: true, ...range }, { isRepeatable: true, ...options }),
+  );
+}
+
+/** Reads a range in the order of its keys. All pages come from one revision; 0 stands for the current one. */
+export async function* readPages(
+  connection: Connection,
+  range: KeyRange,
+  atRevision: number,
+  options: CallOptions,
+): AsyncGenerator<{ readonly revision: number; readonly kvs: readonly Stored[] }> {
+  let revision = atRevision;
+  let { key } = range;
+  for (;;) {
+    const request = { ...range, key, revision, limit: pageKeysMax };
+    const page = await connection.call('Range', request, { isRepeatable: true, ...options });
+    revision ||= revisionOf(page);
+    yield { revision, kvs: page.kvs };
+    const last = page.kvs.at(-1);
+    if (!page.more || last === undefined) return;
+    key = Buffer.concat([last.key, Uint8Array.of(0)]);
+  }
+}

@@ -1,0 +1,90 @@
+/** Transactions: conditions, and writes that are applied together if all conditions hold. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseArray, parseKnown } from '@synod/core/internal';
+import { type CallOptions, parseOptions } from '../cancellation.js';
+import type { Connection, Sparse } from '../connection/connection.js';
+import type { Wire } from '../wire/messages.js';
+import { revisionOf } from './ranges.js';
+
+/** A condition of a write. Get one from `keys.unchanged()` or `lock.guard`. */
+export interface Condition {
+  /** Distinguishes it from a {@link Write}. */
+  readonly kind: 'condition';
+}
+
+/** A write in a transaction. Get one from `keys.putting()` or `keys.deleting()`. */
+export interface Write {
+  /** Distinguishes it from a {@link Condition}. */
+  readonly kind: 'write';
+}
+
+/** Writes that are applied together, in one revision, or not at all. */
+export interface Transaction {
+  /** The conditions that must all hold. Default: none. */
+  readonly when?: readonly Condition[] | undefined;
+  /** The writes, each to a different key. By default, etcd allows 128. */
+  readonly write: readonly Write[];
+}
+
+/** The result of a transaction. */
+export interface TransactionResult {
+  /** Whether all conditions held, so that the writes were applied. */
+  readonly succeeded: boolean;
+  /** The revision of the store after the transaction. */
+  readonly revision: number;
+}
+
+type Compare = Sparse<Wire<'Compare'>>;
+
+/** The content of a {@link Condition}. */
+export interface Comparison extends Condition {
+  readonly compare: Compare;
+}
+
+/** The content of a {@link Write}. */
+export interface Operation extends Write {
+  readonly request: Sparse<Wire<'RequestOp'>>;
+  /** Rejects if the value does not match its schema, which may be asynchronous. */
+  readonly validate?: (() => Promise<unknown>) | undefined;
+}
+
+const targets = { createRevision: 1, modRevision: 2 };
+
+/** Returns the condition that a key was created or last changed in a revision. 0 means that it does not exist. */
+export function revisionIs(key: Uint8Array, field: keyof typeof targets, revision: number): Comparison {
+  return { kind: 'condition', compare: { key, target: targets[field], [field]: revision } };
+}
+
+/** Checks the option `when`, and returns its comparisons. */
+export function parseConditions(when: readonly Condition[] = []): Compare[] {
+  return Array.from(parseArray(when, 'when'), (condition) => {
+    if (condition?.kind === 'condition' && 'compare' in condition) return (condition as Comparison).compare;
+    throw new InvalidArgumentError(
+      `when contains ${describeValue(condition)}: use keys.unchanged() or lock.guard`,
+    );
+  });
+}
+
+/** Runs a transaction. */
+export async function transact(
+  connection: Connection,
+  transaction: Transaction,
+  options: CallOptions,
+): Promise<TransactionResult> {
+  const { when, write } = parseKnown(transaction, 'the transaction', ['when', 'write']);
+  const compare = parseConditions(when);
+  const operations = Array.from(parseArray(write, 'write'), (operation) => {
+    if (operation?.kind === 'write' && 'request' in operation) return operation as Operation;
+    throw new InvalidArgumentError(
+      `write contains ${describeValue(operation)}: use keys.putting() or keys.deleting()`,
+    );
+  });
+  const policy = { isRepeatable: operations.length === 0, ...parseOptions(options) };
+  for (const { validate } of operations) await validate?.();
+  const response = await connection.call(
+    'Txn',
+    { compare, success: operations.map(({ request }) => request) },
+    policy,
+  );
+  return { succeeded: response.succeeded, revision: revisionOf(response) };
+}

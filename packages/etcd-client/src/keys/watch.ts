@@ -1,0 +1,127 @@
+/** A watch that continues across broken connections without skipping or repeating an event. */
+import { describeValue } from '@synod/core/internal';
+import { backoffMs, waitAtMost } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { type KeyRange, readRevision, revisionOf, type Stored } from './ranges.js';
+
+/** All events of one revision. */
+export interface Batch {
+  readonly revision: number;
+  readonly events: { readonly isDelete: boolean; readonly kv: Stored }[];
+}
+
+/** What to watch. */
+export interface WatchPlan {
+  readonly range: KeyRange;
+  /** The first revision to report. */
+  readonly from: number;
+  readonly signal: AbortSignal;
+  readonly onlyDeletes?: boolean;
+  /** Called when the watch is established or interrupted. */
+  readonly onConnected?: (isConnected: boolean) => void;
+}
+
+const deleteEvent = 1;
+const noPutFilter = 0;
+
+/**
+ * Yields each revision that changes a range, once and in order. It ends only by throwing: when the signal is aborted, the
+ * history is compacted, or the user may not read the range.
+ */
+export async function* watchRange(connection: Connection, plan: WatchPlan): AsyncGenerator<Batch> {
+  const { range, signal, onConnected } = plan;
+  const { timeoutMs, warn } = connection.settings;
+  const subject = `the watch of ${describeValue(Buffer.from(range.key).toString())}`;
+  const filters = plan.onlyDeletes ? [noPutFilter] : [];
+  let next = plan.from;
+  let outage: { readonly sinceMs: number; hasWarned: boolean } | undefined;
+  for (let failures = 0; ; failures++) {
+    try {
+      // etcd accepts a watch that starts at the compacted revision, but omits the deletions of that revision (etcd#18089).
+      // Starting one revision earlier turns this loss into an error.
+      const createRequest = { startRevision: Math.max(1, next - 1), progressNotify: true, filters, ...range };
+      for await (const response of connection.stream('Watch', { createRequest }, signal)) {
+        if (response.compactRevision > 0) throw compacted(subject, next, response.compactRevision);
+        if (response.canceled) {
+          // The reasons differ between versions of etcd. A read renews an expired token, or fails with a precise error.
+          await readRevision(connection, range, { signal });
+          throw new EtcdError('UNAVAILABLE', `the server cancelled it: ${response.cancelReason}`);
+        }
+        if (response.created) {
+          [failures, outage] = [0, undefined];
+          onConnected?.(true);
+        } else if (response.events.length === 0) {
+          // Only the header of a progress notification says that all events up to its revision have been sent.
+          next = Math.max(next, revisionOf(response) + 1);
+        }
+        for (const batch of byRevision(response.events)) {
+          if (batch.revision < next) continue;
+          next = batch.revision + 1;
+          yield batch;
+        }
+      }
+    } catch (error) {
+      if (signal.aborted || !isTransient(error)) throw error;
+      outage ??= { sinceMs: performance.now(), hasWarned: false };
+      if (!outage.hasWarned && performance.now() - outage.sinceMs > timeoutMs) {
+        outage.hasWarned = true;
+        warn(`${subject} is interrupted, and continues when the store is back`, error);
+      }
+    }
+    onConnected?.(false);
+    await waitAtMost(backoffMs(failures), signal);
+  }
+}
+
+function compacted(subject: string, next: number, compactRevision: number): EtcdError {
+  const problem = `${subject} needs revision ${next}, but the history is compacted through ${compactRevision}`;
+  return new EtcdError('COMPACTED', `${problem}: list the keys and watch from there, or use mirror()`);
+}
+
+/** A response contains whole revisions, because the watch does not allow fragments. */
+function byRevision(events: readonly { readonly type: number; readonly kv: Stored | undefined }[]): Batch[] {
+  const batches: Batch[] = [];
+  for (const { type, kv } of events) {
+    if (kv === undefined) continue;
+    if (batches.at(-1)?.revision !== kv.modRevision) batches.push({ revision: kv.modRevision, events: [] });
+    batches.at(-1)?.events.push({ isDelete: type === deleteEvent, kv });
+  }
+  return batches;
+}
+
+/**
+ * Resolves when a key that existed at a revision has been deleted, even if it was created again since.
+ *
+ * @throws EtcdError when the signal is aborted, or the user may not read the key.
+ */
+export async function untilDeleted(
+  connection: Connection,
+  key: Uint8Array,
+  revision: number,
+  signal: AbortSignal,
+): Promise<void> {
+  let existedAt = revision;
+  for (let isCompacted = false; ; isCompacted = true) {
+    try {
+      if (isCompacted) {
+        const response = await connection.call(
+          'Range',
+          { key, keysOnly: true },
+          { isRepeatable: true, signal },
+        );
+        if ((response.kvs[0]?.createRevision ?? Number.POSITIVE_INFINITY) > existedAt) return;
+        existedAt = revisionOf(response);
+      }
+      for await (const _ of watchRange(connection, {
+        range: { key },
+        from: existedAt + 1,
+        signal,
+        onlyDeletes: true,
+      }))
+        return;
+    } catch (error) {
+      if (signal.aborted || !(hasCode(error, 'COMPACTED') || isTransient(error))) throw error;
+    }
+  }
+}

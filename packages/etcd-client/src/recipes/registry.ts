@@ -1,0 +1,249 @@
+/**
+ * A service registry, with the keys of etcd's Go package `naming/endpoints`: an instance is the key `SERVICE/ADDRESS` with
+ * the value `{ "Op": 0, "Addr": ADDRESS, "Metadata": { … } }`, on a lease.
+ */
+import { priorityMost, weightLeast, weightMost } from '@synod/balancer';
+import { InvalidArgumentError } from '@synod/core';
+import {
+  describeValue,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseNumber,
+  parseObject,
+  parseString,
+  timerDelayMsMax,
+} from '@synod/core/internal';
+import {
+  type CallOptions,
+  cancellable,
+  parseOptions,
+  Scope,
+  type StreamOptions,
+  waitAtMost,
+} from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { abortError } from '../errors.js';
+import { decodeValue, type Format, json } from '../keys/formats.js';
+import { statesOf } from '../keys/mirror.js';
+import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
+import { untilDeleted } from '../keys/watch.js';
+import { type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
+
+/** One server of a service. */
+export interface Instance {
+  /** Where others reach it: `host:port`, or an HTTP or HTTPS URL. It identifies the instance within its service. */
+  readonly address: string;
+  /** Its share of the requests relative to the others, up to 1,000,000. 0 means no new requests. Default 1. */
+  readonly weight?: number;
+  /** Its tier, from 0 (preferred) to 127. Later tiers get requests when earlier ones fail. Default 0. */
+  readonly priority?: number;
+  /** Any other JSON data, such as a version or a zone. */
+  readonly metadata?: Readonly<Record<string, unknown>>;
+}
+
+/** An instance as `client.discover` reports it. `@synod/balancer` accepts it as a server. */
+export interface DiscoveredInstance extends Instance {
+  /** Unique within the list. It equals `url`. */
+  readonly id: string;
+  /** The address as a URL. `host:port` becomes `http://host:port`. */
+  readonly url: string;
+}
+
+/** Options of `client.register`. `signal` and `timeoutMs` apply to the first registration. */
+export interface RegisterOptions extends SessionOptions {
+  /**
+   * Says whether the instance can take requests. It is listed only while this returns true. An exception, or no answer
+   * within `ttlMs`, counts as false. Default: always ready.
+   */
+  readonly isReady?: (() => boolean | Promise<boolean>) | undefined;
+  /** Pause between two calls of `isReady`, in milliseconds. Default 1,000. */
+  readonly checkIntervalMs?: number | undefined;
+}
+
+/** Keeps an instance in the registry. */
+export interface Registration extends AsyncDisposable {
+  /** Whether the instance is in the registry now, as far as this process knows. */
+  readonly isListed: boolean;
+  /** Removes the instance. Never rejects: if the store is unreachable, the entry expires. `await using` calls it. */
+  close(): Promise<void>;
+}
+
+/** Lists an instance while it is ready. See `Client.register`. */
+export async function register(
+  connection: Connection,
+  service: string,
+  instance: Instance,
+  options: RegisterOptions,
+): Promise<Registration> {
+  const registration = new Listing(connection, service, instance, options);
+  await registration.start(options);
+  return registration;
+}
+
+/** Each period in which the instance is listed has its own lease, so a delayed write cannot list it again afterwards. */
+class Listing implements Registration {
+  readonly #connection: Connection;
+  readonly #subject: string;
+  readonly #entry: { readonly key: Uint8Array; readonly value: Uint8Array };
+  readonly #isReady: () => unknown;
+  readonly #ttlMs: number;
+  readonly #intervalMs: number;
+  readonly #scope: Scope;
+  #lease: Lease | undefined;
+  #isWritten = false;
+
+  constructor(connection: Connection, service: string, instance: Instance, options: RegisterOptions) {
+    const {
+      isReady = () => true,
+      checkIntervalMs = 1000,
+      ttlMs,
+    } = parseOptions(options, ['signal', 'timeoutMs', 'ttlMs', 'isReady', 'checkIntervalMs']);
+    parseKnown(instance, 'the instance', ['address', 'weight', 'priority', 'metadata']);
+    const { address } = parseInstance(instance);
+    this.#entry = {
+      key: Prefix.ofName(service, 'the name of the service').keyOf(address),
+      value: endpointFormat.encode(instance),
+    };
+    this.#connection = connection;
+    this.#subject = `the registration of ${address} for ${describeValue(service)}`;
+    this.#isReady = parseFunction(isReady, 'isReady');
+    this.#ttlMs = parseTtl(ttlMs);
+    this.#intervalMs = parseNumber(checkIntervalMs, 'checkIntervalMs', 1, timerDelayMsMax);
+    this.#scope = new Scope(connection.closing);
+  }
+
+  get isListed(): boolean {
+    return this.#isWritten && this.#lease?.isAlive === true;
+  }
+
+  async start({ signal, timeoutMs }: CallOptions): Promise<void> {
+    const scope = new Scope(signal, this.#scope.signal).limit(timeoutMs, `${this.#subject} did not complete`);
+    try {
+      await this.#reconcile({ signal: scope.signal, timeoutMs });
+    } catch (error) {
+      void this.close();
+      throw error;
+    } finally {
+      scope.end();
+    }
+    void this.#maintain();
+  }
+
+  async close(): Promise<void> {
+    this.#scope.end();
+    await this.#lease?.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #maintain(): Promise<void> {
+    const { signal } = this.#scope;
+    while (!signal.aborted) {
+      await waitAtMost(this.#intervalMs, this.isListed ? this.#lease?.signal : signal);
+      await this.#reconcile({ signal }).catch((error: unknown) => {
+        if (!signal.aborted) this.#connection.settings.warn(`${this.#subject} is tried again`, error);
+      });
+    }
+  }
+
+  /** Adds or removes the entry, so that it agrees with the readiness. */
+  async #reconcile(options: CallOptions & { readonly signal: AbortSignal }): Promise<void> {
+    const { signal } = options;
+    const isReady = !signal.aborted && (await this.#checkReadiness(signal));
+    if (signal.aborted) throw abortError(signal);
+    if (isReady && this.isListed) return;
+    this.#isWritten = false;
+    void this.#lease?.close();
+    if (!isReady) return;
+    const lease = await openLease(this.#connection, this.#subject, { ttlMs: this.#ttlMs, ...options });
+    this.#lease = lease;
+    try {
+      const response = await this.#connection.call(
+        'Put',
+        { lease: lease.id, ...this.#entry },
+        { isRepeatable: true, ...options },
+      );
+      this.#isWritten = true;
+      const lose = (reason: unknown = 'its key was deleted') => lease.lose(reason);
+      untilDeleted(this.#connection, this.#entry.key, revisionOf(response), lease.signal).then(lose, lose);
+    } catch (error) {
+      void lease.close();
+      throw error;
+    }
+  }
+
+  async #checkReadiness(signal: AbortSignal): Promise<boolean> {
+    try {
+      return Boolean(await waitAtMost(this.#ttlMs, signal, Promise.resolve(this.#isReady())));
+    } catch (error) {
+      this.#connection.settings.warn(`isReady has failed for ${this.#subject}`, error);
+      return false;
+    }
+  }
+}
+
+/** Yields the instances of a service whenever they change. See `Client.discover`. */
+export function discover(
+  connection: Connection,
+  service: string,
+  options: StreamOptions,
+): AsyncIterable<readonly DiscoveredInstance[]> {
+  const prefix = Prefix.ofName(service, 'the name of the service');
+  const convert = async ({ key, value }: Stored) => {
+    const instance = await decodeValue(endpointFormat, key, value);
+    const name = prefix.nameOf(key);
+    // An instance of the service `api/admin` is not one of `api`.
+    return name === instance.address || !name.includes('/') ? instance : undefined;
+  };
+  return cancellable(
+    [parseOptions(options, ['signal']).signal, connection.closing],
+    async function* (signal) {
+      for await (const instances of statesOf(connection, prefix, convert, signal)) {
+        // Go programs can list one address under several keys, and a balancer refuses duplicates.
+        const byId = new Map([...instances.values()].map((instance) => [instance.id, instance]));
+        yield [...byId.values()].sort((left, right) => (left.id < right.id ? -1 : 1));
+      }
+    },
+  );
+}
+
+const endpointFormat: Format<DiscoveredInstance> = {
+  encode(instance) {
+    const { address, weight, priority, metadata } = instance as Instance;
+    return json.encode({ Op: 0, Addr: address, Metadata: { ...metadata, weight, priority } });
+  },
+  decode(bytes) {
+    const { Addr: address, Metadata } = parseObject(json.decode(bytes), 'it') as {
+      Addr: string;
+      Metadata?: object;
+    };
+    const { weight, priority, ...metadata }: Partial<Instance> =
+      typeof Metadata === 'object' ? { ...Metadata } : {};
+    return parseInstance({
+      address,
+      ...(weight === undefined ? {} : { weight }),
+      ...(priority === undefined ? {} : { priority }),
+      ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
+    });
+  },
+};
+
+/** Accepts only what a balancer accepts, so that one bad entry cannot block the updates of a whole service. */
+function parseInstance(instance: Instance): DiscoveredInstance {
+  const { address, weight = 0, priority = 0, metadata = {} } = instance;
+  const full = /:\/\/|^(?!.*:\d+$)/.test(parseString(address, 'address')) ? address : `http://${address}`;
+  const url = URL.canParse(full) ? new URL(full) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname)
+    throw new InvalidArgumentError(
+      `address is ${address.includes('@') ? 'a URL with credentials' : describeValue(address)}: it must be host:port, or an HTTP URL with at most a path`,
+    );
+  if (weight !== 0) parseNumber(weight, 'weight', weightLeast, weightMost);
+  parseInteger(priority, 'priority', 0, priorityMost);
+  if ('weight' in parseObject(metadata, 'metadata') || 'priority' in metadata)
+    throw new InvalidArgumentError('metadata contains weight or priority: give them beside the address');
+  const id = url.href.replace(/\/$/, '');
+  return { id, url: id, ...instance };
+}
