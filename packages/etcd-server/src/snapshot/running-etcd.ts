@@ -1,25 +1,12 @@
 /** Copies data from and to a running etcd. */
 
 import * as fs from 'node:fs/promises';
-import * as http2 from 'node:http2';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
-import { unescape as decodePercent } from 'node:querystring';
-import type { SecureContextOptions } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { parseObject } from '@synod/core/internal';
-import {
-  ByteQueue,
-  type Decoded,
-  decode,
-  encodeFrame,
-  messageType,
-  prefixBytes,
-  RpcError,
-  rpcErrorOf,
-  status,
-  type Wire,
-} from '@synod/etcd-client/wire';
+import { EtcdError, type TlsOptions } from '@synod/etcd-client';
+import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
 import type { KeyValue, KvStateMachine } from '@synod/kv';
 import { readEtcdSnapshot } from './etcd-snapshot.js';
 
@@ -45,9 +32,9 @@ export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachi
   }
 }
 
-async function* download(etcd: EtcdConnection): AsyncGenerator<Uint8Array> {
+async function* download(etcd: Connection): AsyncGenerator<Uint8Array> {
   // A snapshot contains only what this member has applied. A linearizable read waits for it to catch up.
-  await etcd.call('Range', { key: allKeys.key, countOnly: true });
+  await etcd.call('Range', { key: allKeys.key, countOnly: true }, once);
   for await (const { blob } of etcd.stream('Snapshot', {})) yield blob;
 }
 
@@ -63,7 +50,7 @@ export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Pro
   parseObject(machine, 'machine');
   parseObject(endpoint, 'endpoint');
   return withEtcd(endpoint, async (etcd) => {
-    const { count } = await etcd.call('Range', { ...allKeys, countOnly: true });
+    const { count } = await etcd.call('Range', { ...allKeys, countOnly: true }, once);
     if (count > 0)
       throw new InvalidArgumentError(
         `${endpoint.url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
@@ -91,13 +78,13 @@ function* batchesWithoutLease(machine: KvStateMachine): Generator<KeyValue[]> {
 }
 
 /** Locks and elections rank their keys by create revision, so each key gets its own revision, in the original order. */
-async function copyLeases(machine: KvStateMachine, etcd: EtcdConnection): Promise<void> {
+async function copyLeases(machine: KvStateMachine, etcd: Connection): Promise<void> {
   const ungranted = new Set(machine.leaseIds());
   const keys = [...ungranted].flatMap((id) => machine.leaseKeys(id)).flatMap((key) => machine.get(key) ?? []);
   // The lease may already exist, left over from an earlier copy that failed.
   const grant = (ID: bigint) =>
     etcd
-      .call('LeaseGrant', { ID, TTL: machine.leaseTtl(ID) ?? 0 })
+      .call('LeaseGrant', { ID, TTL: machine.leaseTtl(ID) ?? 0 }, once)
       .catch(ignoring(status.failedPrecondition));
   for (const kv of keys.sort((left, right) => left.createRevision - right.createRevision)) {
     if (ungranted.delete(kv.lease)) await grant(kv.lease);
@@ -107,16 +94,15 @@ async function copyLeases(machine: KvStateMachine, etcd: EtcdConnection): Promis
   for (const id of ungranted) await grant(id);
 }
 
-function put(etcd: EtcdConnection, kvs: readonly KeyValue[]): Promise<unknown> {
-  const success = kvs.map(({ key, value, lease }) => ({
-    requestPut: { key, value, lease, prevKv: false, ignoreValue: false, ignoreLease: false },
-  }));
-  return etcd.call('Txn', { success });
+function put(etcd: Connection, kvs: readonly KeyValue[]): Promise<unknown> {
+  const success = kvs.map(({ key, value, lease }) => ({ requestPut: { key, value, lease } }));
+  return etcd.call('Txn', { success }, once);
 }
 
 function ignoring(code: number): (error: unknown) => void {
   return (error) => {
-    if (!(error instanceof RpcError) || error.code !== code) throw error;
+    const cause = error instanceof EtcdError ? error.cause : undefined;
+    if (!(cause instanceof RpcError) || cause.code !== code) throw error;
   };
 }
 
@@ -125,112 +111,35 @@ export interface EtcdEndpoint {
   /** Client URL of one member, with `http:` or `https:`. */
   readonly url: string;
   /** Certificate authorities of the server, and the certificate and key of the client. */
-  readonly tls?: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'> | undefined;
+  readonly tls?: TlsOptions | undefined;
   /** A user with the role `root`, if authentication is enabled. */
   readonly user?: { readonly name: string; readonly password: string } | undefined;
 }
 
-const services = {
-  Authenticate: 'Auth',
-  Range: 'KV',
-  Txn: 'KV',
-  LeaseGrant: 'Lease',
-  Snapshot: 'Maintenance',
-};
-type Name = keyof typeof services;
-type Request<Method extends Name> = Partial<Wire<`${Method}Request`>>;
-type Response<Method extends Name> = Decoded<Wire<`${Method}Response`>>;
-
-const stallMs = 60_000;
-const responseBytesMax = 16 * 1024 * 1024;
+/** Each call goes to the one member, and a failure ends the copy. */
+const once = { failsFast: true, timeoutMs: 60_000 };
 
 /**
- * Connects, logs in, runs a function, and disconnects.
+ * Connects, runs a function, and disconnects.
  *
  * @throws SynodError `ETCD_CALL_FAILED` when a call fails.
  */
 async function withEtcd<Result>(
   { url, tls, user }: EtcdEndpoint,
-  use: (etcd: EtcdConnection) => Promise<Result>,
+  use: (etcd: Connection) => Promise<Result>,
 ): Promise<Result> {
-  // Session errors can be ignored here, because each stream reports them too.
-  const session = http2
-    .connect(url, { ...tls, settings: { initialWindowSize: 1 << 20 } })
-    .on('error', () => {});
-  session.once('connect', () => session.destroyed || session.setLocalWindowSize(1 << 20));
-  session.setTimeout(stallMs, () => session.destroy(new Error(`no data received for ${stallMs} ms`)));
+  const etcd = new Connection(openChannels([url], url.startsWith('http:') ? undefined : tls), { user });
   try {
-    const login = user && (await new EtcdConnection(session).call('Authenticate', user));
-    return await use(new EtcdConnection(session, login?.token));
+    return await use(etcd);
   } catch (error) {
-    if (!(error instanceof RpcError)) throw error;
+    if (!(error instanceof EtcdError)) throw error;
     throw new SynodError({
       code: 'ETCD_CALL_FAILED',
-      message: `a call to ${url} failed: ${error.message}`,
+      message: error.message,
       effect: 'unknown',
+      cause: error,
     });
   } finally {
-    session.destroy();
-  }
-}
-
-/** A small gRPC client that uses one endpoint and does not retry. Calls fail with an {@link RpcError}. */
-class EtcdConnection {
-  readonly #session: http2.ClientHttp2Session;
-  readonly #token: string | undefined;
-
-  constructor(session: http2.ClientHttp2Session, token?: string) {
-    this.#session = session;
-    this.#token = token;
-  }
-
-  /** Makes a unary call. */
-  async call<Method extends Name>(method: Method, request: Request<Method>): Promise<Response<Method>> {
-    let result: Response<Method> | undefined;
-    for await (const response of this.stream(method, request)) result = response;
-    if (result === undefined) throw new RpcError(status.internal, 'the response has no message');
-    return result;
-  }
-
-  /** Makes a call with any number of responses. */
-  async *stream<Method extends Name>(
-    method: Method,
-    request: Request<Method>,
-  ): AsyncGenerator<Response<Method>> {
-    const received: http2.IncomingHttpHeaders = {};
-    try {
-      const stream = this.#session.request({
-        ':method': 'POST',
-        ':path': `/etcdserverpb.${services[method]}/${method}`,
-        'content-type': 'application/grpc',
-        te: 'trailers',
-        token: this.#token,
-      });
-      for (const event of ['response', 'trailers'])
-        stream.on(event, (headers) => Object.assign(received, headers));
-      stream.end(encodeFrame(messageType(`${method}Request`), request));
-      for await (const frame of framesOf(stream)) yield decode(`${method}Response`, frame, prefixBytes);
-    } catch (error) {
-      throw rpcErrorOf(error instanceof Error ? (error.cause ?? error) : error, status.unavailable);
-    }
-    const {
-      'grpc-status': code = status.unavailable,
-      'grpc-message': message = 'the response has no gRPC status',
-    } = received;
-    if (code !== '0') throw new RpcError(Number(code), decodePercent(String(message)));
-  }
-}
-
-async function* framesOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const queue = new ByteQueue();
-  for await (const chunk of chunks) {
-    queue.append(chunk);
-    while (queue.bytes.length >= prefixBytes) {
-      const length = prefixBytes + queue.bytes.readUInt32BE(1);
-      if (length > responseBytesMax)
-        throw new RpcError(status.internal, 'the response is not from an etcd server');
-      if (length > queue.bytes.length) break;
-      yield queue.take(length);
-    }
+    await etcd.close();
   }
 }
