@@ -1,0 +1,195 @@
+/** The stores that the client's suite runs on, and the faults that it puts between a client and a store. */
+import { once } from 'node:events';
+import * as net from 'node:net';
+import { type Client, type ClientOptions, connect } from '@synod/etcd-client';
+import {
+  type Channel,
+  type ChannelRequest,
+  Connection,
+  createClient,
+  type Exchange,
+  openChannels,
+  type Receiver,
+} from '@synod/etcd-client/wire';
+import { waitFor } from '@synod/testing/processes';
+import type { TestContext } from 'vitest';
+import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd/etcd-cluster.js';
+
+/** A running cluster of three members. Its authentication tokens expire after two seconds. */
+export interface Target {
+  readonly urls: readonly string[];
+  /** A client that lives as long as the cluster. That of the embedded store uses no socket. */
+  readonly client: Client;
+  /** Stops a member in an orderly way. */
+  stop(member: number): Promise<void>;
+  /** Starts stopped members, and waits until they serve clients. */
+  start(...members: number[]): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Starts processes of etcd, or of `synod etcd` with an engine. */
+export async function startProcesses(kind: ServerKind): Promise<Target> {
+  const cluster = await EtcdCluster.start(kind, { flags: ['--bcrypt-cost=4', '--auth-token-ttl=2'] });
+  const client = connect(cluster.urls, { onWarning: () => {} });
+  const membersAt = (places: number[]) => cluster.members.filter((_, at) => places.includes(at));
+  return {
+    urls: cluster.urls,
+    client,
+    stop: async (at) => void (await cluster.members[at]?.process.stop('SIGTERM')),
+    async start(...places) {
+      for (const member of membersAt(places)) member.process.start();
+      await Promise.all(membersAt(places).map(untilReady));
+    },
+    close: () => client.close().then(() => cluster.stop()),
+  };
+}
+
+/** Starts a call, possibly with a fault. `channel` leads to the store. */
+export type Interceptor = (request: ChannelRequest, receiver: Receiver, channel: Channel) => Exchange;
+
+/** What one test uses. Everything is closed when the test has ended. */
+export class Fixture {
+  readonly target: Target;
+  readonly client: Client;
+  /** For the calls that the client's API does not have. */
+  readonly admin: Connection;
+  /** The warnings of the clients that {@link connect} and {@link intercepted} return. */
+  readonly warnings: string[] = [];
+  readonly #test: TestContext;
+
+  constructor(target: Target, test: TestContext) {
+    this.target = target;
+    this.client = target.client;
+    this.#test = test;
+    this.admin = this.closing(new Connection(openChannels(target.urls)));
+  }
+
+  closing<Resource extends { close(): unknown }>(resource: Resource): Resource {
+    this.#test.onTestFinished(async () => void (await resource.close()));
+    return resource;
+  }
+
+  connect(urls: readonly string[] = this.target.urls, options: ClientOptions = {}): Client {
+    return this.closing(
+      connect(urls, { onWarning: ({ message }) => this.warnings.push(message), ...options }),
+    );
+  }
+
+  /** Returns a client whose calls pass through a function. */
+  intercepted(intercept: Interceptor, options: ClientOptions = {}): Client {
+    const channels = openChannels(this.target.urls).map(
+      (channel): Channel => ({
+        name: channel.name,
+        start: (request, receiver) => intercept(request, receiver, channel),
+        close: () => channel.close(),
+      }),
+    );
+    return this.closing(
+      createClient(channels, { onWarning: ({ message }) => this.warnings.push(message), ...options }),
+    );
+  }
+
+  async proxy(member = 0): Promise<TcpProxy> {
+    return await this.closing(new TcpProxy(this.target.urls[member] ?? '')).listen();
+  }
+
+  /** Returns the keys under a prefix, without it, in the order of their creation. */
+  async keysUnder(prefix: string): Promise<string[]> {
+    const entries = await collect(this.client.keys(prefix, 'bytes').list());
+    return entries.sort((left, right) => left.createRevision - right.createRevision).map(({ key }) => key);
+  }
+
+  /** Waits until a lock has this many contenders, and returns their leases in hexadecimal. */
+  async untilQueued(name: string, length: number): Promise<string[]> {
+    return await waitFor(`${length} keys of ${name}`, async () => {
+      const keys = await this.keysUnder(`${name}/`);
+      return keys.length === length && keys;
+    });
+  }
+
+  async revoke(hexadecimal: string | undefined): Promise<void> {
+    await this.admin.call('LeaseRevoke', { ID: BigInt(`0x${hexadecimal}`) });
+  }
+
+  /** Compacts the history on all members. Default: through the current revision. */
+  async compact(through?: number): Promise<void> {
+    await this.admin.call('Compaction', {
+      revision: through ?? (await this.client.keys('').revision()),
+      physical: true,
+    });
+  }
+}
+
+/** A TCP proxy in front of one member. */
+export class TcpProxy {
+  url = '';
+  connections = 0;
+  /** What is discarded without closing the connection. */
+  drops: 'nothing' | 'replies' | 'everything' = 'nothing';
+  readonly #sockets = new Set<net.Socket>();
+  readonly #server: net.Server;
+
+  constructor(url: string) {
+    const { hostname: host, port } = new URL(url);
+    this.#server = net.createServer({ noDelay: true }, (near) => {
+      this.connections++;
+      const far = net.connect({ host, port: Number(port), noDelay: true });
+      near.on('data', (bytes) => this.drops === 'everything' || far.write(bytes));
+      far.on('data', (bytes) => this.drops !== 'nothing' || near.write(bytes));
+      for (const socket of [near, far]) {
+        this.#sockets.add(socket.on('error', () => {}));
+        socket.on('close', () => this.drops === 'everything' || [near.destroy(), far.destroy()]);
+      }
+    });
+  }
+
+  async listen(): Promise<this> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    this.url = `http://127.0.0.1:${(this.#server.address() as net.AddressInfo).port}`;
+    return this;
+  }
+
+  /** Breaks all connections, and lets new ones work. */
+  reset(): void {
+    this.drops = 'nothing';
+    for (const socket of this.#sockets) socket.destroy();
+    this.#sockets.clear();
+  }
+
+  close(): void {
+    this.#server.close();
+    this.reset();
+  }
+}
+
+/** Returns the first values of an iterable. Default: all. */
+export async function collect<Value>(values: AsyncIterable<Value>, count = Infinity): Promise<Value[]> {
+  const all: Value[] = [];
+  for await (const value of values) if (all.push(value) >= count) break;
+  return all;
+}
+
+/** Returns an array that receives the values of an iterable in the background, until the test ends. */
+export function record<Value>(values: AsyncIterable<Value>, fixture: Fixture): Value[] {
+  const all: Value[] = [];
+  const iterator = values[Symbol.asyncIterator]();
+  const reading = (async () => {
+    for (let next = await iterator.next(); !next.done; next = await iterator.next()) all.push(next.value);
+  })();
+  fixture.closing({ close: () => Promise.all([iterator.return?.(), reading]) });
+  return all;
+}
+
+/** Resolves when a signal is aborted, with its reason. */
+export async function aborted(signal: AbortSignal): Promise<unknown> {
+  if (!signal.aborted) await once(signal, 'abort');
+  return signal.reason;
+}
+
+/** Returns the error of a promise. Unlike `expect().rejects`, it handles a rejection that is only examined later. */
+export function errorOf(promise: Promise<unknown>): Promise<unknown> {
+  return promise.then(
+    () => 'no error',
+    (error: unknown) => error,
+  );
+}
