@@ -382,6 +382,9 @@ importers:
       '@synod/replica':
         specifier: workspace:^
         version: link:../replica
+      '@synod/telemetry':
+        specifier: workspace:^
+        version: link:../telemetry
       '@synod/transport-ws':
         specifier: workspace:^
         version: link:../transport-ws

@@ -47,6 +47,7 @@ export default defineConfig({
           page('Run a task on one node', '/guide/leader-task'),
           page('Back up and restore', '/guide/back-up-a-machine'),
           page('An event stream with consumer offsets', '/guide/event-stream'),
+          page('Embed a store', '/guide/embedded-store'),
           page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),
           page('Run an engine yourself', '/guide/run-an-engine'),

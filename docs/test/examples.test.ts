@@ -44,6 +44,10 @@ it('a restored node has the state of the backup, and its tokens still grow', asy
   );
 });
 
+it('an embedded store shares its keys and locks with a remote client', async () => {
+  expect(await runExample('embedded-store.js')).toBe('true undefined\n');
+});
+
 it('a correct bank violates no rule in twenty runs', async () => {
   const output = await runExample('test-bank.js');
   expect(output).toContain('20 runs: every rule held');

@@ -1,6 +1,6 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
-import { isSynodError } from '@synod/core';
+import { isSynodError, type SynodError } from '@synod/core';
 import { parseString } from '@synod/core/internal';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
@@ -98,8 +98,13 @@ export function etcdError(name: EtcdErrorName): RpcError {
 export function toEtcdError(error: unknown): RpcError {
   if (!isSynodError(error)) return rpcErrorOf(error);
   const name = error.effect === 'unknown' ? 'timeout' : equivalents[error.code];
-  if (name !== undefined) return etcdError(name);
-  if (error.code === 'INVALID_ARGUMENT') return rpcErrorOf(error, status.invalidArgument);
-  if (error.code === 'TOO_MANY_KEYS') return rpcErrorOf(error, status.resourceExhausted);
-  return rpcErrorOf(error, error.retryable ? status.unavailable : status.unknown);
+  return Object.assign(name === undefined ? rpcErrorOf(error, statusOf(error)) : etcdError(name), {
+    cause: error,
+  });
+}
+
+function statusOf({ code, retryable }: SynodError): number {
+  if (code === 'INVALID_ARGUMENT') return status.invalidArgument;
+  if (code === 'TOO_MANY_KEYS') return status.resourceExhausted;
+  return retryable ? status.unavailable : status.unknown;
 }

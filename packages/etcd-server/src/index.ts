@@ -1,11 +1,14 @@
 /**
- * A server for the etcd v3 API over gRPC and JSON.
+ * A store with etcd's v3 API inside a Node.js process: durable with {@link embed}, or in memory with {@link startEtcd}.
  *
  * @packageDocumentation
  */
 
+export type * from '@synod/etcd-client';
+export { connect, EtcdError } from '@synod/etcd-client';
 export { type EtcdServices, type MethodName, RpcError, status } from '@synod/etcd-client/wire';
 export { mayEnableAuth } from './auth/accounts.js';
+export { type EmbeddedStore, type EmbedOptions, embed, type ServeOptions } from './embed.js';
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
 export type { ClusterMembers, EtcdMember, NamedMember } from './members/cluster-members.js';

@@ -1,19 +1,18 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
-import { type AddressInfo, createServer as createListener, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EngineKind, Membership, NodeId } from '@synod/core';
 import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
-import { type ClusterNode, memoryPlatform, openNode, timingDefaults } from '@synod/node';
+import type { Client } from '@synod/etcd-client';
+import { createClient } from '@synod/etcd-client/wire';
+import { memoryPlatform, timingDefaults } from '@synod/node';
 import { ClosedError, NotReadyError } from '@synod/replica';
-import { EtcdServer } from './etcd-server.js';
 import type { NamedMember } from './members/cluster-members.js';
-import { type EtcdSettings, resolveSettings, sizeLimits } from './settings.js';
-import { ClientProtocols } from './wire/client-protocols.js';
+import { ClientPort } from './node/client-port.js';
+import { directChannel } from './node/direct-channel.js';
+import { type OpenStore, openStore } from './node/open-store.js';
+import { type EtcdSettings, resolveSettings } from './settings.js';
 
 /** Options of {@link startEtcd}. */
 export interface StartEtcdOptions {
@@ -29,6 +28,8 @@ export interface StartEtcdOptions {
 
 /** A running cluster. */
 export interface Etcd {
+  /** The client that `embed` and `connect` offer too. It calls the nodes directly, and moves on when one is stopped. */
+  readonly client: Client;
   /** Client URL of the first node, such as `http://127.0.0.1:40123`, for gRPC and JSON. */
   readonly endpoint: string;
   /** Client URLs of all nodes, except those that were removed from the cluster. */
@@ -72,15 +73,14 @@ const leaderTimeoutMs = 10_000;
 
 /**
  * Starts a cluster that speaks etcd's v3 API on loopback ports, and resolves when it accepts writes. It creates no
- * files and no processes. For durable data and TLS, use the command `synod etcd`.
+ * files and no processes. For durable data and TLS, use {@link embed} or the command `synod etcd`.
  *
  * @param options - Number of nodes, engine, port and settings.
  * @throws InvalidArgumentError when an option is wrong, and Node's `EADDRINUSE` error when `port` is in use.
  * @example
  * ```ts
  * await using etcd = await startEtcd({ nodes: 3 });
- * const client = new Etcd3({ hosts: etcd.endpoints });
- * await client.put('colour').value('green');
+ * await etcd.client.keys('settings/').put('colour', 'green'); // or give etcd.endpoints to any other client
  * await (await etcd.leader()).stop();
  * ```
  */
@@ -105,6 +105,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
 }
 
 class Cluster implements Etcd {
+  readonly client: Client;
   readonly nodes: Node[];
   readonly engine: EngineKind;
   readonly settings: EtcdSettings;
@@ -129,6 +130,9 @@ class Cluster implements Etcd {
       peerURLs: [peerUrlOf(at)],
     }));
     this.nodes = this.founders.map(({ id }, at) => this.#createNode(id, at));
+    // Looked up for each call, so that the client reaches added nodes and leaves stopped, removed and cut-off ones.
+    const serving = () => this.#members.find(({ running }) => running?.node.leader !== undefined)?.running;
+    this.client = createClient([directChannel('the cluster', serving)]);
   }
 
   get endpoint(): string {
@@ -136,10 +140,12 @@ class Cluster implements Etcd {
   }
 
   get endpoints(): string[] {
+    return this.#members.map(({ endpoint }) => endpoint);
+  }
+
+  get #members(): Node[] {
     const members = this.newest?.membership.members ?? this.founders;
-    return this.nodes
-      .filter((node) => members.some(({ id }) => id === node.id))
-      .map(({ endpoint }) => endpoint);
+    return this.nodes.filter((node) => members.some(({ id }) => id === node.id));
   }
 
   async open(): Promise<void> {
@@ -172,6 +178,7 @@ class Cluster implements Etcd {
 
   async close(): Promise<void> {
     this.isClosed = true;
+    await this.client.close();
     await Promise.all(this.nodes.map((node) => node.close()));
   }
 
@@ -184,23 +191,13 @@ class Cluster implements Etcd {
   }
 }
 
-interface RunningParts {
-  readonly node: ClusterNode<KvResult>;
-  readonly server: EtcdServer;
-  /** Serves the connections that the node's port accepts. It does not listen itself. */
-  readonly http: Server;
-  readonly protocols: ClientProtocols;
-}
-
 class Node implements EtcdNode {
   readonly id: NodeId;
   readonly name: string;
-  running: RunningParts | undefined;
+  running: OpenStore | undefined;
   readonly #cluster: Cluster;
-  /** Stays open while the node is stopped, so that no other socket can get its port. */
-  readonly #listener = createListener({ noDelay: true }, (socket) => this.#accept(socket));
-  readonly #sockets = new Set<Socket>();
-  #port: number;
+  readonly #clientPort = new ClientPort();
+  readonly #port: number;
   #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'));
   /** Ensures that calls of `start` and `stop` run one at a time. */
   #lastChange: Promise<void> = Promise.resolve();
@@ -213,7 +210,7 @@ class Node implements EtcdNode {
   }
 
   get endpoint(): string {
-    return `http://${loopback}:${this.#port}`;
+    return this.#clientPort.url;
   }
 
   start(): Promise<void> {
@@ -234,60 +231,37 @@ class Node implements EtcdNode {
 
   async close(): Promise<void> {
     await this.stop();
-    if (this.#listener.listening) await once(this.#listener.close(), 'close');
+    await this.#clientPort.close();
   }
 
   async #open(): Promise<void> {
     const { founders, engine, settings, network, isClosed } = this.#cluster;
     if (isClosed) throw new ClosedError('the cluster');
     if (this.running !== undefined) return;
-    if (!this.#listener.listening) await once(this.#listener.listen(this.#port, loopback), 'listening');
-    this.#port = (this.#listener.address() as AddressInfo).port;
+    await this.#clientPort.listen(loopback, this.#port);
     this.#storage = this.#storage.reopen();
     const platform = memoryPlatform(this.id, network, this.#storage);
-    const { messageBytesMax, commandBytesMax } = sizeLimits(settings.requestBytesMax);
-    const machine = new KvStateMachine(widestKvLimits);
-    const node = await openNode({
-      id: this.id,
-      machine,
-      platform,
-      engine,
-      founders: founders.map(({ id }) => id),
-      timing: { tickMs: Math.ceil(settings.electionTimeoutMs / timingDefaults.electionTicks) },
-      limits: { commandBytesMax },
-      onEvent: ({ event }) => {
-        if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
-          this.#cluster.newest = event;
+    this.running = await openStore(
+      {
+        id: this.id,
+        platform,
+        engine,
+        founders: founders.map(({ id }) => id),
+        timing: { tickMs: Math.ceil(settings.electionTimeoutMs / timingDefaults.electionTicks) },
+        onEvent: ({ event }) => {
+          if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
+            this.#cluster.newest = event;
+        },
       },
-    });
-    const server = new EtcdServer({ node, machine, settings, initialMembers: founders });
-    const protocols = new ClientProtocols({
-      services: server.services,
-      isServing: () => true,
-      messageBytesMax,
-    });
-    const http = createServer((request, response) => {
-      // Only browsers send this header. Any page that the developer visits could otherwise change the data.
-      if (request.headers.origin !== undefined) response.writeHead(403).end('web pages are refused\n');
-      else if (!protocols.handleHttp(request, response) && !server.handleHttp(request, response))
-        response.writeHead(404).end('404 page not found\n');
-    });
-    protocols.attach(http);
-    this.running = { node, server, http, protocols };
-  }
-
-  #accept(socket: Socket): void {
-    if (this.running === undefined) return void socket.on('error', () => undefined).resetAndDestroy();
-    this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-    this.running.http.emit('connection', socket);
+      { settings, initialMembers: founders },
+    );
+    this.#clientPort.serve(this.running.server);
   }
 
   async #stop(): Promise<void> {
     const { running } = this;
     this.running = undefined;
-    running?.protocols.close();
-    for (const socket of this.#sockets) socket.destroy();
-    running?.server.close();
+    this.#clientPort.stopServing();
     await running?.node.stop();
   }
 }

@@ -3,8 +3,16 @@
  *
  * @module system
  */
+export {
+  type ApplicationOptions,
+  applicationOptionNames,
+  prepareApplicationNode,
+  type Timing,
+  withApplicationAdvice,
+} from './system/application-node.js';
 export { describeCluster, type PeerCredentials } from './system/join-route.js';
 export { readMemberFile, writeMemberFile } from './system/member-file.js';
+export { warn } from './system/node-warnings.js';
 export {
   isLoopback,
   openSystemPlatform,

@@ -23,9 +23,12 @@
  * @packageDocumentation
  */
 export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
+export type { Timing } from '@synod/node/system';
 export type {
   ExplainDocument,
   HandlerOptions,
+  Members,
+  MonitoringOptions,
   NodeStatusDocument,
   RecordingRange,
   RecordOptions,
@@ -65,16 +68,14 @@ export {
   type TimerContext,
   type TimerHandlers,
 } from './machine/machine.js';
-export type { MonitoringOptions } from './node/monitoring.js';
 export type {
   EventOptions,
   Leadership,
   LeaderTask,
-  Members,
   Node,
   ReadOptions,
   WatchOptions,
 } from './node/node.js';
-export { type OpenOptions, open, type Timing } from './open.js';
+export { type OpenOptions, open } from './open.js';
 export { StateAccessError } from './state/draft.js';
 export { PlainDataError } from './state/plain-data.js';

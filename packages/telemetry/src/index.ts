@@ -5,6 +5,7 @@
  * @packageDocumentation
  * @mergeModuleWith <project>
  */
+export type * from './application-node.js';
 export type * from './documents/explain-documents.js';
 export type * from './documents/status-documents.js';
 export type { Download } from './http/downloads.js';

@@ -63,5 +63,6 @@ export {
   RecordingFiles,
   recordingExtension,
 } from './recording/recording-files.js';
+export { parseTokens } from './request-handler.js';
 export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';
 export { RecentTraffic } from './signals/recent-traffic.js';

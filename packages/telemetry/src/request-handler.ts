@@ -47,7 +47,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
   const node = parseFunctions(observer, 'observer', ['attached']).attached();
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
-  const tokens = parseTokens(token);
+  const tokens = parseTokens(token, 'token');
   const access = new ClientAccess(tokens);
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
   const routes: readonly HttpRoute[] = operatorRoutes(observer);
@@ -84,7 +84,7 @@ function refusalOf(error: unknown, { headers, url = '' }: IncomingMessage): Rest
   if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
   if (!/\/v1\/(kv|sessions|log-level|faults)\b/.test(url)) return refused;
   const message =
-    'this node is embedded in an application, so it has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
+    'this node is embedded in an application, so it has no key-value store, log level or fault injection here: use status, explain, top, member, backup or recording';
   return new RestError({ code: 'UNSUPPORTED', message });
 }
 
@@ -94,14 +94,15 @@ function parsePath(path: unknown): string {
   throw new InvalidArgumentError(`path is ${describeValue(path)}: it must be a path such as /ops`);
 }
 
-function parseTokens(token: unknown): readonly string[] {
+/** Checks a token for HTTP requests, or a list of them. `name` is the name of the option. */
+export function parseTokens(token: unknown, name: string): readonly string[] {
   const tokens: readonly unknown[] = Array.isArray(token) ? token : [token];
   const isValid = (each: unknown): each is string =>
     typeof each === 'string' && each.length >= tokenLengthMin && /^[!-~]+$/.test(each);
   if (tokens.every(isValid)) return tokens;
   // The value is left out, because it is a secret.
   throw new InvalidArgumentError(
-    `token must be a string of at least ${tokenLengthMin} ASCII characters without spaces, or a list of them: create one with "openssl rand -hex 16"`,
+    `${name} must be a string of at least ${tokenLengthMin} ASCII characters without spaces, or a list of them: create one with "openssl rand -hex 16"`,
   );
 }
 
@@ -114,7 +115,7 @@ function targetBelow(base: string, incoming: IncomingMessage): string {
 }
 
 function noToken(path: string): RestError {
-  const message = `${path.slice(0, 80)} needs a token, but this node has none: set the option token of its request handler, and use synod with --token-file`;
+  const message = `${path.slice(0, 80)} needs a token, but this node has none: set the option token of its request handler, or serve.operatorToken for the port of embed(), and use synod with --token-file`;
   return new RestError({ code: 'UNAUTHORIZED', message });
 }
 

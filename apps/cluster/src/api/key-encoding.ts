@@ -79,10 +79,3 @@ export function bytesOfBase64(text: string, subject: string): Uint8Array {
     throw new InvalidArgumentError(`${subject} is not base64`);
   return Buffer.from(text, 'base64');
 }
-
-/** Returns the start of a key or value, for messages. */
-export function preview(bytes: Uint8Array): string {
-  const text = textOf(bytes);
-  if (text === undefined) return `base64 ${base64Of(bytes.subarray(0, 24))}${bytes.length > 24 ? '…' : ''}`;
-  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
-}

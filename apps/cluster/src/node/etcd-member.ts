@@ -3,9 +3,9 @@
 import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RecoveredState } from '@synod/core';
-import { EtcdServer, mayEnableAuth, RpcError, status } from '@synod/etcd-server';
+import { type EtcdServer, mayEnableAuth, RpcError, status } from '@synod/etcd-server';
+import type { OpenStore } from '@synod/etcd-server/internal';
 import type { KvResult, KvStateMachine } from '@synod/kv';
-import type { ClusterNode } from '@synod/node';
 import type { Replica } from '@synod/replica';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { type HttpRequest, RestError, startingError } from '@synod/telemetry/internal';
@@ -14,11 +14,8 @@ import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 
 /** The store and the services of a node whose replica is open. */
-export interface OpenMember {
-  readonly node: ClusterNode<KvResult>;
+export interface OpenMember extends OpenStore {
   readonly replica: Replica<KvResult>;
-  readonly machine: KvStateMachine;
-  readonly server: EtcdServer;
   names(): MemberNames;
 }
 
@@ -66,12 +63,9 @@ export class EtcdMember {
     this.#authIndex = Math.max(snapshot?.index ?? 0, entry?.index ?? 0);
   }
 
-  /** Starts the services. */
-  open(node: ClusterNode<KvResult>): void {
-    const { settings, initialMembers = [], isStrict = true } = this.#options.api;
-    const machine = this.#machine;
-    const server = new EtcdServer({ node, machine, settings, initialMembers, isStrict });
-    this.#open = { node, replica: node.replica, machine, server, names: () => this.names() };
+  /** Takes over the store once its node is open. */
+  open(store: OpenStore): void {
+    this.#open = { ...store, replica: store.node.replica, names: () => this.names() };
   }
 
   /**
@@ -181,11 +175,6 @@ export class EtcdMember {
     const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
     this.#names = { version, names: new MemberNames([...ids].map((id) => server.members.describe(id))) };
     return this.#names.names;
-  }
-
-  /** Stops the services. */
-  close(): void {
-    this.#open?.server.close();
   }
 }
 

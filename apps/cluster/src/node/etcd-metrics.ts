@@ -1,8 +1,7 @@
-/** Metrics of the store and of the etcd API. */
+/** Metrics of the etcd API. */
 import {
   type CallInterceptor,
   type ClientProtocols,
-  type EtcdServer,
   etcdVersion,
   type MethodName,
   status,
@@ -55,22 +54,14 @@ export class EtcdMetrics {
     return result;
   };
 
-  /** Returns the current values; none until the server exists. The first call starts the measurement of durations. */
-  values(server: EtcdServer | undefined, traffic: ClientProtocols['traffic']): MetricValues {
+  /** Returns the current values. The first call starts the measurement of durations. */
+  values(traffic: ClientProtocols['traffic']): MetricValues {
     this.#isTiming = true;
-    if (server === undefined) return {};
-    const { keys, totalBytes, revision } = this.#machine.stats();
     const started = [...this.#started];
     const handled = [...this.#calls].flatMap(([method, counts]) =>
       codeNames.map((name, code): Sample => [[name, ...labelsOf(method)], counts[code]]),
     );
     return {
-      synod_kv_keys: keys,
-      synod_kv_size_bytes: totalBytes,
-      synod_kv_quota_bytes: server.settings.quotaBytes,
-      synod_kv_revision: revision,
-      synod_kv_compact_revision: this.#machine.compactRevision,
-      synod_client_watches: server.watches,
       grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
       grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
       // Dashboards compute the number of open streams as started calls minus handled calls. So every method with a

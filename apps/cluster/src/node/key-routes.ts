@@ -5,6 +5,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/internal';
 import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
+import { preview } from '@synod/etcd-server/internal';
 import {
   type Compare,
   type KeyRange,
@@ -23,7 +24,7 @@ import {
   RestError,
   readTimeoutMs,
 } from '@synod/telemetry/internal';
-import { bytesOfBase64, decodeKey, percentDecode, preview } from '../api/key-encoding.js';
+import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,
   DeleteDocument,

@@ -1,4 +1,5 @@
 import type { Bytes, ConsensusEngine, Effects, EngineMessage, Entry } from '@synod/core';
+import { describeCommand } from '@synod/etcd-server/internal';
 import {
   encodeCloseSession,
   encodeCompareAndSet,
@@ -8,7 +9,6 @@ import {
 } from '@synod/kv';
 import { LogTail } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
-import { describeCommand } from './command-summary.js';
 
 function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<EngineMessage> {
   const unused = (): never => {

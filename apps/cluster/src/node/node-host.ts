@@ -1,9 +1,10 @@
-/** The node of the program: the key-value store on `openNode`, with its client ports and its observer. */
+/** The node of the program: the store from `openStore`, with its client ports and its observer. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
 import { sizeLimits } from '@synod/etcd-server';
+import { openStore } from '@synod/etcd-server/internal';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
-import { type ClusterNode, type NodeUrls, openNode } from '@synod/node';
+import type { ClusterNode, NodeUrls } from '@synod/node';
 import { storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';
 import { type EventFeed, type LogThreshold, logLevelRoutes, operatorRoutes } from '@synod/telemetry/internal';
@@ -18,8 +19,8 @@ import { withOptionNames } from './directory-owner.js';
 import { EtcdMember } from './etcd-member.js';
 import { keyRoutes } from './key-routes.js';
 import type { NodeOptions } from './node-options.js';
+import { ProgramObserver } from './program-observer.js';
 import { StoreFile } from './store-choice.js';
-import { StoreObserver } from './store-observer.js';
 
 /**
  * Starts a node. Its client ports open first, so that diagnostics are reachable while it reads its log.
@@ -61,7 +62,7 @@ export class RunningNode {
   readonly #options: NodeOptions;
   readonly #storeFile: StoreFile | undefined;
   readonly #machine: KvStateMachine;
-  readonly #observer: StoreObserver;
+  readonly #observer: ProgramObserver;
   readonly #connections: NodeConnections;
   readonly #ports: ClientPorts;
   readonly etcd: EtcdMember;
@@ -75,7 +76,7 @@ export class RunningNode {
     this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
     this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
-    this.#observer = new StoreObserver(options, this.#machine, this.etcd);
+    this.#observer = new ProgramObserver(options, this.#machine, this.etcd);
     this.events = this.#observer.events;
     this.#connections = nodeConnections(
       Math.max(options.peers.length, options.initialMembers?.members.length ?? 0, peersMin),
@@ -124,25 +125,29 @@ export class RunningNode {
     const clientPort = await this.#ports.listen();
     const platform = await this.#openPlatform();
     const hooks = await this.#observer.hooks(platform);
-    const node = await openNode({
-      ...{ id, platform, engine, founders, join, initialMembers, timing, snapshots, skipCommands },
-      machine: this.#machine,
-      addresses: this.#addresses(clientPort),
-      joinNeedsAdd: this.#options.joinNeedsAdd,
-      limits: { commandBytesMax: sizeLimits(api.settings.requestBytesMax).commandBytesMax },
-      wrapEngine: (created, choice, start, parts) => {
-        this.etcd.recovered(start.recovered);
-        return hooks.wrapEngine(created, choice, start, parts);
+    const { settings, initialMembers: named = [], isStrict = true } = api;
+    const store = await openStore(
+      {
+        ...{ id, platform, engine, founders, join, initialMembers, timing, snapshots, skipCommands },
+        addresses: this.#addresses(clientPort),
+        joinNeedsAdd: this.#options.joinNeedsAdd,
+        wrapEngine: (created, choice, start, parts) => {
+          this.etcd.recovered(start.recovered);
+          return hooks.wrapEngine(created, choice, start, parts);
+        },
+        onSubmit: (outcome) => this.#observer.traceWrite(outcome),
+        onEvent: (event) => {
+          if (event.event.type === 'leaderChanged') this.etcd.leaderChanged();
+          hooks.onEvent(event);
+        },
       },
-      onSubmit: (outcome) => this.#observer.traceWrite(outcome),
-      onEvent: (event) => {
-        if (event.event.type === 'leaderChanged') this.etcd.leaderChanged();
-        hooks.onEvent(event);
-      },
-    });
+      { machine: this.#machine, settings, initialMembers: named, isStrict },
+    );
+    const { node } = store;
     this.#node = node;
     this.#observer.attach(node);
-    this.etcd.open(node);
+    this.#observer.server = store.server;
+    this.etcd.open(store);
     this.#observer.followNames();
     void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(
       this.#markStarted,
@@ -221,7 +226,6 @@ export class RunningNode {
 
   /** Stops the node immediately and releases all resources. Requests in flight fail with an error. */
   async close(): Promise<void> {
-    this.etcd.close();
     this.#markStarted();
     // The node is closed first: this settles the pending requests, and the server can then send their responses.
     const settled = this.#node?.stop() ?? this.#platform?.storage.close();

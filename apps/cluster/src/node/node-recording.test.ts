@@ -20,7 +20,7 @@ import {
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../api/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
-import { appliedFiles } from './node-downloads.js';
+import { appliedFiles } from './applied-files.js';
 
 const start: EngineStart = {
   id: 'n1',

@@ -133,7 +133,7 @@ export class ClusterMembers {
 
   /** Returns the client URLs of a member. */
   clientUrlsOf(id: NodeId): readonly string[] {
-    return (this.#read(id, 'clientURLs') ?? this.#node.urlsOf(id).client)?.split(' ') ?? [];
+    return (this.#read(id, 'clientURLs') ?? this.#node.urlsOf(id).client)?.split(' ').filter(Boolean) ?? [];
   }
 
   /** Returns whether a member was added as a voter and its promotion is not complete. */

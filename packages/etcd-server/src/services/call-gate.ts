@@ -118,6 +118,7 @@ function mapMethods(create: (method: Method) => unknown): EtcdServices {
   return services as unknown as EtcdServices;
 }
 
-function handlerOf<Handler>(services: EtcdServices, { group, method }: Method): Handler {
+/** Returns the handler of a method. */
+export function handlerOf<Handler>(services: EtcdServices, { group, method }: Method): Handler {
   return Reflect.get(Reflect.get(services, group), method);
 }

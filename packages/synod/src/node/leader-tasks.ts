@@ -4,13 +4,13 @@
  */
 import { type Clock, type StorageSpace, SynodError } from '@synod/core';
 import { describeThrown, sleep } from '@synod/core/internal';
+import { warn } from '@synod/node/system';
 import type { Replica } from '@synod/replica';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState, Stamp } from '../machine/machine-state.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 import type { LeaderTask } from './node.js';
-import { warn } from './node-warnings.js';
 
 /** Dependencies that the node provides to the leader's tasks. */
 export interface LeaderParts {

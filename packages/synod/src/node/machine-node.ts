@@ -1,5 +1,5 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
-import { isSynodError, type LogIndex, type NodeId, SynodError } from '@synod/core';
+import type { LogIndex, NodeId, SynodError } from '@synod/core';
 import { parseFunction } from '@synod/core/internal';
 import {
   type ClusterNode,
@@ -8,10 +8,13 @@ import {
   type NodeOptions,
   openNode,
 } from '@synod/node';
-import { ClosedError, IdentityMismatchError, IncarnationLostError, NotLeaderError } from '@synod/replica';
+import { warn, withApplicationAdvice } from '@synod/node/system';
+import { ClosedError, IncarnationLostError, NotLeaderError } from '@synod/replica';
 import type {
   ExplainDocument,
   HandlerOptions,
+  Members,
+  MonitoringOptions,
   NodeObserver,
   NodeStatusDocument,
   RecordingRange,
@@ -26,9 +29,8 @@ import { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { validateInput } from '../machine/validate-input.js';
 import { parseCallOptions } from '../options.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
-import { Monitoring, type MonitoringOptions } from './monitoring.js';
-import type { EventOptions, LeaderTask, Members, Node, ReadOptions, WatchOptions } from './node.js';
-import { warn } from './node-warnings.js';
+import { Monitoring } from './monitoring.js';
+import type { EventOptions, LeaderTask, Node, ReadOptions, WatchOptions } from './node.js';
 import { OpenCalls } from './open-calls.js';
 import { Reads } from './reads.js';
 import type { ReplayGuard } from './replay-guard.js';
@@ -119,10 +121,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = await this.#openNode().catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
       await this.#monitoring.close();
-      if (error instanceof IdentityMismatchError && error.option === 'clusterId') throw otherCluster(error);
-      throw isSynodError(error) && error.code === 'INCARNATION_LOST'
-        ? lostDisk(this.id, options.join)
-        : error;
+      throw withApplicationAdvice(error, this.id, options.join);
     });
     this.#node = node;
     this.#monitoring.opened(node);
@@ -326,7 +325,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     if (node.state === 'closed') this.#end(cause);
     else
       this.#fail(
-        cause instanceof IncarnationLostError ? lostDisk(this.id, node.urlsOf(cause.peer).peer) : cause,
+        cause instanceof IncarnationLostError
+          ? withApplicationAdvice(cause, this.id, node.urlsOf(cause.peer).peer)
+          : cause,
       );
   }
 
@@ -348,18 +349,4 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#tasks = undefined;
     this.#reads.end(this.#failure);
   }
-}
-
-/** @param member - Address of another member, if known. */
-function lostDisk(id: NodeId, member = 'ws://HOST:PORT'): SynodError {
-  const message =
-    `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its original ` +
-    'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
-    `directory, with join: '${member}', and call node.members.replace('${id}', 'NEW ID')`;
-  return new SynodError({ code: 'INCARNATION_LOST', message });
-}
-
-function otherCluster({ code, recorded, given }: IdentityMismatchError): SynodError {
-  const message = `cluster is '${given}', but the directory belongs to the cluster '${recorded}': set cluster: '${recorded}', or use another directory`;
-  return new SynodError({ code, message });
 }

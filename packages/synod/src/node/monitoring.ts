@@ -1,28 +1,9 @@
 /** Loads `@synod/telemetry` for a node: at its start if an option asks for it, and otherwise at the first use. */
 import { isSynodError, type LogIndex } from '@synod/core';
 import type { ClusterNode, NodeOptions } from '@synod/node';
-import type { NodeObserver, ObserverOptions, RecordOptions } from '@synod/telemetry';
+import type { MonitoringOptions, NodeObserver, ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
-
-/**
- * Monitoring from the start of the node. Without these options, measuring begins with the first call of `status`,
- * `explain`, `metrics` or `requestHandler`, and the dashboard shows no log entries.
- */
-export interface MonitoringOptions {
-  /**
-   * URL at which operators reach this node's `requestHandler`, such as `http://10.0.0.1:8080/ops`. The other nodes learn
-   * it, so a gateway that knows one node finds all.
-   */
-  readonly url?: string | undefined;
-  /** Records every step of the consensus engine, for `synod replay`. Default: off. */
-  readonly record?: RecordOptions | undefined;
-  /**
-   * Adds the stages of a command on all nodes to the active OpenTelemetry span of its caller. The application registers
-   * the SDK itself. Default `false`.
-   */
-  readonly traces?: boolean | undefined;
-}
 
 /** The call with which the observer of another node asks for the status of this one. */
 const statusMethod = 'status';

@@ -1,13 +1,5 @@
-/** Public interface of a node, and of the members of its cluster. */
-import type { NodeId } from '@synod/core';
-import type { MemberOptions, MemberService } from '@synod/node';
-import type {
-  ExplainDocument,
-  HandlerOptions,
-  NodeStatusDocument,
-  RecordingRange,
-  RequestHandler,
-} from '@synod/telemetry';
+/** Public interface of a node. */
+import type { ApplicationNode } from '@synod/telemetry';
 import type { EventCursor, EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls } from '../machine/machine.js';
 
@@ -50,11 +42,7 @@ export interface Leadership {
 export type LeaderTask = (leadership: Leadership) => unknown;
 
 /** One node of a cluster, with a copy of the state. */
-export interface Node<State, Commands> {
-  /** Id of this node. */
-  readonly id: NodeId;
-  /** The leader as far as this node knows; it can be this node. */
-  readonly leader: NodeId | undefined;
+export interface Node<State, Commands> extends ApplicationNode {
   /**
    * Version of the machine whose handlers run on this node. During a rolling upgrade it is the old version, until all
    * members have the new one. After the node starts, this value is up to date once a read or a call has succeeded.
@@ -69,18 +57,6 @@ export interface Node<State, Commands> {
    * that fails does not stop later ones. If its effect is `unknown`, it is executed before them or never.
    */
   readonly commands: Calls<Commands>;
-  /**
-   * Whether this node should get requests, for a readiness probe: it is a running member, knows a leader, and has caught
-   * up since its start. It becomes `false` as soon as `close` is called.
-   */
-  readonly isReady: boolean;
-  /** Lists and changes the members of the cluster. */
-  readonly members: Members;
-  /**
-   * Never resolves. Rejects when this node stops answering, for example because its disk failed. With the code
-   * `STATE_DIVERGED`, keep the process running until the node is repaired or replaced, because it still votes.
-   */
-  readonly failed: Promise<never>;
 
   /**
    * Reads from the state. The answer is linearizable, on every node.
@@ -151,60 +127,12 @@ export interface Node<State, Commands> {
   whileLeading(task: LeaderTask): () => void;
 
   /**
-   * Transfers the leadership, for example before maintenance of the leader. Works on every node.
-   *
-   * @param to - The new leader. Default: the most suitable voter.
-   * @param options - Time limit.
-   * @returns The new leader.
-   */
-  transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId>;
-
-  /**
    * Writes a backup for `restore`, with every command that was answered before this call. Works on every node, and
    * commands continue meanwhile. The file appears when it is complete and durable, and only its owner can read it.
    *
    * @param file - Path of the file, which must not exist.
    */
   backup(file: string): Promise<void>;
-
-  /** Returns the state of this node: role, log positions, problems, links and disk. It contacts no other node. */
-  status(): Promise<NodeStatusDocument>;
-
-  /**
-   * Asks all nodes for their status, and says what is wrong with the cluster and what to do. It needs no leader, and takes
-   * up to two seconds. Without the option `monitoring`, the first call may first measure for four seconds.
-   *
-   * @example
-   * ```ts
-   * const { verdict, findings } = await node.explain();
-   * if (verdict !== 'healthy') for (const { cause, next } of findings) console.warn(cause, next);
-   * ```
-   */
-  explain(): Promise<ExplainDocument>;
-
-  /** Returns the metrics in the text format of Prometheus. Durations are measured from the first call on. */
-  metrics(): Promise<string>;
-
-  /**
-   * Returns the newest part of this node's recording, as the content of a file for `synod replay`.
-   *
-   * @throws SynodError `NO_RECORDING` without the option `monitoring.record`.
-   */
-  recording(range?: RecordingRange): Promise<Uint8Array>;
-
-  /**
-   * Returns a handler for the application's HTTP server, which serves health, metrics, status, diagnosis, events and
-   * member changes. The commands of the program `synod` and its dashboard work against it. Everything except `/v1/health`
-   * and `/metrics` needs the token.
-   *
-   * @throws InvalidArgumentError when an option is wrong.
-   *
-   * @example With Express.
-   * ```ts
-   * app.use('/ops', await node.requestHandler({ token: process.env.OPS_TOKEN }));
-   * ```
-   */
-  requestHandler(options?: HandlerOptions): Promise<RequestHandler>;
 
   /**
    * Transfers the leadership to another node if this one leads, waits up to 1.5 seconds for open calls, and closes the
@@ -216,9 +144,3 @@ export interface Node<State, Commands> {
   /** Closes the node at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }
-
-/**
- * The members of the cluster. The functions work on every node. They resolve to the updated member list when the change
- * is complete, and can be repeated safely.
- */
-export type Members = Pick<MemberService, 'list' | 'add' | 'promote' | 'remove' | 'replace'>;

@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
+import { warn } from '@synod/node/system';
 import type { Replica } from '@synod/replica';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 import { digestOf } from '../state/digest.js';
 import { copyPlain } from '../state/plain-data.js';
-import { warn } from './node-warnings.js';
 
 /** What a replay depends on, as far as it can be seen. The keys are used in messages. */
 type Setup = Readonly<Record<string, string | number>>;

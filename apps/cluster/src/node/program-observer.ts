@@ -1,15 +1,15 @@
-/** Adds what only the program has to the observer of its node: the store, etcd's members, certificates and clients. */
+/** Adds what only the program has to the observer of its node: etcd's members, certificates and clients. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { liveBackup, StoreObserver } from '@synod/etcd-server/internal';
 import type { KvStateMachine } from '@synod/kv';
 import type { MemberRequest } from '@synod/node';
-import {
-  type MembersDocument,
-  type MetricValues,
-  NodeObserver,
-  type NodeStatusDocument,
-  type RecordingRange,
-  type StatusDetail,
+import type {
+  MembersDocument,
+  MetricValues,
+  NodeStatusDocument,
+  RecordingRange,
+  StatusDetail,
 } from '@synod/telemetry';
 import {
   type FeedEvent,
@@ -20,20 +20,14 @@ import {
 import { tracing } from '../api/process-tracing.js';
 import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { version } from '../version.js';
+import { appliedFiles } from './applied-files.js';
 import type { ClientPorts } from './client-ports.js';
-import { describeCommand } from './command-summary.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
 import { namesFile, namesNote } from './member-names.js';
-import { appliedFiles, liveBackup } from './node-downloads.js';
 import type { NodeOptions } from './node-options.js';
 
-const alarmMessages = {
-  NOSPACE: 'the alarm NOSPACE is active, so writes that add data are refused',
-  CORRUPT: 'the alarm CORRUPT is active, so all reads and writes of keys are refused',
-} as const;
-
 /** The observer of the program's node. */
-export class StoreObserver extends NodeObserver {
+export class ProgramObserver extends StoreObserver {
   readonly certificates = new CertificatesInUse((event) => this.publish(event));
   readonly #machine: KvStateMachine;
   readonly #etcd: EtcdMember;
@@ -43,26 +37,27 @@ export class StoreObserver extends NodeObserver {
 
   constructor(options: NodeOptions, machine: KvStateMachine, etcd: EtcdMember) {
     const { id, cluster, engine, program, recording } = options;
-    super({
-      id,
-      cluster,
-      version,
-      program,
-      record: recording,
-      traces: tracing() !== undefined,
-      stateHash: () => machine.digest(),
-      describeCommand,
-      backup: (timeoutMs) => {
-        const [{ replica }, names] = [etcd.opened(), etcd.names()];
-        // A restored cluster has new members, so the members in the header are only for people.
-        const status = () => {
-          const { applied, ...rest } = replica.status();
-          return { ...rest, applied: applied && names.inDocument(applied) };
-        };
-        const store = { machine, replica: { read: replica.read.bind(replica), status } };
-        return liveBackup({ node: names.inText(id), cluster, engine }, store, timeoutMs);
+    super(
+      {
+        id,
+        cluster,
+        version,
+        program,
+        record: recording,
+        traces: tracing() !== undefined,
+        backup: (timeoutMs) => {
+          const [{ replica }, names] = [etcd.opened(), etcd.names()];
+          // A restored cluster has new members, so the members in the header are only for people.
+          const status = () => {
+            const { applied, ...rest } = replica.status();
+            return { ...rest, applied: applied && names.inDocument(applied) };
+          };
+          const store = { machine, replica: { read: replica.read.bind(replica), status } };
+          return liveBackup({ node: names.inText(id), cluster, engine }, store, timeoutMs);
+        },
       },
-    });
+      machine,
+    );
     this.#machine = machine;
     this.#etcd = etcd;
     this.#data = options.data;
@@ -100,32 +95,23 @@ export class StoreObserver extends NodeObserver {
    * logging in as an etcd user.
    */
   override status({
-    withHash,
+    withHash = false,
     withClients = this.#etcd.server?.isAuthEnabled === false,
   }: StatusDetail = {}): NodeStatusDocument {
-    const status = super.status({ withClients });
-    const alarms = [...new Set(this.#machine.alarms.map(({ type }) => type))];
-    const problems = [
-      ...(status.problems ?? []),
-      ...alarms.map((type) => ({ code: `ALARM_${type}`, message: alarmMessages[type] })),
-      ...this.certificates.problems(),
-    ];
-    const hash = withHash === true && { hash: this.#machine.hash() };
+    const status = super.status({ withHash, withClients });
+    const problems = [...(status.problems ?? []), ...this.certificates.problems()];
     return {
       ...status,
       ...this.#etcd.status(),
       ...(problems.length > 0 && { problems }),
-      // As with a full disk, a node stays ready under NOSPACE, because it must get the requests that delete data.
-      ...(alarms.includes('CORRUPT') && { ready: false, reason: alarmMessages.CORRUPT }),
       certificates: this.certificates.certificates(),
       addresses: { ...status.addresses, client: this.#ports?.urls[0] ?? '' },
       clients: { ...status.clients, connections: this.#ports?.server.connections ?? 0 },
-      ...(status.engine && { keyValue: { ...this.#machine.stats(), ...hash } }),
     };
   }
 
   override metricValues(): MetricValues {
-    const etcd = this.#ports && this.#etcd.metrics.values(this.#etcd.server, this.#ports.etcdTraffic);
+    const etcd = this.server && this.#ports && this.#etcd.metrics.values(this.#ports.etcdTraffic);
     return { ...super.metricValues(), ...etcd };
   }
 

@@ -1,5 +1,6 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
+import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
 import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import { BackupReader } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
@@ -7,7 +8,6 @@ import { backupRoute, type DownloadLimits } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
 import { HttpServer } from '../api/http-server.js';
 import { RestClient } from '../api/rest-client.js';
-import { type LiveStore, liveBackup } from './node-downloads.js';
 
 const servers: HttpServer[] = [];
 

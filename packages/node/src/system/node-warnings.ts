@@ -2,7 +2,7 @@
  * Emits process warnings for problems that need an operator. Without a warning, the affected node would appear to work.
  */
 import type { NodeId } from '@synod/core';
-import type { NodeEvent } from '@synod/node';
+import type { NodeEvent } from '../node-options.js';
 
 /** Time before a problem of the same type is reported again, in milliseconds. */
 const againMs = 60_000;

@@ -1,6 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
+import { isUtf8 } from 'node:buffer';
 import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
-import { preview } from '../api/key-encoding.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {
@@ -61,4 +61,13 @@ function operationSummary(operation: Operation<Uint8Array>): string {
 
 function sessionSummary({ sequence }: TransactionCommand): string {
   return sequence === undefined ? '' : ` (session ${sequence.session}, number ${sequence.sequence})`;
+}
+
+/** Returns the start of a key or value, for messages. */
+export function preview(bytes: Uint8Array): string {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  if (!isUtf8(buffer)) return `base64 ${buffer.toString('base64', 0, 24)}${bytes.length > 24 ? '…' : ''}`;
+  // 41 characters have at most this many bytes.
+  const text = buffer.toString('utf8', 0, 164);
+  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
 }

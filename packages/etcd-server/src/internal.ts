@@ -1,0 +1,8 @@
+/**
+ * The store on a node and its observer, for the program `synod`. Not a public interface: it can change in any release.
+ *
+ * @packageDocumentation
+ */
+export { describeCommand, preview } from './node/command-summary.js';
+export { type OpenStore, openStore } from './node/open-store.js';
+export { type LiveStore, liveBackup, StoreObserver } from './node/store-observer.js';

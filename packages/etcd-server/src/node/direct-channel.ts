@@ -1,0 +1,130 @@
+/**
+ * Connects a client to the services of a node in the same process, without a socket. Messages still pass through the
+ * codec, which fills in defaults and keeps the caller from sharing bytes with the store.
+ */
+import { isSynodError } from '@synod/core';
+import {
+  type Call,
+  type Channel,
+  type ChannelRequest,
+  decode,
+  type Exchange,
+  encodeFrame,
+  prefixBytes,
+  type Receiver,
+  RpcError,
+  rpcErrorOf,
+  type Sink,
+  type Streaming,
+  type StreamListener,
+  status,
+  type Unary,
+} from '@synod/etcd-client/wire';
+import { etcdError } from '../errors.js';
+import { handlerOf } from '../services/call-gate.js';
+import type { OpenStore } from './open-store.js';
+
+const canceled = new RpcError(status.canceled, 'context canceled');
+
+/**
+ * Returns a channel to a node.
+ *
+ * @param running - Returns the store, or `undefined` while no node can serve.
+ */
+export function directChannel(name: string, running: () => OpenStore | undefined): Channel {
+  return {
+    name,
+    start(request, receiver) {
+      const call = new DirectCall(request, receiver);
+      // A new turn of the event loop, so that a caller that reads in a loop cannot starve the node's timers and sockets.
+      setImmediate(() => void call.run(running()));
+      return call;
+    },
+    close: () => undefined,
+  };
+}
+
+class DirectCall implements Call, Sink<object>, Exchange {
+  readonly commonName = undefined;
+  readonly timeoutMs = undefined;
+  readonly requestBytes: number;
+  isUnsent = true;
+  readonly #request: ChannelRequest;
+  readonly #receiver: Receiver;
+  #listener: StreamListener<object> | undefined;
+  #controller: AbortController | undefined;
+  #error: RpcError | undefined;
+  #isEnded = false;
+
+  constructor(request: ChannelRequest, receiver: Receiver) {
+    this.#request = request;
+    this.#receiver = receiver;
+    this.requestBytes = request.frame.length - prefixBytes;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#error !== undefined) this.#controller.abort(this.#error);
+    return this.#controller.signal;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#request.metadata[name];
+  }
+
+  async run(store: OpenStore | undefined): Promise<void> {
+    if (this.#isEnded) return;
+    // The client repeats a call that was refused here until its deadline, and then knows that it had no effect.
+    if (store?.node.ended.aborted) return this.end(etcdError('stopped'), true);
+    if (store === undefined || (store.node.leader === undefined && this.metadata('hasleader') === 'true'))
+      return this.end(etcdError('noLeader'), true);
+    this.isUnsent = false;
+    const { method, frame } = this.#request;
+    const { services } = store.server;
+    try {
+      const message = decode(method.request.name, frame, prefixBytes);
+      if (method.kind === 'unary') {
+        this.write(await handlerOf<Unary<object, object>>(services, method)(message, this));
+        return this.end();
+      }
+      this.#listener = handlerOf<Streaming<object, object>>(services, method)(this, this);
+      await this.#listener.onMessage(message);
+      if (!this.#isEnded) this.#listener.onHalfClose?.();
+    } catch (thrown) {
+      const error = rpcErrorOf(thrown);
+      // etcd's API has one error for all timeouts. Within the process, the cause tells whether a write may be applied.
+      this.end(
+        error,
+        error.code === status.unavailable && isSynodError(error.cause) && error.cause.effect === 'none',
+      );
+    }
+  }
+
+  write(response: object): boolean {
+    return !this.#isEnded && this.#receiver.onFrame(encodeFrame(this.#request.method.response, response));
+  }
+
+  end(error?: RpcError, isUnsent = false): void {
+    if (this.#finish(error)) this.#receiver.onEnd(error, isUnsent);
+  }
+
+  resume(): void {
+    // Deferred like the start, so that a watch that is far behind lets other work run.
+    setImmediate(() => this.#isEnded || this.#listener?.onDrain?.());
+  }
+
+  cancel(): void {
+    this.#finish(canceled);
+  }
+
+  /** Returns `false` if the call had already ended. */
+  #finish(error: RpcError | undefined): boolean {
+    if (this.#isEnded) return false;
+    this.#isEnded = true;
+    this.#error = error;
+    if (error !== undefined) this.#controller?.abort(error);
+    // Deferred, because the handler may be in the middle of `write`, or may not have returned its listener yet.
+    if (this.#request.method.kind !== 'unary') queueMicrotask(() => this.#listener?.onClose?.());
+    return true;
+  }
+}

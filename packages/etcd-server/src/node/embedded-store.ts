@@ -1,0 +1,195 @@
+/** Implements `embed`: the store on a real disk and network, with its observer, its client and an optional port. */
+import { createSecureContext } from 'node:tls';
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/internal';
+import { createClient } from '@synod/etcd-client/wire';
+import { KvStateMachine, widestKvLimits } from '@synod/kv';
+import { parseUrls } from '@synod/node';
+import { checkAbsent, storeKind, writeBackupFile } from '@synod/node/internal';
+import {
+  applicationOptionNames,
+  isLoopback,
+  prepareApplicationNode,
+  warn,
+  withApplicationAdvice,
+} from '@synod/node/system';
+import { createRequestHandler } from '@synod/telemetry';
+import { ClientAccess, parseTokens } from '@synod/telemetry/internal';
+import { TransportListenError } from '@synod/transport-ws';
+import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed.js';
+import { type EtcdSettings, resolveSettings, sizeLimits } from '../settings.js';
+import { ClientPort } from './client-port.js';
+import { directChannel } from './direct-channel.js';
+import { type OpenStore, openStore } from './open-store.js';
+import { liveBackup, StoreObserver } from './store-observer.js';
+
+/** The store with its observer. */
+interface ObservedStore extends OpenStore {
+  readonly observer: StoreObserver;
+}
+
+const serveNames: readonly (keyof ServeOptions)[] = [
+  'port',
+  'host',
+  'url',
+  'tls',
+  'token',
+  'operatorToken',
+  'connectionsMax',
+  'insecureAllowAnyClient',
+];
+
+/** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
+export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
+  const { id, serve } = parseKnown(options, 'options', [
+    ...applicationOptionNames,
+    'serve',
+    'client',
+    'settings',
+  ]);
+  const settings = parseSettings(options.settings);
+  let store: ObservedStore | undefined;
+  const client = createClient([directChannel(`the embedded node ${id}`, () => store)], options.client);
+  const port = serve === undefined ? undefined : await listen(serve, id);
+  try {
+    store = await openObservedStore(options, settings);
+  } catch (error) {
+    await port?.close();
+    throw withApplicationAdvice(error, id, options.join);
+  }
+  const { node, server, observer } = store;
+  port?.serve(server, createRequestHandler(observer, { path: '/', token: serve?.operatorToken }));
+  const endpoint = serve?.url ?? reachableUrl(port?.url, node.urlsOf(id).peer);
+  // Fails only if the node ends or its disk is full, and the node reports both itself.
+  server.publish(id, endpoint === undefined ? [] : [endpoint]).catch(() => undefined);
+  const failed = node.failed.catch((error: unknown) => Promise.reject(withApplicationAdvice(error, id)));
+  failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
+  let closed: Promise<void> | undefined;
+  const close = async () => {
+    try {
+      await client.close();
+      await node.close({ drain: async () => await port?.drain() });
+    } finally {
+      await Promise.all([node.stop(), port?.close()]).finally(() => observer.close());
+    }
+  };
+  return {
+    id,
+    client,
+    endpoint,
+    failed,
+    members: node.members,
+    get leader() {
+      return node.leader;
+    },
+    get isReady() {
+      return closed === undefined && node.status().isReady;
+    },
+    transferLeadership: (to, limits) => node.members.transferLeadership(to, limits),
+    status: async () => observer.status(),
+    explain: () => observer.explain(),
+    metrics: () => observer.metrics(),
+    recording: (range) => observer.recording(range),
+    requestHandler: async (handlerOptions) => createRequestHandler(observer, handlerOptions),
+    async backup(file) {
+      await checkAbsent(parseString(file, 'file'));
+      await writeBackupFile(file, (await observer.backup(node.requestTimeoutMs)).body);
+    },
+    close: () => (closed ??= close()),
+    [Symbol.asyncDispose]: () => (closed ??= close()),
+  };
+}
+
+function parseSettings(given: Partial<EtcdSettings> = {}): EtcdSettings {
+  const { electionTimeoutMs, ...others } = resolveSettings();
+  return resolveSettings({
+    keepsHistory: false,
+    corruptAlarm: false,
+    ...parseKnown(given, 'settings', Object.keys(others)),
+  });
+}
+
+async function listen(serve: ServeOptions, id: string): Promise<ClientPort> {
+  const { host = '127.0.0.1', tls, connectionsMax = 1000 } = parseKnown(serve, 'serve', serveNames);
+  parseString(host, 'serve.host');
+  parseInteger(serve.port, 'serve.port', 0, 65_535);
+  parseInteger(connectionsMax, 'serve.connectionsMax', 1);
+  parseUrls({ client: serve.url }, id);
+  parseTokens(serve.operatorToken ?? [], 'serve.operatorToken');
+  const tokens = parseTokens(serve.token ?? [], 'serve.token');
+  if (tls !== undefined) checkTls(tls);
+  if (
+    !isLoopback(host) &&
+    tokens.length === 0 &&
+    tls?.ca === undefined &&
+    serve.insecureAllowAnyClient !== true
+  ) {
+    const message =
+      `other machines can reach the client port at ${host}, so anyone could read and change all data and remove all members: ` +
+      'set serve.token or serve.tls.ca. On a network that you trust completely, set serve.insecureAllowAnyClient';
+    throw new SynodError({ code: 'UNPROTECTED', message });
+  }
+  const access = new ClientAccess(tokens);
+  const port = new ClientPort({ tls, connectionsMax, checkToken: (header) => access.checkToken(header) });
+  await port.listen(host, serve.port).catch((cause: Error) => {
+    throw new TransportListenError(host, serve.port, cause);
+  });
+  return port;
+}
+
+function checkTls(tls: NonNullable<ServeOptions['tls']>): void {
+  const { key, cert, ca } = parseKnown(tls, 'serve.tls', ['key', 'cert', 'ca']);
+  try {
+    // Node.js treats an empty `ca` as absent, and would then accept the certificates of all public authorities.
+    if (!key || !cert || (ca !== undefined && !String(ca).includes('-----BEGIN')))
+      throw new Error('one of them is not PEM');
+    createSecureContext(tls);
+  } catch (error) {
+    throw new InvalidArgumentError(
+      `serve.tls cannot be used (${describeThrown(error)}): key, cert and ca must be the contents of PEM files, not their paths`,
+    );
+  }
+}
+
+async function openObservedStore(options: EmbedOptions, settings: EtcdSettings): Promise<ObservedStore> {
+  const { id, cluster = 'synod', monitoring } = options;
+  const machine = new KvStateMachine(widestKvLimits);
+  const backup = (timeoutMs: number) => {
+    const node = observer.attached();
+    const source = { node: id, cluster, engine: node.engine };
+    return node.retry((leftMs) => liveBackup(source, { replica: node.replica, machine }, leftMs), {
+      timeoutMs,
+    });
+  };
+  const { record, traces } = monitoring ?? {};
+  const observer: StoreObserver = new StoreObserver({ id, cluster, record, traces, backup }, machine);
+  const limits = sizeLimits(settings.requestBytesMax).transport;
+  const prepared = await prepareApplicationNode(options, { machineKind: storeKind, limits });
+  const { platform, timing } = prepared;
+  try {
+    const hooks = await observer.hooks(platform);
+    const store = await openStore(
+      {
+        ...prepared,
+        wrapEngine: hooks.wrapEngine,
+        onSubmit: (outcome) => observer.traceWrite(outcome),
+        onEvent: (event) => {
+          hooks.onEvent(event);
+          return prepared.onEvent?.(event);
+        },
+      },
+      { machine, settings: { ...settings, electionTimeoutMs: timing.tickMs * timing.electionTicks } },
+    );
+    observer.attach(store.node);
+    observer.server = store.server;
+    return { ...store, observer };
+  } catch (error) {
+    await Promise.all([platform.transport.close(), platform.storage.close(), observer.close()]);
+    throw error;
+  }
+}
+
+/** Replaces a wildcard in the URL of the port by the host at which the peers reach this node. */
+function reachableUrl(url: string | undefined, peer = 'ws://127.0.0.1'): string | undefined {
+  return url?.replace(/\/\/(0\.0\.0\.0|\[::\]):/, `//${new URL(peer).hostname}:`);
+}

@@ -1,0 +1,92 @@
+/** Adds the key-value store to the observer of a node: its status, alarms, metrics and backups. */
+import type { KvStateMachine } from '@synod/kv';
+import { type BackupHeader, takeBackup } from '@synod/node/internal';
+import type { Replica } from '@synod/replica';
+import {
+  type Download,
+  type MetricValues,
+  NodeObserver,
+  type NodeStatusDocument,
+  type ObserverOptions,
+  type StatusDetail,
+} from '@synod/telemetry';
+import { RestError } from '@synod/telemetry/internal';
+import type { EtcdServer } from '../etcd-server.js';
+import { describeCommand } from './command-summary.js';
+
+/** The store of a running node. */
+export interface LiveStore {
+  readonly replica: Pick<Replica<unknown>, 'read' | 'status'>;
+  readonly machine: KvStateMachine;
+}
+
+const alarmMessages = {
+  NOSPACE: 'the alarm NOSPACE is active, so writes that add data are refused',
+  CORRUPT: 'the alarm CORRUPT is active, so all reads and writes of keys are refused',
+} as const;
+
+/** The observer of a node that runs the store. */
+export class StoreObserver extends NodeObserver {
+  /** The services; `undefined` until the node is open. */
+  server: EtcdServer | undefined;
+  readonly #machine: KvStateMachine;
+
+  /** Creates the observer before the node is opened with `machine`. */
+  constructor(options: ObserverOptions, machine: KvStateMachine) {
+    super({ stateHash: () => machine.digest(), describeCommand, ...options });
+    this.#machine = machine;
+  }
+
+  override status(detail: StatusDetail = {}): NodeStatusDocument {
+    const status = super.status(detail);
+    const alarms = [...new Set(this.#machine.alarms.map(({ type }) => type))];
+    const problems = [
+      ...(status.problems ?? []),
+      ...alarms.map((type) => ({ code: `ALARM_${type}`, message: alarmMessages[type] })),
+    ];
+    const hash = detail.withHash === true && { hash: this.#machine.hash() };
+    return {
+      ...status,
+      ...(problems.length > 0 && { problems }),
+      // As with a full disk, a node stays ready under NOSPACE, because it must get the requests that delete data.
+      ...(alarms.includes('CORRUPT') && { ready: false, reason: alarmMessages.CORRUPT }),
+      ...(status.engine && { keyValue: { ...this.#machine.stats(), ...hash } }),
+    };
+  }
+
+  override metricValues(): MetricValues {
+    if (this.server === undefined) return super.metricValues();
+    const { keys, totalBytes, revision } = this.#machine.stats();
+    return {
+      ...super.metricValues(),
+      synod_kv_keys: keys,
+      synod_kv_size_bytes: totalBytes,
+      synod_kv_quota_bytes: this.server.settings.quotaBytes,
+      synod_kv_revision: revision,
+      synod_kv_compact_revision: this.#machine.compactRevision,
+      synod_client_watches: this.server.watches,
+    };
+  }
+}
+
+/**
+ * Takes a backup that contains every write that was acknowledged before this call. The store takes a consistent snapshot
+ * without copying keys, and the snapshot is streamed while writes continue.
+ */
+export async function liveBackup(
+  source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
+  { replica, machine }: LiveStore,
+  timeoutMs: number,
+): Promise<Download> {
+  const capture = () => {
+    if (machine.alarms.some(({ type }) => type === 'CORRUPT')) {
+      const message =
+        'the CORRUPT alarm is active, so a backup could contain wrong data: replace the member whose state differs, and clear the alarm';
+      throw new RestError({ code: 'CORRUPT', message });
+    }
+    const { revision, keys } = machine.stats();
+    return { revision, keys, content: machine.snapshot() };
+  };
+  const { header, body } = await takeBackup(source, replica, capture, timeoutMs);
+  return { headers: { 'synod-node': source.node, 'synod-revision': String(header.revision) }, body };
+}

@@ -1,0 +1,148 @@
+/** The embedded store, with all nodes in this process. */
+import { join } from 'node:path';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { readBackupHeader } from '@synod/node/internal';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { afterAll, describe, expect, it } from 'vitest';
+import { connect, type EmbedOptions, embed } from '../src/index.js';
+import { jsonClient, started } from './support/clients.js';
+
+afterAll(cleanUp);
+const token = 'a token of enough bytes'.replaceAll(' ', '-');
+const timing = { electionTimeoutMs: 300 };
+const single = async () => ({ id: 'n1', directory: await temporaryDirectory('embed') });
+
+/** Returns the options of each node of a cluster. */
+async function clusterOf(...ids: string[]): Promise<(id: string) => EmbedOptions> {
+  const [root, port] = [await temporaryDirectory('embed'), await reservePorts(ids.length)];
+  const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`]));
+  return (id) => ({ id, directory: join(root, id), peers, timing });
+}
+
+describe('a single node', () => {
+  it('keeps its keys, releases its locks when it closes, and hands out larger tokens afterwards', async () => {
+    const options = await single();
+    const first = await embed(options);
+    await first.client.keys('flags/').put('dark', true);
+    const held = await first.client.lock('job', { ttlMs: 600_000 });
+    const closed = first.close();
+    expect([first.isReady, held.signal.aborted]).toEqual([false, true]);
+    await closed;
+    await expect(first.client.keys('flags/').get('dark')).rejects.toMatchObject({ code: 'CLOSED' });
+
+    await using second = await embed(options);
+    expect((await second.client.keys('flags/').get('dark'))?.value).toBe(true);
+    expect((await second.client.tryLock('job'))?.token).toBeGreaterThan(held.token);
+  });
+
+  it('has status, metrics, a diagnosis, members and backups', async () => {
+    await using store = await embed(await single());
+    await store.client.keys('').put('a', 1);
+    expect(await store.status()).toMatchObject({ id: 'n1', ready: true, keyValue: { keys: 1 } });
+    expect(await store.metrics()).toMatch(/^synod_kv_keys 1$/m);
+    expect(await store.explain()).toHaveProperty('verdict');
+    expect(await store.members.list()).toMatchObject([{ id: 'n1', role: 'voter' }]);
+    const file = join(await temporaryDirectory('backup'), 'file');
+    await store.backup(file);
+    expect(await readBackupHeader(file)).toMatchObject({ keys: 1, cluster: 'synod' });
+  });
+
+  it('shares no bytes with its callers, and lets other work run between their calls', async () => {
+    await using store = await embed(await single());
+    const keys = store.client.keys('', 'bytes');
+    await keys.put('a', Uint8Array.of(1));
+    let hasRun = false;
+    void setImmediate().then(() => (hasRun = true));
+    do (await keys.get('a'))?.value.fill(9);
+    while (!hasRun);
+    expect([...((await keys.get('a'))?.value ?? [])]).toEqual([1]);
+  });
+
+  it('serves other clients only with the token, and operators only with theirs', async () => {
+    const serve = { port: 0, host: '0.0.0.0', token, operatorToken: `${token}-2` };
+    await using store = await embed({ ...(await single()), serve });
+    const endpoint = store.endpoint ?? '';
+    expect(endpoint).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
+    await using stranger = connect(endpoint);
+    await expect(stranger.keys('').put('a', 1)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    const call = jsonClient({ endpoint }, { authorization: `Bearer ${token}` });
+    await call('kv/put', { key: btoa('a'), value: btoa('2') });
+    expect((await store.client.keys('').get('a'))?.value).toBe(2);
+    await expect
+      .poll(() => call('cluster/member/list'))
+      .toMatchObject({ members: [{ name: 'n1', clientURLs: [endpoint] }] });
+    const statusOf = async (path: string, bearer: string, method = 'GET', more = {}) =>
+      (await fetch(endpoint + path, { method, headers: { authorization: `Bearer ${bearer}`, ...more } }))
+        .status;
+    expect(await statusOf('/v3/kv/range', 'wrong', 'POST')).toBe(401);
+    expect(await statusOf('/v3/kv/range', token, 'POST', { origin: 'http://example.com' })).toBe(403);
+    expect(await statusOf('/v1/backup', token)).toBe(401);
+    expect(await statusOf('/v1/status', serve.operatorToken)).toBe(200);
+    expect(await statusOf('/metrics', 'wrong')).toBe(200);
+  });
+
+  it('refuses unsafe and wrong options, and leaves its directory and port free', async () => {
+    const options = { ...(await single()), serve: { port: await reservePorts() } };
+    const { port } = options.serve;
+    const refusals: [object, string, string][] = [
+      [{ peers: { n1: 'ws://10.0.0.1:7000' } }, 'UNPROTECTED', 'set token'],
+      [{ serve: { port, host: '0.0.0.0' } }, 'UNPROTECTED', 'serve.token'],
+      [{ serve: { port, host: '', token: [] } }, 'UNPROTECTED', 'serve.token'],
+      [{ serve: { port, token: 'short' } }, 'INVALID_ARGUMENT', 'serve.token'],
+      [{ serve: { port, tls: { key: 'key.pem', cert: 'cert.pem' } } }, 'INVALID_ARGUMENT', 'not their paths'],
+      [{ settings: { electionTimeoutMs: 100 } }, 'INVALID_ARGUMENT', 'electionTimeoutMs'],
+      [{ client: { timeout: 1 } }, 'INVALID_ARGUMENT', 'timeoutMs'],
+      [{ peer: {} }, 'INVALID_ARGUMENT', 'peers'],
+      [{ join: 'nowhere', address: 'ws://127.0.0.1:1' }, 'INVALID_ARGUMENT', 'join'],
+    ];
+    for (const [wrong, code, text] of refusals)
+      await expect(embed({ ...options, ...wrong })).rejects.toMatchObject({
+        code,
+        message: expect.stringContaining(text),
+      });
+    await using store = await embed(options);
+    await store.client.keys('').get('a');
+    await expect(embed({ ...options, ...(await single()) })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
+    await store.close();
+    await expect(embed({ ...options, cluster: 'other' })).rejects.toThrow("set cluster: 'synod'");
+  });
+});
+
+it('calls wait for a leader within their time limit, and fail without effect after it', async () => {
+  const optionsOf = await clusterOf('n1', 'n2');
+  await using first = await embed(optionsOf('n1'));
+  const keys = first.client.keys('');
+  const waiting = keys.put('patient', 1, { timeoutMs: 60_000 });
+  await expect(keys.put('hasty', 1, { timeoutMs: 100 })).rejects.toMatchObject({
+    code: 'TIMED_OUT',
+    effect: 'none',
+  });
+  expect(await Promise.race([waiting, sleep(0, 'waits')])).toBe('waits');
+  await using second = await embed(optionsOf('n2'));
+  await waiting;
+  expect(await second.client.keys('').get('hasty')).toBeUndefined();
+
+  const address = `ws://127.0.0.1:${await reservePorts()}`;
+  const directory = await temporaryDirectory('embed');
+  await using third = await embed({
+    id: 'n3',
+    directory,
+    address,
+    join: optionsOf('n1').peers?.n1 ?? '',
+    timing,
+  });
+  expect((await third.client.keys('').get('patient'))?.value).toBe(1);
+});
+
+it('the client of startEtcd keeps its lock and its watch when nodes stop', async () => {
+  const etcd = await started({ nodes: 3 });
+  const keys = etcd.client.keys<number>('n/');
+  await using lock = await etcd.client.lock('job');
+  const changes = keys.watch({ from: 1 })[Symbol.asyncIterator]();
+  for (const [count, node] of etcd.nodes.entries()) {
+    await node.stop();
+    await keys.put('count', count, { when: [lock.guard] });
+    expect((await changes.next()).value.changes).toMatchObject([{ value: count }]);
+    await node.start();
+  }
+});

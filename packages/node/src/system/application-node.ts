@@ -1,0 +1,243 @@
+/** A node inside an application's process: the options, defaults and advice that `open` and `embed` share. */
+import type { Server } from 'node:http';
+import { type EngineKind, InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
+import {
+  describeValue,
+  parseChoice,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseNodeId,
+  parseObject,
+} from '@synod/core/internal';
+import { IdentityMismatchError } from '@synod/replica';
+import { type NodeUrls, parseAddress, parseUrls } from '../members/addresses.js';
+import type { NodeEvent, NodeOptions, NodeTiming } from '../node-options.js';
+import type { PeerCredentials } from './join-route.js';
+import { readMemberFile } from './member-file.js';
+import { eventWarnings } from './node-warnings.js';
+import { openSystemPlatform, type SystemPlatformOptions } from './system-platform.js';
+
+/** How quickly the nodes react to a silent leader. Use the same values on all nodes. */
+export interface Timing {
+  /**
+   * Time without a message from the leader after which an election starts, in milliseconds; each node waits between
+   * once and twice this long. It must exceed the longest time for which the application blocks the event loop. When the
+   * leader's process dies or closes its node, the election does not wait for this time. 30 to 600 000. Default 2000.
+   */
+  readonly electionTimeoutMs?: number;
+  /**
+   * Time between the leader's heartbeats in milliseconds, at most a third of `electionTimeoutMs`. Default: a fifth of it,
+   * but at most 100.
+   */
+  readonly heartbeatMs?: number;
+}
+
+/** Options of a node that runs inside an application. */
+export interface ApplicationOptions extends PeerCredentials {
+  /** Id of this node. A node that replaces a lost one needs a new id. */
+  readonly id: NodeId;
+  /** Directory for the data of this node. It is created if it does not exist. */
+  readonly directory: string;
+  /**
+   * Addresses of the founding members of the cluster, including this node, such as `{ n1: 'ws://10.0.0.1:7000' }`. All
+   * of them must be running at the first start. After that, a majority is enough. Default: this node alone. Not needed
+   * with `join`.
+   */
+  readonly peers?: Readonly<Record<NodeId, string>>;
+  /**
+   * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks that
+   * member for the member list, and is added as a learner. Later starts use the stored addresses.
+   */
+  readonly join?: string;
+  /**
+   * Address under which the other nodes reach this one. Required with `join`. Default: this node's address in `peers`,
+   * or the address from the previous start.
+   */
+  readonly address?: string;
+  /**
+   * Where peers connect: a host and port, or the application's own HTTP server. A server is shared under the path of
+   * `address`, such as `ws://10.0.0.1:8080/synod`, and is never closed by the node. Default: the host and port of
+   * `address`.
+   */
+  readonly listen?:
+    | { readonly host: string; readonly port: number }
+    | { readonly server: Server; readonly path?: string };
+  /** Name of the cluster. Nodes of other clusters are refused. Default `synod`. */
+  readonly cluster?: string;
+  /** Consensus protocol, which cannot be changed later. Default `raft`. */
+  readonly engine?: EngineKind;
+  /**
+   * Allows a node that other machines can reach to run without `token` or `tls`. Anyone who can connect to it can then
+   * join the cluster, read all data and remove all members. Default `false`.
+   */
+  readonly insecureAllowAnyPeer?: boolean;
+  /** Election timeout and heartbeats. */
+  readonly timing?: Timing;
+  /** Receives the events of the node, for logs and metrics. */
+  readonly onEvent?: (event: NodeEvent) => void;
+}
+
+/** The part of the option `monitoring` that is checked here. `@synod/telemetry` describes it. */
+interface Monitored {
+  readonly monitoring?: { readonly url?: string | undefined; readonly traces?: boolean | undefined };
+}
+
+/** Names of the {@link ApplicationOptions}, and of the option `monitoring`. */
+export const applicationOptionNames = [
+  'id',
+  'directory',
+  'peers',
+  'join',
+  'address',
+  'listen',
+  'cluster',
+  'engine',
+  'token',
+  'tls',
+  'insecureAllowAnyPeer',
+  'timing',
+  'monitoring',
+  'onEvent',
+] as const;
+
+/**
+ * Checks the options of an application and opens the data directory. Returns all options of `openNode` except for the
+ * state machine. Problems that need an operator are emitted as process warnings.
+ *
+ * @param product - Kind of the state machine, and the limits of the transport that it needs.
+ * @throws InvalidArgumentError when an option is wrong, and the errors of {@link openSystemPlatform}.
+ */
+export async function prepareApplicationNode(
+  options: ApplicationOptions & { readonly monitoring?: object },
+  product: Pick<SystemPlatformOptions, 'machineKind' | 'limits'>,
+): Promise<Omit<NodeOptions<unknown>, 'machine'> & { readonly timing: NodeTiming }> {
+  const { directory, peers, join, onEvent, engine = 'raft' } = options;
+  const id = parseNodeId(options.id, 'id');
+  parseChoice(engine, 'engine', ['raft', 'paxos']);
+  const timing = parseTiming(options.timing);
+  if (peers !== undefined) parseObject(peers, 'peers');
+  if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
+  if (typeof directory !== 'string' || directory === '')
+    throw new InvalidArgumentError("directory is missing: set it to this node's data directory");
+  const address = await ownAddress(options);
+  const listen = listenOf(options, address);
+  const ownUrls = parseMonitoring(options, listen, address);
+  const platform = await openSystemPlatform({
+    id,
+    directory,
+    ...product,
+    address,
+    cluster: options.cluster ?? 'synod',
+    listen,
+    token: options.token,
+    tls: options.tls,
+    insecureAllowAnyPeer: options.insecureAllowAnyPeer,
+    // A closed connection starts an election, so the transport must not give up on a blocked leader first.
+    heartbeatMs: Math.max(1000, Math.ceil((timing.tickMs * timing.electionTicks) / 2)),
+  });
+  const warnAbout = eventWarnings(id);
+  const addresses = Object.entries({ ...peers, ...(address === undefined ? {} : { [id]: address }) });
+  return {
+    id,
+    platform,
+    engine,
+    timing,
+    join,
+    founders: peers === undefined ? undefined : addresses.map(([each]) => each),
+    addresses: { ...Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])), [id]: ownUrls },
+    onEvent: (event) => {
+      warnAbout(event);
+      return onEvent?.(event);
+    },
+  };
+}
+
+/**
+ * Rewrites an error of a node so that its advice names the options of an application. Other errors are returned unchanged.
+ *
+ * @param member - Peer address of another member, if known.
+ */
+export function withApplicationAdvice<Thrown>(
+  error: Thrown,
+  id: NodeId,
+  member = 'ws://HOST:PORT',
+): Thrown | SynodError {
+  if (error instanceof IdentityMismatchError && error.option === 'clusterId') {
+    const { code, recorded, given } = error;
+    const message = `cluster is '${given}', but the directory belongs to the cluster '${recorded}': set cluster: '${recorded}', or use another directory`;
+    return new SynodError({ code, message });
+  }
+  if (!isSynodError(error) || error.code !== 'INCARNATION_LOST') return error;
+  const message =
+    `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its original ` +
+    'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
+    `directory, with join: '${member}', and call node.members.replace('${id}', 'NEW ID')`;
+  return new SynodError({ code: 'INCARNATION_LOST', message });
+}
+
+/** Returns the address of this node; `undefined` for a single node that has none. */
+async function ownAddress({
+  id,
+  directory,
+  address,
+  peers,
+  join,
+}: ApplicationOptions): Promise<string | undefined> {
+  const saved = await readMemberFile(directory);
+  const own = address ?? peers?.[id] ?? saved?.members.find((member) => member.id === id)?.address;
+  if (own === undefined && join !== undefined)
+    throw new InvalidArgumentError(
+      'address is missing: with join, set it to the address at which the other nodes reach this one, such as ws://10.0.0.4:7000',
+    );
+  if (own === undefined && peers !== undefined)
+    throw new InvalidArgumentError(
+      `peers has no address for ${id}: it must contain all nodes, including this one. It has ${Object.keys(peers).join(', ')}`,
+    );
+  return own;
+}
+
+function listenOf(
+  { id, listen }: ApplicationOptions,
+  address = 'ws://127.0.0.1:0',
+): SystemPlatformOptions['listen'] {
+  const { host, port, ...path } = parseAddress(address, `the address of ${id}`);
+  if (listen === undefined) return { host, port, ...path };
+  const given = { ...path, ...parseObject(listen, 'listen') };
+  if (!('server' in given)) return given;
+  if (given.path !== undefined) return { ...given, path: given.path };
+  throw new InvalidArgumentError(
+    `the address of ${id} is ${address}: with listen.server it needs a path, such as ${address}/synod`,
+  );
+}
+
+/** Checks the option `monitoring`, and returns the URLs that this node publishes. */
+function parseMonitoring(
+  { id, monitoring = {} }: ApplicationOptions & Monitored,
+  listen: SystemPlatformOptions['listen'],
+  peer: string | undefined,
+): NodeUrls {
+  const { url, traces = false } = parseKnown(monitoring, 'monitoring', ['url', 'record', 'traces']);
+  if (typeof traces !== 'boolean')
+    throw new InvalidArgumentError(`monitoring.traces is ${describeValue(traces)}: it must be true or false`);
+  const urls = parseUrls({ peer, client: typeof url === 'string' ? url.replace(/\/$/, '') : url }, id);
+  // The transport answers all requests below its path.
+  if ('server' in listen && `${urls.client}/`.replace('http', 'ws').startsWith(`${peer}/`))
+    throw new InvalidArgumentError(
+      `monitoring.url is ${url}, but peers connect at ${listen.path}: use a path outside of that one, such as /ops`,
+    );
+  return urls;
+}
+
+function parseTiming(timing: Timing = {}): NodeTiming {
+  const { electionTimeoutMs = 2000 } = parseKnown(timing, 'timing', ['electionTimeoutMs', 'heartbeatMs']);
+  parseInteger(electionTimeoutMs, 'timing.electionTimeoutMs', 30, 600_000);
+  const { heartbeatMs = Math.min(100, Math.floor(electionTimeoutMs / 5)) } = timing;
+  parseInteger(heartbeatMs, 'timing.heartbeatMs', 1, Math.floor(electionTimeoutMs / 3));
+  const tickMs = Math.min(50, heartbeatMs);
+  return {
+    tickMs,
+    electionTicks: Math.ceil(electionTimeoutMs / tickMs),
+    heartbeatTicks: Math.floor(heartbeatMs / tickMs),
+  };
+}

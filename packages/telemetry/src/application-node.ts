@@ -1,0 +1,101 @@
+/** What every node inside an application offers to operators, whatever its state machine. */
+import type { NodeId } from '@synod/core';
+import type { MemberOptions, MemberService } from '@synod/node';
+import type { ExplainDocument } from './documents/explain-documents.js';
+import type { NodeStatusDocument } from './documents/status-documents.js';
+import type { RecordingRange } from './node-observer.js';
+import type { RecordOptions } from './recording/recording-files.js';
+import type { HandlerOptions, RequestHandler } from './request-handler.js';
+
+/**
+ * Monitoring from the start of the node. Without these options, a node from `open` begins to measure at the first call of
+ * `status`, `explain`, `metrics` or `requestHandler`, and the dashboard shows no log entries.
+ */
+export interface MonitoringOptions {
+  /**
+   * URL at which operators reach this node's `requestHandler`, such as `http://10.0.0.1:8080/ops`. The other nodes learn
+   * it, so a gateway that knows one node finds all.
+   */
+  readonly url?: string | undefined;
+  /** Records every step of the consensus engine, for `synod replay`. Default: off. */
+  readonly record?: RecordOptions | undefined;
+  /**
+   * Adds the stages of a command on all nodes to the active OpenTelemetry span of its caller. The application registers
+   * the SDK itself. Default `false`.
+   */
+  readonly traces?: boolean | undefined;
+}
+
+/** The part of a node that `open` of `synod` and `embed` of `@synod/etcd-server` have in common. */
+export interface ApplicationNode {
+  /** Id of this node. */
+  readonly id: NodeId;
+  /** The leader as far as this node knows; it can be this node. */
+  readonly leader: NodeId | undefined;
+  /**
+   * Whether this node should get requests, for a readiness probe: it is a running member, knows a leader, and has caught
+   * up since its start. It becomes `false` as soon as `close` is called.
+   */
+  readonly isReady: boolean;
+  /** Lists and changes the members of the cluster. */
+  readonly members: Members;
+  /**
+   * Never resolves. Rejects when this node stops answering, for example because its disk failed. With the code
+   * `STATE_DIVERGED`, keep the process running until the node is repaired or replaced, because it still votes.
+   */
+  readonly failed: Promise<never>;
+
+  /**
+   * Transfers the leadership, for example before maintenance of the leader. Works on every node.
+   *
+   * @param to - The new leader. Default: the most suitable voter.
+   * @param options - Time limit.
+   * @returns The new leader.
+   */
+  transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId>;
+
+  /** Returns the state of this node: role, log positions, problems, links and disk. It contacts no other node. */
+  status(): Promise<NodeStatusDocument>;
+
+  /**
+   * Asks all nodes for their status, and says what is wrong with the cluster and what to do. It needs no leader, and takes
+   * up to two seconds. Without the option `monitoring`, the first call may first measure for four seconds.
+   *
+   * @example
+   * ```ts
+   * const { verdict, findings } = await node.explain();
+   * if (verdict !== 'healthy') for (const { cause, next } of findings) console.warn(cause, next);
+   * ```
+   */
+  explain(): Promise<ExplainDocument>;
+
+  /** Returns the metrics in the text format of Prometheus. Durations are measured from the first call on. */
+  metrics(): Promise<string>;
+
+  /**
+   * Returns the newest part of this node's recording, as the content of a file for `synod replay`.
+   *
+   * @throws SynodError `NO_RECORDING` without the option `monitoring.record`.
+   */
+  recording(range?: RecordingRange): Promise<Uint8Array>;
+
+  /**
+   * Returns a handler for the application's HTTP server, which serves health, metrics, status, diagnosis, events and
+   * member changes. The commands of the program `synod` and its dashboard work against it. Everything except `/v1/health`
+   * and `/metrics` needs the token.
+   *
+   * @throws InvalidArgumentError when an option is wrong.
+   *
+   * @example With Express.
+   * ```ts
+   * app.use('/ops', await node.requestHandler({ token: process.env.OPS_TOKEN }));
+   * ```
+   */
+  requestHandler(options?: HandlerOptions): Promise<RequestHandler>;
+}
+
+/**
+ * The members of the cluster. The functions work on every node. They resolve to the updated member list when the change
+ * is complete, and can be repeated safely.
+ */
+export type Members = Pick<MemberService, 'list' | 'add' | 'promote' | 'remove' | 'replace'>;
