@@ -1,56 +1,76 @@
-/** An operator who changes the members through the nodes' own API, and checks the result. */
-import { isSynodError, type Random } from '@synod/core';
+/** Operators who change the members through the nodes' own API and check the result, or change those of a further group. */
+import { type GroupId, isSynodError, type Member, nextMembership, type Random, votersOf } from '@synod/core';
+import { nextOrdinal } from '@synod/core/internal';
 import type { ClusterMember, MemberService } from '@synod/node';
+import { changeMembershipWhenCaughtUp } from '@synod/replica';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeCluster } from './runtime-cluster.js';
-import type { RuntimeNode } from './runtime-node.js';
+import type { OpenReplica, RuntimeNode } from './runtime-node.js';
+
+/** An operator during one change. */
+interface Operator {
+  readonly cluster: RuntimeCluster;
+  readonly random: Random;
+  /** The nodes that no other operator may change meanwhile. */
+  readonly own: readonly RuntimeNode[];
+}
 
 const options = { timeoutMs: 3000 };
 
 /**
- * Adds a node, or removes, replaces or moves the given one, unless another change is in progress. Resolves when the
- * change is complete, which may be only after the faults have ended.
+ * Adds a node, or removes, replaces or moves the given one, also while other nodes are being changed. Resolves when
+ * the change is complete, which may be only after the faults have ended.
  */
 export async function changeMembers(
   cluster: RuntimeCluster,
   node: RuntimeNode,
   random: Random,
 ): Promise<void> {
-  const { world, members, learners, nodes, addresses } = cluster;
-  if (cluster.isChanging || nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
-  const outside = nodes.filter((each) => !members.includes(each));
+  const { world, members, learners, nodes, addresses, changing } = cluster;
+  if (changing.has(node) || nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
+  const others = nodes.filter((each) => !changing.has(each));
+  const outside = others.filter((each) => !members.includes(each));
+  const staying = others.filter((each) => each !== node && members.includes(each) && !learners.has(each));
   const isMember = members.includes(node);
   // The other groups run on the founding members, so these must stay connected.
   const mayLeave = isMember && (cluster.groups.length === 1 || !cluster.founders.includes(node));
   const changes = [
     ...(outside.length > 0 ? ['add'] : []),
     ...(outside.length > 0 && mayLeave ? ['replace', 'replace'] : []),
-    ...(mayLeave && members.some((each) => each !== node && !learners.has(each)) ? ['remove'] : []),
-    ...(isMember && addresses !== undefined && members.length > 1 ? ['move'] : []),
+    ...(mayLeave && staying.length > 0 ? ['remove'] : []),
+    ...(isMember && addresses !== undefined && members.length > 1 && !cluster.isChanging ? ['move'] : []),
   ];
   if (changes.length === 0) return;
   const change = pick(random, changes);
   world.log(node.id, () => `OPERATOR ${change}`);
-  cluster.isChanging = true;
   cluster.throwing.haveMembersChanged = true;
   const added = change === 'add' || change === 'replace' ? pick(random, outside) : undefined;
-  if (added !== undefined) await add(cluster, added, random);
-  if (change === 'move') await move(cluster, node, random);
-  else if (change !== 'add') await remove(cluster, node, added, random);
+  // A change for which a member is stopped excludes all others, because together they could leave no quorum.
+  const isExclusive = change === 'move' || (!cluster.isChanging && random.chance(0.5));
+  const own = isExclusive
+    ? nodes
+    : nodes.filter((each) => each === added || (each === node && change !== 'add'));
+  if (cluster.isChanging) world.reach('members: overlapping changes');
+  for (const each of own) changing.add(each);
+  const operator = { cluster, random, own };
+  if (added !== undefined) await add(operator, added);
+  if (change === 'move') await move(operator, node);
+  else if (change !== 'add') await remove(operator, node, added);
   else if (added !== undefined && random.chance(0.8)) {
     learners.delete(added);
-    await request(cluster, random, (service) => service.promote(added.id, options));
+    await request(operator, (service) => service.promote(added.id, options));
   }
   // Nodes that have missed the change must find a leader whose address they do not know.
   const newest = added ?? node;
   if (random.chance(0.5))
     await newest.call(0, (open) => open.node.members.transferLeadership(newest.id, options)).catch(codeOf);
   world.reach(`members: ${change}`);
-  cluster.isChanging = false;
+  for (const each of own) changing.delete(each);
 }
 
 /** Makes a node a learner. A new node joins by itself if it has an address. A removed one returns with its old disk. */
-async function add(cluster: RuntimeCluster, node: RuntimeNode, random: Random): Promise<void> {
+async function add(operator: Operator, node: RuntimeNode): Promise<void> {
+  const { cluster } = operator;
   const address = cluster.addresses && node.address;
   node.joins = address !== undefined && node.machine.process === 0;
   node.isOff = false;
@@ -58,28 +78,28 @@ async function add(cluster: RuntimeCluster, node: RuntimeNode, random: Random): 
   if (node.joins) await hasStarted(cluster, node);
   cluster.members = [...cluster.members, node];
   cluster.learners.add(node);
-  if (!node.joins) await request(cluster, random, (service) => service.add(node.id, address, options));
+  if (!node.joins) await request(operator, (service) => service.add(node.id, address, options));
 }
 
 /** Removes a member, which may be down meanwhile, or replaces it by a learner. Half of the removed nodes keep running. */
 async function remove(
-  cluster: RuntimeCluster,
+  operator: Operator,
   node: RuntimeNode,
   successor: RuntimeNode | undefined,
-  random: Random,
 ): Promise<void> {
+  const { cluster, random, own } = operator;
   // A node that joins would add itself again.
   node.joins = false;
   const { members, learners } = cluster;
   const isDispensable =
     members.length - learners.size >= 3 && members.every(({ running }) => running?.hasCaughtUp);
-  node.isOff = isDispensable && random.chance(0.4);
+  node.isOff = own === cluster.nodes && isDispensable && random.chance(0.7);
   if (node.isOff || node.state === 'starting') node.crash();
   void node.start();
   const wasLearner = cluster.learners.delete(node);
   if (successor !== undefined && !wasLearner) cluster.learners.delete(successor);
   cluster.members = cluster.members.filter((each) => each !== node);
-  await request(cluster, random, (service) =>
+  await request(operator, (service) =>
     successor === undefined || wasLearner
       ? service.remove(node.id, options)
       : service.replace(node.id, successor.id, options),
@@ -90,7 +110,7 @@ async function remove(
   node.crash();
 }
 
-async function move(cluster: RuntimeCluster, node: RuntimeNode, random: Random): Promise<void> {
+async function move({ cluster, random }: Operator, node: RuntimeNode): Promise<void> {
   // A node that has never run with the others has nothing to move.
   while (node.running?.hasCaughtUp !== true || node.isMisconfigured) await cluster.world.pause(20);
   await node.close();
@@ -105,33 +125,81 @@ async function hasStarted({ world }: RuntimeCluster, node: RuntimeNode): Promise
   while (node.state !== 'up' || node.isMisconfigured) await world.pause(20);
 }
 
-/** Repeats a request at random members until one reports success, and checks the voters that it returns. */
+/** Repeats a request at random members until one reports success. Sometimes a second caller does the same. */
 async function request(
-  { world, members, learners }: RuntimeCluster,
-  random: Random,
+  operator: Operator,
   run: (service: MemberService) => Promise<readonly ClusterMember[]>,
 ): Promise<void> {
-  for (; ; await world.pause(100)) {
-    const outcome = await pick(random, members)
-      .call(0, ({ node }) => run(node.members))
-      .catch(codeOf);
-    world.log('', () => `OPERATOR gets ${JSON.stringify(outcome)}`);
-    // An earlier attempt, whose answer was lost, has removed the node.
-    if (outcome === 'NODE_NOT_FOUND') return;
-    if (typeof outcome === 'string') continue;
-    const [actual, wanted] = [
-      outcome.filter(({ role }) => role === 'voter'),
-      members.filter((member) => !learners.has(member)),
-    ].map((voters) =>
-      voters
-        .map(({ id }) => id)
-        .sort()
-        .join(', '),
+  const { cluster, random } = operator;
+  const { world } = cluster;
+  const repeat = async (firstPauseMs: number) => {
+    for (await world.pause(firstPauseMs); ; await world.pause(100)) {
+      const outcome = await pick(random, cluster.members)
+        .call(0, ({ node }) => run(node.members))
+        .catch(codeOf);
+      world.log('', () => `OPERATOR gets ${JSON.stringify(outcome)}`);
+      if (typeof outcome !== 'string') {
+        const voters = outcome.filter(({ role }) => role === 'voter').map(({ id }) => id);
+        checkVoters(cluster, operator.own, 'returned', voters);
+      } else if (outcome !== 'NODE_NOT_FOUND') continue;
+      // With `NODE_NOT_FOUND`, another attempt has removed the node.
+      const committed = cluster.committedMembership(0);
+      const settled = cluster.nodes.filter(
+        (node) => operator.own.includes(node) || !cluster.changing.has(node),
+      );
+      if (committed !== undefined)
+        checkVoters(cluster, settled, 'committed', [...votersOf(committed), ...committed.outgoingVoters]);
+      return;
+    }
+  };
+  await Promise.all([repeat(0), random.chance(0.3) && repeat(random.integer(0, 20))]);
+}
+
+/** Checks that each of some nodes is among the voters if, and only if, the operators have asked for that. */
+function checkVoters(
+  { world, members, learners }: RuntimeCluster,
+  nodes: readonly RuntimeNode[],
+  what: string,
+  voters: readonly string[],
+): void {
+  const wrong = nodes.find(
+    (node) => voters.includes(node.id) !== (members.includes(node) && !learners.has(node)),
+  );
+  if (wrong !== undefined)
+    world.fail(
+      'members',
+      `a change ended, but the ${what} voters ${voters.join(', ')} are wrong about ${wrong.id}`,
     );
-    if (actual !== wanted)
-      world.fail('members', `a change ended with the voters ${actual} instead of ${wanted}`);
-    return;
-  }
+}
+
+/**
+ * Adds, removes, promotes or demotes founding members in a group from 1, at its leader's replica. The change may overlap
+ * others, and is not repeated if it fails.
+ */
+export async function changeGroup(
+  cluster: RuntimeCluster,
+  group: GroupId,
+  random: Random,
+  timeoutMs: number,
+): Promise<void> {
+  const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
+  cluster.throwing.haveMembersChanged = true;
+  const change = async ({ replica, node }: OpenReplica) => {
+    const { membership } = replica.status().engine;
+    let ordinal = nextOrdinal(membership);
+    const members = cluster.founders.flatMap(({ id }): readonly Member[] => {
+      const known = membership.members.find((member) => member.id === id);
+      if (random.chance(0.6)) return known === undefined ? [] : [known];
+      const role = random.chance(0.7) ? 'voter' : 'learner';
+      return random.chance(0.3) ? [] : [{ id, ordinal: known?.ordinal ?? ordinal++, role }];
+    });
+    const target = nextMembership(membership, members);
+    if (random.chance(0.5))
+      await changeMembershipWhenCaughtUp(replica, target, { clock: node.platform.clock, timeoutMs });
+    else await replica.changeMembership(target, { timeoutMs, admitLagging: random.chance(0.5) });
+    cluster.world.reach('members: further group');
+  };
+  await leader?.call(group, change).catch(codeOf);
 }
 
 /** Returns the code of a SynodError, and throws any other error. A cluster may refuse any request of an operator. */

@@ -1,7 +1,7 @@
 /** Injects the faults of a script. Each function resolves when the fault has ended. */
 import { type GroupId, isSynodError, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
-import { changeMembers, codeOf } from './change-members.js';
+import { changeGroup, changeMembers, codeOf } from './change-members.js';
 import { drawTiming } from './cluster-options.js';
 import type { Disk } from './machine.js';
 import type { RuntimeCluster } from './runtime-cluster.js';
@@ -61,7 +61,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await cluster.pause(durationMs);
     disk.drive.clearFailure();
   },
-  members: ({ cluster, node, random }) => changeMembers(cluster, node, random),
+  members: ({ cluster, node, group, random, durationMs }) =>
+    group === 0 ? changeMembers(cluster, node, random) : changeGroup(cluster, group, random, durationMs),
   transfer: async ({ cluster, node, group, durationMs: timeoutMs }) => {
     const asked = group === 0 ? node : cluster.node(cluster.leaderOf(group)?.replica.id);
     const transfer = (open: OpenReplica) =>

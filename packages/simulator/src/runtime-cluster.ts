@@ -1,5 +1,5 @@
 /** The nodes of a simulated cluster, with the functions that clients, operators and checks use. */
-import type { GroupId, NodeId, Random } from '@synod/core';
+import type { EngineStatus, GroupId, LogIndex, Membership, NodeId, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, ThrowingCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
@@ -28,12 +28,14 @@ export class RuntimeCluster implements Surroundings {
   members: readonly RuntimeNode[];
   /** The members that have no vote. */
   readonly learners = new Set<RuntimeNode>();
-  /** Whether a change of members is in progress. */
-  isChanging = false;
+  /** The nodes that changes in progress concern. Changes overlap only if they concern different nodes. */
+  readonly changing = new Set<RuntimeNode>();
   /** Virtual time until which clients start no new operations, in milliseconds. */
   quietUntilMs = 0;
   phase: RuntimeClient['phase'] = 'faults';
   readonly #faults = new Set<() => void>();
+  /** For each group, the latest membership that any node has committed. */
+  readonly #committed = new Map<GroupId, { readonly index: LogIndex; readonly membership: Membership }>();
   #haveFaultsEnded = false;
 
   constructor(subject: RuntimeSubject, world: World, random: Random, nodes?: number) {
@@ -50,6 +52,19 @@ export class RuntimeCluster implements Surroundings {
     this.nodes = [...founders, ...spares].map((id) => new RuntimeNode(id, random.fork(id), this));
     this.founders = this.nodes.slice(0, founders.length);
     this.members = this.founders;
+  }
+
+  /** Whether a change of the nodes' members is in progress. */
+  get isChanging(): boolean {
+    return this.changing.size > 0;
+  }
+
+  /** The members, including those whose removal is not committed yet. */
+  get contacts(): readonly RuntimeNode[] {
+    const committed = this.committedMembership(0)?.members ?? this.founders;
+    return this.nodes.filter(
+      (node) => this.members.includes(node) || committed.some(({ id }) => id === node.id),
+    );
   }
 
   /** Whether the recovery phase has begun. */
@@ -76,9 +91,22 @@ export class RuntimeCluster implements Surroundings {
     return this.nodes.find((node) => node.id === id);
   }
 
-  /** Returns the members of a group. Those of the groups from 1 never change. */
+  /** Records the membership of a replica, if it is committed. */
+  noticeCommit({ group, membership, membershipIndex: index = 0, commitIndex }: EngineStatus): void {
+    if (index <= commitIndex && index > (this.#committed.get(group)?.index ?? 0))
+      this.#committed.set(group, { index, membership });
+  }
+
+  /** Returns the latest membership that any node has committed; `undefined` before the first change. */
+  committedMembership(group: GroupId): Membership | undefined {
+    return this.#committed.get(group)?.membership;
+  }
+
+  /** Returns the members of a group. Those of the groups from 1 are some of the founding members. */
   membersOf(group: GroupId): readonly RuntimeNode[] {
-    return group === 0 ? this.members : this.founders;
+    if (group === 0) return this.members;
+    const members = this.committedMembership(group)?.members;
+    return this.founders.filter((node) => members?.some(({ id }) => id === node.id) ?? true);
   }
 
   /** Returns the replica that leads a group; the one with the highest term if there are several. */

@@ -3,6 +3,7 @@
  * supervisor would, and delivers the calls of clients to it.
  */
 import {
+  type EngineStatus,
   type GroupId,
   isSynodError,
   type LogPosition,
@@ -33,8 +34,10 @@ export interface Surroundings {
   readonly network: SimulatedNetwork;
   /** Absent if nodes reach each other by their ids, as in memory. */
   readonly addresses: SimulatedAddresses | undefined;
-  readonly members: readonly RuntimeNode[];
+  /** The nodes through which a node can join. */
+  readonly contacts: readonly RuntimeNode[];
   readonly world: World;
+  noticeCommit(status: EngineStatus): void;
 }
 
 /** An open replica with its state machine. */
@@ -255,9 +258,13 @@ export class RuntimeNode {
     });
   }
 
-  /** Waits for work of the current process, or for the end of that process, after which the work never settles. */
+  /** Waits for work of the current process, or for the end of that process, after which the work's outcome is void. */
   #unlessEnded(work: Promise<unknown>): Promise<unknown> {
-    return Promise.race([work, new Promise<void>((resolve) => this.#atEnd.add(resolve))]);
+    const { process } = this.machine;
+    const outcome = work.catch((error: unknown) => {
+      if (process === this.machine.process) throw error;
+    });
+    return Promise.race([outcome, new Promise<void>((resolve) => this.#atEnd.add(resolve))]);
   }
 
   /** Waits for a limited time until the replicas have no pending calls. */
@@ -279,14 +286,14 @@ export class RuntimeNode {
 
   async #open(wrong: WrongStart): Promise<void> {
     const { id, machine } = this;
-    const { subject, options, world, members, addresses, groups } = this.#cluster;
+    const { subject, options, world, contacts, addresses, groups } = this.#cluster;
     const { process } = machine;
     const random = this.#random.fork(`process ${process}`);
     const engine = (wrong.hasOtherEngine ? subject.otherEngine : undefined) ?? subject.engine;
     const { timing, tickMs, founders } = options;
     this.#timing = timing;
     const platform = await this.#openPlatform(random);
-    const others = members.filter((member) => member !== this);
+    const others = contacts.filter((member) => member !== this);
     // The operator names a member that works, if there is one.
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
@@ -445,10 +452,12 @@ export class RuntimeNode {
   }
 
   #onEvent({ group, event }: NodeEvent): void {
-    const { world, groups } = this.#cluster;
+    const { world, groups, throwing } = this.#cluster;
     world.reach(event.type);
     const open = this.groups.get(group ?? -1);
     if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
+    if (event.type === 'commitAdvanced' && open !== undefined && throwing.haveMembersChanged)
+      this.#cluster.noticeCommit(open.replica.status().engine);
     if (event.type === 'snapshotReceiveStarted') {
       if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);

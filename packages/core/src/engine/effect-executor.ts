@@ -84,6 +84,8 @@ export class EffectExecutor<Message extends EngineMessage> {
   #pending: PendingSave<Message>[];
   /** Saves that became durable out of order and wait for an earlier one. */
   readonly #early = new Set<PendingSave<Message>>();
+  /** Messages of the save whose receipt the engine is getting. Effects taken meanwhile must not overtake them. */
+  #released: readonly Message[] | undefined;
   #isStopped = false;
 
   /**
@@ -128,8 +130,10 @@ export class EffectExecutor<Message extends EngineMessage> {
     for (let next: PendingSave<Message> | undefined = save; next !== undefined; next = this.#nextDurable()) {
       const { write, messages } = next;
       this.#pending.shift();
+      this.#sendReleased();
+      this.#released = messages;
       if (write !== undefined) this.#handlers.step({ type: 'saved', receipt: write.receipt });
-      if (messages.length > 0 && !this.#isStopped) this.#handlers.send(messages);
+      this.#sendReleased();
     }
   }
 
@@ -146,7 +150,8 @@ export class EffectExecutor<Message extends EngineMessage> {
   #save(write: DurableWrite | undefined, messages: readonly Message[]): void {
     if (this.#isStopped) return;
     if (write === undefined && this.#pending.length === 0) {
-      this.#handlers.send(messages);
+      this.#sendReleased();
+      if (!this.#isStopped) this.#handlers.send(messages);
       return;
     }
     const save: PendingSave<Message> = { write, messages };
@@ -154,6 +159,12 @@ export class EffectExecutor<Message extends EngineMessage> {
     if (this.#pending.length === 0) this.#pending = [save];
     else this.#pending.push(save);
     this.#handlers.save(save);
+  }
+
+  #sendReleased(): void {
+    const messages = this.#released;
+    this.#released = undefined;
+    if (messages !== undefined && messages.length > 0 && !this.#isStopped) this.#handlers.send(messages);
   }
 
   #executeSnapshots(snapshots: readonly SnapshotWork<Message>[]): void {
