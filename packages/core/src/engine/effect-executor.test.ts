@@ -178,3 +178,12 @@ describe('an executor of effects', () => {
     expect(take()).toEqual(['save 1']);
   });
 });
+
+it('sends the messages of a save before those of effects that are taken while the engine gets its receipt', () => {
+  const { executor, complete, take } = record((call) => {
+    if (call === 'saved 1') executor.execute(effects({ sendAfterSave: [note('promise')] }));
+  });
+  executor.execute(saving(1));
+  complete();
+  expect(take()).toEqual(['save 1', 'saved 1', 'send ack 1', 'send promise']);
+});
