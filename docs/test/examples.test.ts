@@ -55,10 +55,12 @@ it('a correct bank violates no rule in twenty runs', async () => {
 });
 
 it('a bank with an incomplete snapshot is found, and its script is reduced and repeated', async () => {
-  const output = await runExample('test-forgetful-bank.js');
-  expect(output).toMatch(/violates a rule after [\s\S]*\n {2}equal states: /);
-  expect(output).toMatch(/\nagain: seed \d+ violates a rule/);
-  await expect(output).toMatchFileSnapshot('../examples/test-forgetful-bank.txt');
+  // The seed and the faults change with the code of the node, so the guides show one possible output.
+  const shown = read('../examples/test-forgetful-bank.txt');
+  for (const output of [await runExample('test-forgetful-bank.js'), shown])
+    expect(output).toMatch(
+      /^(seed (\d+) violates a rule after .*)\n {2}equal states: .*\n {2}seed \2: [\s\S]*\nkept: \{"seed":\2,.*\nagain: \1\n$/,
+    );
 });
 
 function runCode(code: string, ...values: string[]): Promise<string> {
