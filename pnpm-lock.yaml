@@ -391,6 +391,9 @@ importers:
       jose:
         specifier: 6.3.1
         version: 6.3.1
+      ws:
+        specifier: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@grpc/grpc-js':
         specifier: 1.14.7
@@ -401,6 +404,9 @@ importers:
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
       etcd3:
         specifier: 1.1.2
         version: 1.1.2

@@ -383,6 +383,31 @@ test('without a quorum, a restarted synod node serves its state only if its log 
   }
 });
 
+test('--listen-client-http-urls separates HTTP from gRPC, and the metrics URLs serve the probes', async () => {
+  const [grpc, web, metrics] = [clientUrl(26), clientUrl(27), clientUrl(28)];
+  await logged(
+    startMember(
+      26,
+      `--peer-auto-tls --listen-client-http-urls ${web} --listen-metrics-urls ${metrics} --feature-gates InitialCorruptCheck=true`,
+    ),
+  );
+  expect([await grpcStatus(grpc), await grpcStatus(web)]).toEqual(['0', undefined]);
+  const urls = [`${web}/livez`, `${metrics}/readyz/non_learner`, `${grpc}/version`, `${web}/v3/watch`];
+  expect(await Promise.all(urls.map(async (url) => (await fetch(url)).status))).toEqual([200, 200, 404, 405]);
+  const headers = {
+    connection: 'Upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': '13',
+    'sec-websocket-key': btoa('sixteen byte key'),
+  };
+  const [, socket] = await once(http.get(`${web}/v3/watch`, { headers }), 'upgrade');
+  // A text frame with a mask of zeros.
+  const create = '{"create_request":{"key":"YQ=="}}';
+  socket.write(Buffer.concat([Buffer.of(0x81, 0x80 | create.length, 0, 0, 0, 0), Buffer.from(create)]));
+  expect(String(await once(socket, 'data'))).toContain('"created":true');
+  socket.destroy();
+});
+
 test('the token of synod node also protects gRPC and JSON', async () => {
   const token = 'a-token-of-enough-length';
   await start(

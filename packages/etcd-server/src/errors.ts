@@ -55,6 +55,11 @@ const errors = {
   unhealthy: [status.unavailable, 'unhealthy cluster'],
   corrupt: [status.dataLoss, 'corrupt cluster'],
   badLeaderTransferee: [status.failedPrecondition, 'bad leader transferee'],
+  wrongDowngradeVersionFormat: [status.invalidArgument, 'wrong downgrade target version format'],
+  invalidDowngradeTarget: [status.invalidArgument, 'invalid downgrade target version'],
+  downgradeInProcess: [status.failedPrecondition, 'cluster has a downgrade job in progress'],
+  noInflightDowngrade: [status.failedPrecondition, 'no inflight downgrade job'],
+  unknownMethod: [status.unknown, 'unknown method'],
   invalidSortOption: [status.invalidArgument, 'invalid sort option'],
   permissionNotGiven: [status.invalidArgument, 'permission not given'],
 } as const;

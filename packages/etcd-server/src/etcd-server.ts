@@ -8,6 +8,7 @@ import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachin
 import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
+import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
 import { ReplicatedKv } from './replication/replicated-kv.js';
 import { authService } from './services/auth-service.js';
@@ -19,8 +20,9 @@ import { kvService } from './services/kv-service.js';
 import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
 import { maintenanceService } from './services/maintenance-service.js';
+import { handleProbe, healthProblemOf } from './services/probes.js';
 import { WatchService } from './services/watch-service.js';
-import { type AutoCompaction, type EtcdSettings, etcdVersion, resolveSettings } from './settings.js';
+import { type AutoCompaction, type EtcdSettings, resolveSettings } from './settings.js';
 
 /** Options of {@link EtcdServer}. */
 export interface EtcdServerOptions {
@@ -38,7 +40,6 @@ export interface EtcdServerOptions {
 
 const tickMs = 100;
 const retryMs = 20;
-const healthTimeoutMs = 1000;
 
 /**
  * Implements etcd's v3 API on a node. Every node of the cluster must run an instance. The server opens no port: pass
@@ -52,7 +53,13 @@ export class EtcdServer {
   readonly store: GuardedStore;
   /** The members, as etcd's clients see them. */
   readonly members: ClusterMembers;
+  /**
+   * Resolves when the check of the setting `checksAtStart` has passed, and at once without that setting. If it rejects
+   * with `STATE_DIVERGED`, the server refuses all reads and writes.
+   */
+  readonly checked: Promise<void>;
   readonly #backend: Backend;
+  readonly #stopAnswering: () => void;
   readonly #expiry: LeaseExpiry;
   readonly #watch: WatchService;
   readonly #compactor: AutoCompactor | undefined;
@@ -72,11 +79,18 @@ export class EtcdServer {
     this.#clock = parseObject(node, 'node').platform.clock;
     this.#leaderSeenMs = this.#clock.now();
     const kv = new ReplicatedKv(node, machine, 5000 + 2 * settings.electionTimeoutMs);
-    this.members = new ClusterMembers(kv, initialMembers, isStrict);
+    this.#stopAnswering = answerInitialChecks(kv);
+    kv.pendingCheck = settings.checksAtStart ? runInitialCheck(kv) : undefined;
+    this.checked = kv.pendingCheck ?? Promise.resolve();
+    const passed = (): void => {
+      kv.pendingCheck = undefined;
+    };
+    this.checked.then(passed, () => {});
+    this.members = new ClusterMembers(kv, initialMembers, isStrict, settings.learnersMax);
     const backend = new Backend(kv, this.members, settings);
     this.#backend = backend;
     this.store = new GuardedStore(backend);
-    this.#expiry = new LeaseExpiry(kv, settings.electionTimeoutMs);
+    this.#expiry = new LeaseExpiry(kv, settings);
     this.#watch = new WatchService(backend);
     this.#compactor = settings.autoCompaction && new AutoCompactor(kv, settings.autoCompaction);
     const services = {
@@ -136,28 +150,16 @@ export class EtcdServer {
 
   /** Returns whether no alarm is active and a linearizable read succeeds within one second. */
   async health(): Promise<boolean> {
-    const { kv, machine } = this.#backend;
-    return await kv.barrier(healthTimeoutMs).then(
-      () => machine.alarms.length === 0,
-      () => false,
-    );
+    return (await healthProblemOf(this.#backend)) === undefined;
   }
 
   /**
-   * Serves `/version` and `/health`.
+   * Serves `/version`, `/health`, `/livez` and `/readyz`.
    *
    * @returns `false` for any other path. The caller must then handle the request.
    */
   handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
-    const [path] = request.url?.split('?') ?? [];
-    if (path !== '/version' && path !== '/health') return false;
-    const send = (code: number, document: object) =>
-      response.writeHead(code, { 'content-type': 'application/json' }).end(JSON.stringify(document));
-    if (request.method !== 'GET') response.writeHead(405, { allow: 'GET' }).end('Method Not Allowed\n');
-    else if (path === '/version')
-      send(200, { etcdserver: etcdVersion, etcdcluster: etcdVersion.replace(/\d+$/, '0') });
-    else void this.health().then((health) => send(health ? 200 : 503, { health: String(health) }));
-    return true;
+    return handleProbe(this.#backend, request, response);
   }
 
   /** Whether clients must authenticate as a user. */
@@ -169,6 +171,7 @@ export class EtcdServer {
   close(): void {
     this.#cancelTick();
     this.#unsubscribe();
+    this.#stopAnswering();
     this.#gate.close();
     this.#expiry.close();
     this.#backend.kv.close();

@@ -26,6 +26,7 @@ export {
   type AutoCompaction,
   type EtcdSettings,
   etcdVersion,
+  parseVersion,
   type SizeLimits,
   sizeLimits,
   type TokenSettings,

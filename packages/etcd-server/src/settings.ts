@@ -1,5 +1,6 @@
 /** Settings of a server, their defaults and their validation. */
-import { parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
 /** Settings of a server. They may differ between nodes and may change at a restart. */
@@ -29,6 +30,17 @@ export interface EtcdSettings {
   readonly tokens: TokenSettings;
   /** Whether the common name of a client certificate is used as the user name. Default `false`. */
   readonly commonNameAuth: boolean;
+  /**
+   * Whether the leader stores how much of its TTL each lease has used, so that a new leader does not grant the full TTL
+   * again. Default `false`.
+   */
+  readonly checkpointsLeases: boolean;
+  /** Whether a starting member compares its data with the other members' before it serves clients. Default `false`. */
+  readonly checksAtStart: boolean;
+  /** Maximum number of learners up to which `MemberAdd` adds another. Default 1. */
+  readonly learnersMax: number;
+  /** The version of etcd that the server reports, from `3.4.0` to `3.6.x`. Default: {@link etcdVersion}. */
+  readonly version: string;
 }
 
 /** Keeps the latest `revisions` revisions, or the revisions of the latest `ms` milliseconds. */
@@ -60,8 +72,8 @@ export interface SizeLimits {
   readonly transport: Partial<TransportLimits>;
 }
 
-/** The version of etcd that the server reports. Clients use it to select features. */
-export const etcdVersion = '3.4.23';
+/** The version of etcd whose API the server implements, and reports by default. Clients use it to select features. */
+export const etcdVersion = '3.6.6';
 
 const defaults: EtcdSettings = {
   requestBytesMax: 1.5 * 2 ** 20,
@@ -75,6 +87,10 @@ const defaults: EtcdSettings = {
   bcryptCost: 10,
   tokens: { type: 'simple', ttlSeconds: 300 },
   commonNameAuth: false,
+  checkpointsLeases: false,
+  checksAtStart: false,
+  learnersMax: 1,
+  version: etcdVersion,
 };
 
 /** Applies the defaults. Throws an InvalidArgumentError for an unknown setting or a value out of range. */
@@ -87,7 +103,15 @@ export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings
   parseInteger(settings.electionTimeoutMs, 'electionTimeoutMs', 1, 2 ** 29);
   parseInteger(settings.progressIntervalMs, 'progressIntervalMs', 1);
   parseInteger(settings.bcryptCost, 'bcryptCost', 4, 31);
-  for (const name of ['keepsHistory', 'corruptAlarm', 'commonNameAuth'] as const)
+  parseInteger(settings.learnersMax, 'learnersMax', 0);
+  parseVersion(settings.version, 'version');
+  for (const name of [
+    'keepsHistory',
+    'corruptAlarm',
+    'commonNameAuth',
+    'checkpointsLeases',
+    'checksAtStart',
+  ] as const)
     parseChoice(settings[name], name, [true, false]);
   parseChoice(tokens?.type, 'tokens.type', ['simple', 'jwt']);
   parseInteger(tokens.ttlSeconds, 'tokens.ttlSeconds', 1);
@@ -96,6 +120,24 @@ export function resolveSettings(given: Partial<EtcdSettings> = {}): EtcdSettings
   if (autoCompaction.mode === 'periodic') parseInteger(autoCompaction.ms, 'autoCompaction.ms', 1);
   else parseInteger(autoCompaction.revisions, 'autoCompaction.revisions', 1);
   return settings;
+}
+
+/**
+ * Checks a version that the server is to report.
+ *
+ * @param subject - Name of the value, for the error.
+ * @throws InvalidArgumentError unless it is a version of etcd 3.4, 3.5 or 3.6.
+ */
+export function parseVersion(version: string, subject: string): string {
+  if (/^3\.[4-6]\.\d+$/.test(version)) return version;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(version)}: it must be a version of etcd 3.4, 3.5 or 3.6, such as 3.5.24`,
+  );
+}
+
+/** Returns whether a version of etcd 3 has at least a minor version. */
+export function isAtLeast(version: string, minor: number): boolean {
+  return Number(version.split('.')[1]) >= minor;
 }
 
 /**

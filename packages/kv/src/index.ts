@@ -32,6 +32,7 @@ export type { Command } from './commands/command-reader.js';
 export {
   type Alarm,
   type ControlCommand,
+  encodeCheckpointLeases,
   encodeCompact,
   encodeGrantLease,
   encodeRevokeLease,
@@ -39,6 +40,7 @@ export {
   encodeSetHistoryLimit,
   encodeSetMetadata,
   type Lease,
+  type LeaseCheckpoint,
   type MetadataEntry,
 } from './commands/control-command.js';
 export type { RefusalCode } from './commands/refusal.js';

@@ -319,6 +319,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.leases.granted.get(id)?.ttlSeconds;
   }
 
+  /** Returns the last checkpoint of a lease (see {@link encodeCheckpointLeases}), or 0 if it has none. */
+  leaseUsedMs(id: bigint): number {
+    return this.#store.leases.granted.get(id)?.usedMs ?? 0;
+  }
+
   /**
    * Returns the log index at which a lease was granted (0 after {@link load}), or `undefined` if the lease does not
    * exist.

@@ -1,11 +1,10 @@
 /** `synod etcd`: runs one node with etcd's flags, and prints the log lines that scripts expect from etcd. */
 
 import * as fs from 'node:fs';
-import { InvalidArgumentError, SynodError } from '@synod/core';
-import { etcdVersion } from '@synod/etcd-server';
+import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { isEnabled, type LogLevel, type LogThreshold, logLevels, logLineOf } from '@synod/telemetry/internal';
 import { type EtcdFlags, readEtcdFlags } from '../config/etcd-flags.js';
-import { dataDirectoryOf, readEtcdOptions } from '../config/etcd-options.js';
+import { dataDirectoryOf, readEtcdOptions, versionOf } from '../config/etcd-options.js';
 import { helpText } from '../config/flag-table.js';
 import { describeError } from '../exit-codes.js';
 import type { RunningNode } from '../node/node-host.js';
@@ -22,7 +21,7 @@ import { printLine } from './terminal.js';
 export async function runEtcd(args: readonly string[]): Promise<void> {
   const flags = await readEtcdFlags(args, process.env);
   if (flags.has('help')) return printLine(helpText());
-  if (flags.has('version')) return printLine(`etcd Version: ${etcdVersion}\nSynod Version: ${version}`);
+  if (flags.has('version')) return printLine(`etcd Version: ${versionOf(flags)}\nSynod Version: ${version}`);
   const { log, threshold } = openEtcdLog(flags);
   const data = dataDirectoryOf(flags);
   await runNode({
@@ -44,7 +43,10 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     },
     onStart: async (node, { cluster }) => {
       publish(node, cluster, flags, log);
-      await node.etcd.removed();
+      const corruption = node.etcd.opened().server.checked.catch((error: unknown) => {
+        if (isSynodError(error) && error.code === 'STATE_DIVERGED') throw error;
+      });
+      await Promise.race([node.etcd.removed(), corruption.then(() => new Promise(() => {}))]);
       log('warn', 'the member has been permanently removed from the cluster');
     },
     lostDiskError: lostDirectory,
@@ -56,7 +58,7 @@ function publish(node: RunningNode, cluster: string, flags: EtcdFlags, log: Etcd
   const [name, clientURLs] = [flags.text('name'), flags.list('advertise-client-urls')];
   const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
   void node.etcd.publish(name, urls).then(() => {
-    log('info', `enabled capabilities for version ${etcdVersion.replace(/\.\d+$/, '')}`);
+    log('info', `enabled capabilities for version ${versionOf(flags).replace(/\.\d+$/, '')}`);
     log('info', `published {Name:${name} ClientURLs:[${urls.join(' ')}]} to cluster ${cluster}`);
     log('info', 'ready to serve client requests');
     for (const [scheme = '', address] of node.listenUrls.map((url) => url.split('://')))
@@ -85,7 +87,8 @@ type EtcdLog = (level: LogLevel, message: string) => void;
 function openEtcdLog(flags: EtcdFlags): { readonly log: EtcdLog; readonly threshold: LogThreshold } {
   const lowest = flags.has('debug') ? 'debug' : flags.choice('log-level', [...logLevels, 'panic', 'fatal']);
   const threshold: LogThreshold = { level: logLevels.find((level) => level === lowest) ?? 'error' };
-  const isJson = flags.choice('logger', ['capnslog', 'zap']) === 'zap';
+  const isZap = flags.choice('logger', ['capnslog', 'zap']) === 'zap';
+  const isJson = flags.has('log-format') ? flags.choice('log-format', ['json', 'console']) === 'json' : isZap;
   const outputs = flags.list('log-outputs').map(openOutput);
   const log: EtcdLog = (level, msg) => {
     if (!isEnabled(level, threshold)) return;

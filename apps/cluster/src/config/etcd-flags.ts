@@ -4,7 +4,14 @@ import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/internal';
 import { closest } from 'fastest-levenshtein';
 import { describeError } from '../exit-codes.js';
-import { type FlagName, flagAliases, supportedFlags, unsupportedFlags } from './flag-table.js';
+import {
+  betaGate,
+  type FlagName,
+  featureGates,
+  flagAliases,
+  supportedFlags,
+  unsupportedFlags,
+} from './flag-table.js';
 
 /** Whether a flag is boolean, for every known flag. */
 const isBooleanFlag: ReadonlyMap<string, boolean> = new Map([
@@ -18,6 +25,8 @@ const isBooleanFlag: ReadonlyMap<string, boolean> = new Map([
 const sections = new Map([
   ['client-transport-security', ''],
   ['peer-transport-security', 'peer-'],
+  ['socket-options', 'socket-'],
+  ['discovery-config', 'discovery-'],
 ]);
 
 const unitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 3.6e6 };
@@ -91,12 +100,13 @@ export async function readEtcdFlags(
   const file = values.get('config-file');
   if (file) {
     for (const name of values.keys()) {
-      if (['config-file', 'engine', 'help', 'version'].includes(name)) continue;
+      if (['config-file', 'engine', 'reported-version', 'help', 'version'].includes(name)) continue;
       notes.push(`--${name} has no effect: only ${file} is read`);
       values.delete(name);
     }
     for (const [name, value] of await readConfiguration(file, notes)) values.set(name, value);
   }
+  for (const [name, value] of readGates(values.get('feature-gates') ?? '')) values.set(name, value);
   for (const { reason, areRefused, allowed, values: others = [], booleans = [] } of unsupportedFlags) {
     for (const name of [...others, ...booleans]) {
       const value = values.get(name);
@@ -132,7 +142,7 @@ function* readArguments(args: readonly string[]): Generator<[string, string]> {
     }
     const name = canonical(given);
     if (!isBooleanFlag.has(name))
-      throw new InvalidArgumentError(`flag provided but not defined: -${name}; ${nearest(name)}`);
+      throw new InvalidArgumentError(`flag provided but not defined: -${given}; ${nearest(name)}`);
     const value = attached ?? (isBooleanFlag.get(name) ? 'true' : rest.shift());
     if (value === undefined) throw new InvalidArgumentError(`flag needs an argument: -${name}`);
     yield [name, value];
@@ -153,13 +163,13 @@ async function readConfiguration(file: string, notes: string[]): Promise<Readonl
     const name = canonical(key);
     if (prefix === undefined) {
       // In the configuration file, a duration can be an integer number of nanoseconds, as in Go.
-      const isNanoseconds = typeof value === 'bigint' && /^experimental-.*-(time|interval)$/.test(name);
+      const isNanoseconds = typeof value === 'bigint' && /-(check-time|notify-interval)$/.test(name);
       if (isBooleanFlag.has(name)) values.set(name, `${String(value)}${isNanoseconds ? 'ns' : ''}`);
       else notes.push(`${key} in ${file} is unknown; ${nearest(name)}`);
       continue;
     }
     for (const [inner, setting] of settingsIn(value, key)) {
-      const flag = [prefix + inner, `${prefix || 'client-'}cert-${inner}`].find((each) =>
+      const flag = [canonical(prefix + inner), `${prefix || 'client-'}cert-${inner}`].find((each) =>
         isBooleanFlag.has(each),
       );
       if (flag === undefined)
@@ -170,6 +180,24 @@ async function readConfiguration(file: string, notes: string[]): Promise<Readonl
   return values;
 }
 
+/** Returns the flags that a list of feature gates sets. A gate that is named has precedence over `AllAlpha` or `AllBeta`. */
+function* readGates(list: string): Generator<[string, string]> {
+  const given = new Map<string, string>();
+  for (const item of list.split(',').filter((each) => each.trim() !== '')) {
+    const [gate = '', value = ''] = item.split('=').map((part) => part.trim());
+    const known = [...featureGates.keys(), 'AllAlpha', 'AllBeta'];
+    if (!known.includes(gate) || !/^(1|t|true|0|f|false)$/i.test(value))
+      throw new InvalidArgumentError(
+        `--feature-gates contains "${item}": write NAME=true or NAME=false, with one of ${known.join(', ')}`,
+      );
+    given.set(gate, value);
+  }
+  for (const [gate, flag] of featureGates) {
+    const value = given.get(gate) ?? given.get(gate === betaGate ? 'AllBeta' : 'AllAlpha');
+    if (value !== undefined) yield [flag, value];
+  }
+}
+
 function settingsIn(mapping: unknown, subject: string): readonly [string, unknown][] {
   if (typeof mapping !== 'object' || Array.isArray(mapping))
     throw new InvalidArgumentError(`--config-file: ${subject} must consist of lines such as "name: value"`);
@@ -177,7 +205,9 @@ function settingsIn(mapping: unknown, subject: string): readonly [string, unknow
 }
 
 function canonical(name: string): string {
-  return flagAliases.get(name) ?? name;
+  // etcd 3.6 has dropped this prefix from most flags, and accepts both forms.
+  const stable = name.replace(/^experimental-/, '');
+  return flagAliases.get(stable) ?? stable;
 }
 
 function nearest(name: string): string {

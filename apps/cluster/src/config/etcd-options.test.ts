@@ -63,7 +63,73 @@ client-transport-security:
   expect(options.notes).toContain('--auto-tls does not protect');
 });
 
+test('flags work with and without the prefix of etcd 3.5, and as feature gates', async () => {
+  const on = { checksAtStart: true, checkpointsLeases: true };
+  const settingsOf = async (line: string, environment = {}) => (await read(line, environment)).api.settings;
+  expect(
+    await settingsOf('--experimental-initial-corrupt-check --experimental-enable-lease-checkpoint'),
+  ).toMatchObject(on);
+  expect(
+    await settingsOf('', { ETCD_FEATURE_GATES: 'InitialCorruptCheck=true, LeaseCheckpoint=true' }),
+  ).toMatchObject(on);
+  expect(await settingsOf('--feature-gates=LeaseCheckpoint=false,AllAlpha=true')).toMatchObject({
+    checksAtStart: true,
+    checkpointsLeases: false,
+  });
+  expect(
+    await read('--max-learners 2 --experimental-snapshot-catchup-entries 7 --reported-version 3.4.23'),
+  ).toMatchObject({
+    snapshots: { retainedEntries: 7 },
+    api: { settings: { learnersMax: 2, version: '3.4.23' } },
+  });
+});
+
 test.each([
+  '--bootstrap-defrag-threshold-megabytes=1 --compaction-batch-limit=1 --experimental-compaction-sleep-interval=1s',
+  '--client-cert-file=a --client-key-file=b --peer-skip-client-san-verification --raft-read-timeout=5s',
+  '--enable-distributed-tracing --experimental-distributed-tracing-address=a:1 --downgrade-check-time=5s',
+  '--discovery-dial-timeout=2s --discovery-insecure-transport --warning-unary-request-duration=1s',
+  '--feature-gates=CompactHashCheck=true,StopGRPCServiceOnDefrag=true --corrupt-check-time=4h --memory-mlock=false',
+])('%s is accepted with a warning', async (line) => {
+  expect((await read(line)).notes).toContain('has no effect');
+});
+
+test('a configuration file of etcd 3.6 has gates, sections and durations in nanoseconds', async () => {
+  const file = path.join(data, 'current.yml');
+  await fs.writeFile(
+    file,
+    `
+data-dir: ${data}
+feature-gates: InitialCorruptCheck=true
+listen-client-urls: https://localhost:80
+listen-client-http-urls: http://localhost:81
+watch-progress-notify-interval: 5000000000
+corrupt-check-time: 0
+tls-max-version: TLS1.2
+socket-options: { reuse-address: true }
+client-transport-security: { auto-tls: true, allowed-cn: [], skip-client-san-verification: false }`,
+  );
+  const options = await read(`--config-file ${file}`);
+  expect(options).toMatchObject({
+    additional: { http: [{ port: 81 }] },
+    api: { settings: { checksAtStart: true, progressIntervalMs: 5000 } },
+    clientSecurity: { policy: { protocol: { maxVersion: 'TLSv1.2' } } },
+  });
+  expect(options.notes).not.toContain('unknown');
+});
+
+test.each([
+  ['--feature-gates Other=true', 'InitialCorruptCheck'],
+  ['--feature-gates LeaseCheckpoint', 'NAME=true'],
+  ['--memory-mlock', 'cannot lock'],
+  ['--experimental-corrupt-check-time 1s', 'every 10s'],
+  ['--enable-log-rotation --log-outputs etcd.log', 'logrotate'],
+  ['--discovery-endpoints a:1', '--initial-cluster'],
+  ['--reported-version 3.7.0', 'such as 3.5.24'],
+  [
+    '--listen-client-urls https://localhost:1 --auto-tls --tls-min-version TLS1.3 --tls-max-version TLS1.2',
+    'above',
+  ],
   ['--data-directory x', 'most similar flag is --data-dir'],
   ['--name', 'needs an argument'],
   ['--client-cert-auth false', 'not a valid flag'],

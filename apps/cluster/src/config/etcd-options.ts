@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/internal';
-import { type EtcdSettings, type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
+import { type EtcdSettings, type EtcdUrl, etcdVersion, parseEtcdUrl, parseVersion } from '@synod/etcd-server';
 import { widestKvLimits } from '@synod/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';
@@ -26,11 +26,19 @@ const requestBytesLimit = 32 * 1024 * 1024;
 const electionMsDefault = 400;
 /** etcd's default election timeout, from which etcd derives request timeouts and the shortest lease. */
 const etcdElectionMs = 1_000;
+/** Time between two comparisons of the members' states, in milliseconds. */
+const stateCheckMs = 10_000;
+const logStreams = ['default', 'stderr', 'stdout', 'systemd/journal'];
 const hourMs = 3_600_000;
 
 /** Returns the data directory. */
 export function dataDirectoryOf(flags: EtcdFlags): string {
   return flags.text('data-dir') || `${flags.text('name')}.etcd`;
+}
+
+/** Returns the version of etcd that the member reports. */
+export function versionOf(flags: EtcdFlags): string {
+  return parseVersion(flags.text('reported-version') || etcdVersion, '--reported-version');
 }
 
 /**
@@ -40,6 +48,7 @@ export function dataDirectoryOf(flags: EtcdFlags): string {
  * @throws SynodError naming the first invalid flag, or when the cluster cannot be joined.
  */
 export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
+  checkSafetyFlags(flags);
   const data = dataDirectoryOf(flags);
   const timing = readTiming(flags);
   const settings = readSettings(flags);
@@ -69,7 +78,7 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
     initialMembers: known,
     clientUrls: new Map(clientURLs.filter((url) => url.startsWith('http')).map((url) => [id, url])),
     snapshots: {
-      ...snapshotDefaults,
+      retainedEntries: flags.integer('snapshot-catchup-entries', 0),
       snapshotEntries: flags.integer('snapshot-count', 0) || snapshotDefaults.snapshotEntries,
     },
     store: parseStoreKind(flags.text('store')),
@@ -90,11 +99,28 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
   };
 }
 
+/** Refuses the values with which a flag promises more than the member does. */
+function checkSafetyFlags(flags: EtcdFlags): void {
+  for (const name of ['corrupt-check-time', 'compact-hash-check-time'] as const)
+    if (flags.durationMs(name) > 0 && flags.durationMs(name) < stateCheckMs)
+      throw new InvalidArgumentError(
+        `--${name} is ${flags.text(name)}, but members compare their states every 10s: use at least that`,
+      );
+  if (
+    flags.has('enable-log-rotation') &&
+    flags.list('log-outputs').some((name) => !logStreams.includes(name))
+  )
+    throw new InvalidArgumentError(
+      '--enable-log-rotation is not supported: log to stderr, or use logrotate with its option copytruncate',
+    );
+}
+
 type Ports = Pick<NodeOptions, 'client' | 'peer' | 'additional' | 'clientSecurity' | 'peerSecurity'>;
 
 async function readPorts(flags: EtcdFlags, data: string): Promise<Ports> {
   const urlsIn = (name: FlagName) => flags.list(name).map((url) => parseEtcdUrl(url, `--${name}`));
   const clientUrls = urlsIn('listen-client-urls');
+  const httpUrls = urlsIn('listen-client-http-urls');
   const metricsUrls = urlsIn('listen-metrics-urls');
   const peerUrls = urlsIn('listen-peer-urls');
   const [client, ...clients] = listenAddresses(clientUrls);
@@ -109,13 +135,13 @@ async function readPorts(flags: EtcdFlags, data: string): Promise<Ports> {
   const clientTls = await readEtcdTls(
     flags,
     'client',
-    [...clientUrls, ...metricsUrls.filter(({ isSecure }) => isSecure)],
+    [...clientUrls, ...httpUrls, ...metricsUrls.filter(({ isSecure }) => isSecure)],
     data,
   );
   return {
     client,
     peer,
-    additional: { clients, peers, metrics: listenAddresses(metricsUrls) },
+    additional: { clients, peers, http: listenAddresses(httpUrls), metrics: listenAddresses(metricsUrls) },
     clientSecurity: hosts.includes('*') ? clientTls : { ...clientTls, hosts },
     // As in etcd, credentials are optional. The node warns if other machines can reach it without them.
     peerSecurity: { ...(await readEtcdTls(flags, 'peer', peerUrls, data)), allowsAnyPeer: true },
@@ -159,10 +185,7 @@ function readTiming(flags: EtcdFlags): NodeTiming {
  */
 function readSettings(flags: EtcdFlags): Partial<EtcdSettings> {
   const quotaBytes = flags.integer('quota-backend-bytes', Number.MIN_SAFE_INTEGER);
-  const progressIntervalMs = Math.min(
-    flags.durationMs('experimental-watch-progress-notify-interval'),
-    timerDelayMsMax,
-  );
+  const progressIntervalMs = Math.min(flags.durationMs('watch-progress-notify-interval'), timerDelayMsMax);
   return {
     requestBytesMax: flags.integer('max-request-bytes', 64, requestBytesLimit),
     transactionOperationsMax: flags.integer('max-txn-ops', 1, widestKvLimits.operationsMax),
@@ -170,6 +193,10 @@ function readSettings(flags: EtcdFlags): Partial<EtcdSettings> {
     bcryptCost: flags.integer('bcrypt-cost', 4, 31),
     commonNameAuth: flags.has('client-cert-auth'),
     tokens: readTokens(flags),
+    learnersMax: flags.integer('max-learners', 0),
+    version: versionOf(flags),
+    checkpointsLeases: flags.has('enable-lease-checkpoint'),
+    checksAtStart: flags.has('initial-corrupt-check'),
     ...readCompaction(flags),
     ...(quotaBytes === 0 ? {} : { quotaBytes: quotaBytes < 0 ? Number.MAX_SAFE_INTEGER : quotaBytes }),
     ...(progressIntervalMs === 0 ? {} : { progressIntervalMs }),

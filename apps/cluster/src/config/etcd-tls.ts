@@ -22,7 +22,7 @@ const prefixes = { client: '', peer: 'peer-' } as const;
 
 /** Flags that restrict who may connect. */
 const restrictions = {
-  client: ['client-cert-auth', 'client-crl-file', 'client-cert-allowed-hostname'],
+  client: ['client-cert-auth', 'client-crl-file', 'client-cert-allowed-hostname', 'client-cert-allowed-cn'],
   peer: ['peer-client-cert-auth', 'peer-crl-file', 'peer-cert-allowed-hostname', 'peer-cert-allowed-cn'],
 } as const;
 
@@ -109,10 +109,16 @@ async function readPolicy(flags: EtcdFlags, side: Side): Promise<TlsPolicy> {
     ? (await import('../security/revocation-list.js')).followRevocationList(flags.text(crl), `--${crl}`)
     : undefined;
   const hosts = flags.list(`${side}-cert-allowed-hostname`);
-  const commonNames: readonly unknown[] = side === 'peer' ? flags.list('peer-cert-allowed-cn') : [];
+  const commonNames: readonly unknown[] = flags.list(`${side}-cert-allowed-cn`);
+  const versionOf = (name: 'tls-min-version' | 'tls-max-version') =>
+    flags.choice(name, ['TLS1.2', 'TLS1.3']) === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
+  const [minVersion, maxVersion] = [versionOf('tls-min-version'), versionOf('tls-max-version')] as const;
+  if (minVersion > maxVersion)
+    throw new InvalidArgumentError('--tls-min-version is above --tls-max-version: change one of them');
   return {
     protocol: {
-      minVersion: flags.choice('tls-min-version', ['TLS1.2', 'TLS1.3']) === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2',
+      minVersion,
+      maxVersion,
       ...(flags.has('cipher-suites') ? { ciphers: cipherList(flags) } : {}),
     },
     refusalOf: (certificate) => {

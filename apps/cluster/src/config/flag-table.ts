@@ -1,4 +1,5 @@
-/** The flags of `synod etcd`. Their names are those of etcd 3.4 and 3.5 (`etcd --help`). */
+/** The flags of `synod etcd`. Their names are those of etcd 3.4 to 3.6, without the prefix `experimental-`. */
+import { snapshotDefaults } from '@synod/node';
 import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { storeHelp } from '../node/store-choice.js';
 
@@ -17,29 +18,38 @@ export const supportedFlags = {
     '',
     'log positions INDEX@TERM of commands that stop the store, to leave out on every member',
   ],
+  'reported-version': ['', 'version of etcd that clients are told, such as 3.4.23 for old scripts'],
+  'feature-gates': ['', 'features as NAME=true,…, such as InitialCorruptCheck and LeaseCheckpoint'],
   'config-file': ['', 'YAML file that is read instead of all flags and variables'],
   'listen-client-urls': ['http://localhost:2379', 'URLs to listen on for clients'],
+  'listen-client-http-urls': ['', 'URLs for HTTP and JSON; the client URLs then serve only gRPC'],
   'advertise-client-urls': ['', 'URLs at which clients reach this member (default: the listen URLs)'],
   'listen-peer-urls': ['http://localhost:2380', 'URLs to listen on for other members'],
   'initial-advertise-peer-urls': ['', 'URLs at which other members reach this one'],
-  'listen-metrics-urls': ['', 'further URLs that serve only /metrics and /health'],
+  'listen-metrics-urls': ['', 'further URLs that serve only /metrics, /health, /livez and /readyz'],
   'initial-cluster': ['', 'members at the first start, as NAME=URL,… (default: only this one)'],
   'initial-cluster-state': ['new', '"existing" joins a running cluster after "etcdctl member add"'],
   'initial-cluster-token': ['etcd-cluster', 'string from which the ids of a new cluster are derived'],
   'strict-reconfig-check': [true, 'refuse to add a voter while another one is unreachable'],
+  'max-learners': ['1', 'maximum number of learners'],
   'heartbeat-interval': ['100', 'milliseconds between heartbeats of the leader'],
   'election-timeout': ['', 'minimum election timeout in milliseconds (default: 4 heartbeats, at least 400)'],
   'snapshot-count': ['10000', 'number of log entries between snapshots'],
+  'snapshot-catchup-entries': [String(snapshotDefaults.retainedEntries), 'entries kept before a snapshot'],
   'quota-backend-bytes': ['0', 'size of the store that raises the NOSPACE alarm; 0: default, negative: none'],
   'max-txn-ops': ['128', 'maximum number of operations in a transaction'],
   'max-request-bytes': ['1572864', 'maximum size of a request, up to 32 MiB'],
   'max-concurrent-streams': ['', 'maximum number of open calls on one connection'],
   'auto-compaction-mode': ['periodic', 'periodic or revision'],
   'auto-compaction-retention': ['0', 'history to keep: hours, a duration such as 5m, or revisions; 0: all'],
-  'experimental-watch-progress-notify-interval': [
-    '10m',
-    'time between progress notifications of idle watches',
+  'watch-progress-notify-interval': ['10m', 'time between progress notifications of idle watches'],
+  'enable-lease-checkpoint': [
+    false,
+    'store the remaining time of leases, so that elections do not renew them',
   ],
+  'initial-corrupt-check': [false, "compare the data with the other members' before serving clients"],
+  'corrupt-check-time': ['0', "longest time between comparisons of the members' states, at least 10s"],
+  'compact-hash-check-time': ['0', 'the same as --corrupt-check-time'],
   'enable-grpc-gateway': [true, 'serve the JSON gateway under /v3'],
   'cert-file': ['', 'TLS certificate for the client URLs'],
   'key-file': ['', 'its private key'],
@@ -47,6 +57,7 @@ export const supportedFlags = {
   'client-cert-auth': [false, 'use the common name of a client certificate as the user name'],
   'client-crl-file': ['', 'list of revoked client certificates'],
   'client-cert-allowed-hostname': ['', 'host name that client certificates must be valid for'],
+  'client-cert-allowed-cn': ['', 'common name that client certificates must have'],
   'auto-tls': [false, 'generate a certificate for the client URLs'],
   'peer-cert-file': ['', 'certificate for connections between members'],
   'peer-key-file': ['', 'its private key'],
@@ -59,11 +70,14 @@ export const supportedFlags = {
   'self-signed-cert-validity': ['1', 'years for which generated certificates are valid'],
   'cipher-suites': ['', 'allowed cipher suites, by their IANA names'],
   'tls-min-version': ['TLS1.2', 'TLS1.2 or TLS1.3'],
+  'tls-max-version': ['TLS1.3', 'TLS1.2 or TLS1.3'],
   'host-whitelist': ['*', 'host names that HTTP requests without TLS may use'],
   'auth-token': ['simple', 'simple, or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m'],
   'auth-token-ttl': ['300', 'seconds for which a simple token is valid'],
   'bcrypt-cost': ['10', 'cost of password hashes, 4 to 31'],
   logger: ['capnslog', 'capnslog for lines of text, zap for JSON'],
+  'log-format': ['', 'console for lines of text, or json; has precedence over --logger'],
+  'enable-log-rotation': [false, 'refused if --log-outputs names a file, because files are not rotated'],
   'log-level': ['info', 'debug, info, warn, error, panic or fatal'],
   'log-outputs': ['default', 'stderr, stdout or paths of files'],
   debug: [false, 'the same as --log-level debug'],
@@ -74,12 +88,26 @@ export const supportedFlags = {
 /** Name of a flag that has an effect. */
 export type FlagName = keyof typeof supportedFlags;
 
-/** Other names of supported flags. */
-export const flagAliases: ReadonlyMap<string, FlagName> = new Map([
+/** Other names of flags. Some exist only in the configuration file. */
+export const flagAliases: ReadonlyMap<string, string> = new Map([
   ['h', 'help'],
   ['log-output', 'log-outputs'],
-  ['watch-progress-notify-interval', 'experimental-watch-progress-notify-interval'],
+  ['snapshot-catch-up-entries', 'snapshot-catchup-entries'],
+  ['skip-client-san-verification', 'peer-skip-client-san-verification'],
 ]);
+
+/** The feature gates of etcd 3.6, with the flag that each sets. All but `betaGate` are alpha features. */
+export const featureGates: ReadonlyMap<string, string> = new Map([
+  ['InitialCorruptCheck', 'initial-corrupt-check'],
+  ['CompactHashCheck', 'compact-hash-check-enabled'],
+  ['LeaseCheckpoint', 'enable-lease-checkpoint'],
+  ['LeaseCheckpointPersist', 'enable-lease-checkpoint-persist'],
+  ['SetMemberLocalAddr', 'set-member-localaddr'],
+  ['StopGRPCServiceOnDefrag', 'stop-grpc-service-on-defrag'],
+  ['TxnModeWriteWithSharedBuffer', 'txn-mode-write-with-shared-buffer'],
+]);
+/** The only beta feature. */
+export const betaGate = 'TxnModeWriteWithSharedBuffer';
 
 /** Flags that Synod does not implement. */
 interface UnsupportedFlags {
@@ -96,6 +124,8 @@ interface UnsupportedFlags {
   readonly booleans?: readonly string[];
 }
 
+const discovery = (end: string): string => `discovery-${end}`;
+
 /** All other flags of etcd, grouped by the reason why they have no effect. */
 export const unsupportedFlags: readonly UnsupportedFlags[] = [
   {
@@ -107,10 +137,12 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
       'backend-batch-interval',
       'backend-batch-limit',
       'backend-bbolt-freelist-type',
-      'experimental-backend-bbolt-freelist-type',
-      'experimental-compaction-batch-limit',
+      'bootstrap-defrag-threshold-megabytes',
+      'compaction-batch-limit',
+      'compaction-sleep-interval',
+      'downgrade-check-time',
     ],
-    booleans: ['unsafe-no-fsync'],
+    booleans: ['unsafe-no-fsync', 'stop-grpc-service-on-defrag', 'txn-mode-write-with-shared-buffer'],
   },
   {
     reason: 'elections always use pre-vote and need no tuning',
@@ -118,50 +150,66 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
   },
   {
     reason: 'members always compare their states while they run',
-    values: ['experimental-corrupt-check-time'],
-    booleans: ['experimental-initial-corrupt-check', 'experimental-compact-hash-check-enabled'],
+    booleans: ['compact-hash-check-enabled'],
   },
-  {
-    reason: 'a new leader renews all leases',
-    booleans: ['experimental-enable-lease-checkpoint', 'experimental-enable-lease-checkpoint-persist'],
-  },
+  { reason: 'lease checkpoints are always stored', booleans: ['enable-lease-checkpoint-persist'] },
+  { reason: 'a member never connects to a client URL', values: ['client-cert-file', 'client-key-file'] },
   {
     reason: 'the connection settings are fixed',
-    values: ['grpc-keepalive-min-time', 'grpc-keepalive-interval', 'grpc-keepalive-timeout'],
+    values: [
+      'grpc-keepalive-min-time',
+      'grpc-keepalive-interval',
+      'grpc-keepalive-timeout',
+      'raft-read-timeout',
+      'raft-write-timeout',
+    ],
     booleans: ['socket-reuse-port', 'socket-reuse-address'],
   },
   { reason: 'no CORS headers are sent, so pages of other origins cannot read responses', values: ['cors'] },
   {
     reason: 'the certificate of a member is compared with its peer URL, not with its source address',
-    booleans: ['experimental-peer-skip-client-san-verification'],
+    booleans: ['peer-skip-client-san-verification', 'set-member-localaddr'],
   },
   {
     reason: 'Synod has its own diagnostics',
-    values: ['metrics', 'log-package-levels', 'log-format', 'experimental-warning-apply-duration'],
+    values: [
+      'metrics',
+      'log-package-levels',
+      'log-rotation-config-json',
+      'warning-apply-duration',
+      'warning-unary-request-duration',
+    ],
     booleans: ['enable-pprof'],
   },
   {
+    reason: 'set OTEL_EXPORTER_OTLP_ENDPOINT to send traces',
+    values: ['address', 'instance-id', 'sampling-rate', 'service-name'].map(
+      (end) => `distributed-tracing-${end}`,
+    ),
+    booleans: ['enable-distributed-tracing'],
+  },
+  {
     reason: 'only the v3 API is served',
-    values: ['experimental-enable-v2v3', 'v2-deprecation'],
+    values: ['enable-v2v3', 'v2-deprecation'],
     booleans: ['enable-v2'],
   },
   {
     reason: 'there is no proxy and no discovery',
     values: [
-      'discovery-fallback',
-      'discovery-proxy',
-      'discovery-srv-name',
+      ...['fallback', 'proxy', 'srv-name', 'cacert', 'cert', 'key', 'user', 'password'].map(discovery),
+      ...['dial-timeout', 'request-timeout', 'keepalive-time', 'keepalive-timeout'].map(discovery),
       'proxy-failure-wait',
       'proxy-refresh-interval',
       'proxy-dial-timeout',
       'proxy-write-timeout',
       'proxy-read-timeout',
     ],
+    booleans: ['insecure-transport', 'insecure-skip-tls-verify'].map(discovery),
   },
   {
     areRefused: true,
     reason: 'list the members in --initial-cluster',
-    values: ['discovery', 'discovery-srv'],
+    values: ['discovery', 'discovery-srv', 'discovery-endpoints', 'discovery-token'],
   },
   { areRefused: true, reason: 'connect clients to the members', values: ['proxy'], allowed: 'off' },
   {
@@ -174,7 +222,11 @@ export const unsupportedFlags: readonly UnsupportedFlags[] = [
     reason: 'use one certificate for both directions',
     values: ['peer-client-cert-file', 'peer-client-key-file'],
   },
-  { areRefused: true, reason: 'TLS 1.3 is always enabled', values: ['tls-max-version'], allowed: 'TLS1.3' },
+  {
+    areRefused: true,
+    reason: 'Node.js cannot lock its memory; turn swap off instead',
+    booleans: ['memory-mlock'],
+  },
 ];
 
 /** Returns whether a command-line argument is a flag of `synod etcd` but not of `synod`. */

@@ -22,8 +22,9 @@ import type { NodeOptions } from './node-options.js';
 const publicPaths: readonly string[] = ['/metrics', '/v1/health', '/v1/status'];
 /** REST paths that reveal no keys or values. They must also work on a node that has had no leader since its start. */
 const diagnosticPaths: readonly string[] = ['/v1/explain', '/v1/log-level'];
+const probePaths: readonly string[] = ['/health', '/livez*', '/readyz*'];
 /** Paths that are served on the metrics ports. */
-const monitoringPaths: readonly string[] = ['/metrics', '/health'];
+const monitoringPaths: readonly string[] = ['/metrics', ...probePaths];
 const monitoringConnectionsMax = 8;
 
 /** The servers for clients and for metrics. */
@@ -34,6 +35,8 @@ export class ClientPorts {
   readonly #options: NodeOptions;
   readonly #etcd: EtcdMember;
   readonly #started: Promise<void>;
+  /** Serves gRPC. It differs from `server` only if HTTP/1.1 has addresses of its own. */
+  readonly #grpc: HttpServer;
   readonly #monitoring: HttpServer;
   readonly #protocols: ClientProtocols;
 
@@ -59,11 +62,13 @@ export class ClientPorts {
     ];
     const { messageBytesMax } = sizeLimits(options.api.settings.requestBytesMax);
     const reserved = options.additional?.metrics.length ? monitoringConnectionsMax : 0;
-    this.server = new HttpServer(
-      routes,
-      { connectionsMax: connectionsMax - reserved, ...bodyLimits(messageBytesMax) },
-      security,
-    );
+    const isSplit = Boolean(options.additional?.http.length);
+    const limits = {
+      connectionsMax: Math.floor((connectionsMax - reserved) / (isSplit ? 2 : 1)),
+      ...bodyLimits(messageBytesMax),
+    };
+    this.server = new HttpServer(routes, limits, security);
+    this.#grpc = isSplit ? new HttpServer([], limits, security) : this.server;
     this.#monitoring = new HttpServer(
       routes.filter(({ path }) => monitoringPaths.includes(path)),
       { connectionsMax: monitoringConnectionsMax },
@@ -89,14 +94,15 @@ export class ClientPorts {
           throw new RpcError(status.unauthenticated, describeError(error));
         }
       },
-      onActivity: (socket) => this.server.markBusy(socket),
+      onActivity: (socket) => this.#grpc.markBusy(socket),
       onCall: (method, code, message) => {
         etcd.metrics.countCall(method, code);
         const refusal = message === undefined ? undefined : refusalOf(code, message);
         if (refusal !== undefined) this.server.traffic.refusal(refusal);
       },
     });
-    for (const server of this.server.servers) this.#protocols.attach(server);
+    for (const server of this.#grpc.servers) this.#protocols.attach(server);
+    for (const server of isSplit ? this.server.servers : []) this.#protocols.keepStreamsOpen(server);
   }
 
   /** Total sizes of the requests and responses of the etcd API. */
@@ -113,6 +119,8 @@ export class ClientPorts {
     const { client, additional } = this.#options;
     const port = await this.#listenForClients(client);
     for (const address of additional?.clients ?? []) await this.#listenForClients(address);
+    for (const address of additional?.http ?? [])
+      await this.server.listen(address.host, address.port, '--listen-client-http-urls', address);
     for (const address of additional?.metrics ?? [])
       await this.#monitoring.listen(address.host, address.port, '--listen-metrics-urls', address);
     return port;
@@ -120,26 +128,29 @@ export class ClientPorts {
 
   /** Replaces the certificate. */
   renew(tls: TlsMaterial): void {
-    this.server.renew(tls);
-    this.#monitoring.renew(tls);
+    for (const server of this.#servers) server.renew(tls);
   }
 
   /** Asks clients to disconnect, and completes the requests in flight. */
   async drain(): Promise<void> {
     this.#protocols.drain();
-    await this.server.drain();
+    await Promise.all([...new Set([this.server, this.#grpc])].map((server) => server.drain()));
   }
 
   /** Closes all connections. */
   async close(): Promise<void> {
     this.#protocols.close();
-    await Promise.all([this.server.close(), this.#monitoring.close()]);
+    await Promise.all(this.#servers.map((server) => server.close()));
+  }
+
+  get #servers(): readonly HttpServer[] {
+    return [...new Set([this.server, this.#grpc, this.#monitoring])];
   }
 
   async #listenForClients(address: ListenAddress): Promise<number> {
     const { host, path, schemes = [this.server.scheme] } = address;
     const option = this.#options.program === 'node' ? '--client-listen' : '--listen-client-urls';
-    const port = await this.server.listen(host, address.port, option, address);
+    const port = await this.#grpc.listen(host, address.port, option, address);
     for (const scheme of schemes)
       this.urls.push(
         path === undefined
@@ -152,11 +163,13 @@ export class ClientPorts {
   #etcdRoutes(): readonly HttpRoute[] {
     const gateway = delegate((incoming, outgoing) => this.#protocols.handleHttp(incoming, outgoing));
     const probe = delegate((incoming, outgoing) => this.#etcd.opened().server.handleHttp(incoming, outgoing));
-    const jsonRoute = this.#afterStart({ method: 'POST', path: '/v3*', handler: gateway });
+    // GET opens a WebSocket.
+    const jsonRoutes = (['POST', 'GET'] as const).map((method) =>
+      this.#afterStart({ method, path: '/v3*', handler: gateway }),
+    );
     return [
-      ...(this.#options.api.servesJson === false ? [] : [jsonRoute]),
-      { method: 'GET', path: '/health', handler: probe },
-      { method: 'GET', path: '/version', handler: probe },
+      ...(this.#options.api.servesJson === false ? [] : jsonRoutes),
+      ...['/version', ...probePaths].map((path) => ({ method: 'GET', path, handler: probe }) as const),
     ];
   }
 

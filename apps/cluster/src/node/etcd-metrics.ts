@@ -1,11 +1,5 @@
 /** Metrics of the etcd API. */
-import {
-  type CallInterceptor,
-  type ClientProtocols,
-  etcdVersion,
-  type MethodName,
-  status,
-} from '@synod/etcd-server';
+import { type CallInterceptor, type ClientProtocols, type MethodName, status } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 
@@ -55,7 +49,7 @@ export class EtcdMetrics {
   };
 
   /** Returns the current values. The first call starts the measurement of durations. */
-  values(traffic: ClientProtocols['traffic']): MetricValues {
+  values(traffic: ClientProtocols['traffic'], version: string): MetricValues {
     this.#isTiming = true;
     const started = [...this.#started];
     const handled = [...this.#calls].flatMap(([method, counts]) =>
@@ -70,8 +64,8 @@ export class EtcdMetrics {
         ...handled,
         ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),
       ],
-      etcd_server_version: [[etcdVersion, 1]],
-      etcd_cluster_version: [[etcdVersion.replace(/\.\d+$/, ''), 1]],
+      etcd_server_version: [[version, 1]],
+      etcd_cluster_version: [[version.replace(/\.\d+$/, ''), 1]],
       etcd_mvcc_put_total: this.#machine.changeCounts.put,
       etcd_mvcc_delete_total: this.#machine.changeCounts.delete,
       etcd_network_client_grpc_received_bytes_total: traffic.receivedBytes,

@@ -27,8 +27,8 @@ export interface NodeOptions {
   readonly peer: HostPort;
   /** Address to listen on for clients. */
   readonly client: ListenAddress;
-  /** Further addresses to listen on. Those in `metrics` serve only metrics and health. */
-  readonly additional?: Readonly<Record<'clients' | 'peers' | 'metrics', readonly ListenAddress[]>>;
+  /** Further addresses to listen on. Those in `metrics` serve only metrics and health. If `http` has any, they serve HTTP/1.1, and the client addresses only gRPC. */
+  readonly additional?: Readonly<Record<'clients' | 'http' | 'peers' | 'metrics', readonly ListenAddress[]>>;
   /** Known URLs of the nodes' REST interfaces, for leader hints. */
   readonly clientUrls: ReadonlyMap<NodeId, string>;
   /** Data directory. */

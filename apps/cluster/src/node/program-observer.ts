@@ -111,7 +111,10 @@ export class ProgramObserver extends StoreObserver {
   }
 
   override metricValues(): MetricValues {
-    const etcd = this.server && this.#ports && this.#etcd.metrics.values(this.#ports.etcdTraffic);
+    const etcd =
+      this.server &&
+      this.#ports &&
+      this.#etcd.metrics.values(this.#ports.etcdTraffic, this.server.settings.version);
     return { ...super.metricValues(), ...etcd };
   }
 

@@ -2,6 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import { isLoopback } from '@synod/node/system';
+import type { TransportTls } from '@synod/transport-ws';
 import {
   type FileSource,
   readSecurityFile,
@@ -26,7 +27,7 @@ export interface SecurityFlags
 /** Further TLS rules of a port. */
 export interface TlsPolicy {
   /** Protocol settings that differ from the defaults. `ciphers` is an OpenSSL cipher list. */
-  readonly protocol: { readonly ciphers?: string; readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' };
+  readonly protocol: Pick<TransportTls, 'ciphers' | 'minVersion' | 'maxVersion'>;
   /** Returns why a certificate is refused although a trusted authority has signed it, or `undefined` to accept it. */
   refusalOf(certificate: X509Certificate): string | undefined;
 }

@@ -55,14 +55,16 @@ export class ClusterMembers {
   readonly #node: ClusterNode<unknown>;
   readonly #initial: readonly NamedMember[];
   readonly #isStrict: boolean;
+  readonly #learnersMax: number;
   #isPromoting = false;
 
   /** @internal */
-  constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean) {
+  constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean, learnersMax: number) {
     this.#kv = kv;
     this.#node = kv.node;
     this.#initial = initial;
     this.#isStrict = isStrict;
+    this.#learnersMax = learnersMax;
     this.clusterId = numericIdOf(kv.node.cluster);
   }
 
@@ -76,6 +78,11 @@ export class ClusterMembers {
     return members.sort((left, right) => Number(left.ID - right.ID));
   }
 
+  /** Whether this node is a learner. */
+  get isLearner(): boolean {
+    return this.list().some(({ ID, isLearner }) => isLearner && ID === numericIdOf(this.#node.id));
+  }
+
   /** Adds a member, and returns its id. */
   async add(peerURLs: readonly string[], isLearner: boolean): Promise<bigint> {
     const { random } = this.#node.platform;
@@ -83,6 +90,8 @@ export class ClusterMembers {
     const ifIndex = this.#index;
     const peer = this.#addressFor(id, peerURLs);
     if (this.#isStrict && !isLearner) this.#checkHealth();
+    if (isLearner && this.list().filter((each) => each.isLearner).length >= this.#learnersMax)
+      throw etcdError('tooManyLearners');
     // Write the metadata before adding the member. If the addition fails, the leftover metadata is harmless.
     await this.#write(id, {
       name: '',

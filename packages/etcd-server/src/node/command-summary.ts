@@ -21,6 +21,8 @@ export function describeCommand(data: Uint8Array): string {
         return `grant lease ${command.lease.id.toString(16)} for ${command.lease.ttlSeconds} s`;
       case 'revokeLease':
         return `revoke lease ${command.id.toString(16)}`;
+      case 'checkpointLeases':
+        return `store checkpoints of ${command.checkpoints.length} leases`;
       case 'setAlarm':
         return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
       // Omits the metadata entries, because they contain password hashes.

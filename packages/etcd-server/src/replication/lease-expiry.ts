@@ -8,21 +8,31 @@
  * 2. A revocation is applied only while the token of the leader that proposed it is still the current one.
  * 3. A leader confirms a renewal only if its token is still current after a read barrier. So any later leader starts
  * counting the TTL after the client sent the renewal.
+ *
+ * With checkpoints, the leader stores how much of its TTL a lease has used, and the next leader grants only the rest.
+ * A renewal is then confirmed only after the checkpoint has been cleared.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
-import { encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
+import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
+import type { EtcdSettings } from '../settings.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
   deadlineMs: number;
   isRevoking: boolean;
+  /** Time at which the lease had its full TTL. */
+  readonly renewedMs: number;
+  /** Time of the next checkpoint. */
+  checkpointMs: number;
 }
 
 const tokenName = 'leader';
 const method = 'etcd.lease';
 /** Maximum number of revocations in flight, so that a mass expiry does not block the writes of clients. */
 const revocationsMax = 1000;
+/** Bounds of the time between two checkpoints of a lease, and the number of leases in one command. */
+const checkpointing = { msMin: 1000, msMax: 300_000, leasesMax: 1000 };
 
 /** Renews leases from any node, and expires them while this node is the leader. */
 export class LeaseExpiry {
@@ -38,8 +48,14 @@ export class LeaseExpiry {
   /** No deadline is earlier than this. */
   #earliestMs = 0;
   #revocations = 0;
+  readonly #checkpoints: boolean;
+  #takeoverMs = 0;
+  /** Leases that have a checkpoint or may get one from a command in flight, each with a number that is new for every attempt. */
+  readonly #checkpointed = new Map<bigint, number>();
+  #lastCheckpoint = 0;
 
-  constructor(kv: ReplicatedKv, electionTimeoutMs: number) {
+  constructor(kv: ReplicatedKv, { electionTimeoutMs, checkpointsLeases }: EtcdSettings) {
+    this.#checkpoints = checkpointsLeases;
     this.#kv = kv;
     this.#graceMs = electionTimeoutMs;
     this.#clock = kv.node.platform.clock;
@@ -51,8 +67,9 @@ export class LeaseExpiry {
     });
     this.#unsubscribe = kv.machine.subscribe({
       onLease: (id, ttlSeconds) => {
+        this.#checkpointed.delete(id);
         if (ttlSeconds === undefined) this.#timers.delete(id);
-        else if (this.#isActive) this.#start(id, 0);
+        else if (this.#isActive) this.#start(id);
       },
       onRestore: () => this.reset(),
     });
@@ -80,6 +97,7 @@ export class LeaseExpiry {
   reset(): void {
     this.#token = undefined;
     this.#timers.clear();
+    this.#checkpointed.clear();
   }
 
   /** On the leader, revokes the expired leases. */
@@ -91,12 +109,15 @@ export class LeaseExpiry {
     }
     if (nowMs < this.#earliestMs || this.#kv.isCorrupt) return;
     let earliestMs = Number.POSITIVE_INFINITY;
+    const due: bigint[] = [];
     for (const [id, timer] of this.#timers) {
       if (this.#revocations >= revocationsMax) return;
+      if (timer.checkpointMs <= nowMs && due.length < checkpointing.leasesMax) due.push(id);
       if (timer.deadlineMs <= nowMs && !timer.isRevoking) void this.#revoke(id, timer);
-      earliestMs = Math.min(earliestMs, timer.deadlineMs);
+      earliestMs = Math.min(earliestMs, timer.deadlineMs, timer.checkpointMs);
     }
     this.#earliestMs = earliestMs;
+    if (due.length > 0) this.#checkpoint(due, nowMs);
   }
 
   close(): void {
@@ -122,28 +143,81 @@ export class LeaseExpiry {
     try {
       await this.#kv.write(create, { freesSpace: true });
       this.#token = token;
-      for (const id of machine.leaseIds()) this.#start(id, this.#graceMs);
+      this.#takeoverMs = this.#clock.now();
+      for (const id of machine.leaseIds()) this.#start(id, true);
     } catch {
       // The next tick tries again.
     }
     this.#isTakingOver = false;
   }
 
-  #start(id: bigint, graceMs: number): void {
-    const deadlineMs = this.#clock.now() + this.#ttlMs(id) + graceMs;
-    this.#timers.set(id, { deadlineMs, isRevoking: false });
-    this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
+  /** Starts the timer of a lease that was granted or renewed, or that this leader has inherited. */
+  #start(id: bigint, isInherited = false): void {
+    const nowMs = this.#clock.now();
+    const renewedMs = nowMs - (isInherited ? this.#kv.machine.leaseUsedMs(id) : 0);
+    const deadlineMs = renewedMs + this.#ttlMs(id) + (isInherited ? this.#graceMs : 0);
+    // Clients renew after a third of the TTL, so a lease that is in use needs no checkpoint.
+    const waitMs = isInherited ? checkpointing.msMin : Math.min(this.#ttlMs(id) / 2, checkpointing.msMax);
+    const checkpointMs = this.#checkpoints ? nowMs + waitMs : Number.POSITIVE_INFINITY;
+    this.#timers.set(id, { deadlineMs, isRevoking: false, renewedMs, checkpointMs });
+    this.#earliestMs = Math.min(this.#earliestMs, deadlineMs, checkpointMs);
+    if (renewedMs < nowMs) this.#checkpointed.set(id, ++this.#lastCheckpoint);
   }
 
-  #answer(id: bigint, renew: boolean): Promise<number> {
-    return this.#kv.replica.read(() => {
+  async #answer(id: bigint, renew: boolean): Promise<number> {
+    const { ms, checkpoint, token } = await this.#kv.replica.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
       const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - this.#clock.now();
-      if (remainingMs <= 0) return 0;
-      if (!renew) return Math.ceil(remainingMs);
-      this.#start(id, 0);
-      return this.#ttlMs(id);
+      if (remainingMs <= 0) return { ms: 0 };
+      if (!renew) return { ms: Math.ceil(remainingMs) };
+      this.#start(id);
+      return { ms: this.#ttlMs(id), checkpoint: this.#checkpointed.get(id), token: this.#token };
     });
+    if (checkpoint === undefined) return ms;
+    // A renewal is idempotent, so it can be repeated whatever has become of this write.
+    await this.#store(token, [id], () => 0).catch(() => {
+      throw new NotReadyError('the checkpoint of the lease could not be cleared');
+    });
+    if (this.#checkpointed.get(id) === checkpoint) this.#checkpointed.delete(id);
+    return ms;
+  }
+
+  #checkpoint(ids: readonly bigint[], nowMs: number): void {
+    // The longer this leader has lasted, the less likely is an election soon.
+    const waitMs = Math.min(
+      Math.max(checkpointing.msMin, (nowMs - this.#takeoverMs) / 4),
+      checkpointing.msMax,
+    );
+    for (const id of ids) {
+      const timer = this.#timers.get(id);
+      if (timer !== undefined) timer.checkpointMs = nowMs + waitMs;
+    }
+    const usedMsOf = (id: bigint): number => {
+      this.#checkpointed.set(id, ++this.#lastCheckpoint);
+      const usedMs = Math.floor(
+        this.#clock.now() - (this.#timers.get(id)?.renewedMs ?? Number.POSITIVE_INFINITY),
+      );
+      return Math.max(0, Math.min(usedMs, this.#ttlMs(id)));
+    };
+    // A lost checkpoint only delays the expiry.
+    this.#store(this.#token, ids, usedMsOf).catch(() => {});
+  }
+
+  /** Writes checkpoints. They are applied in the order of the calls, and only while the fencing token is current. */
+  #store(
+    token: string | undefined,
+    ids: readonly bigint[],
+    usedMsOf: (id: bigint) => number,
+  ): Promise<unknown> {
+    const { machine, replica } = this.#kv;
+    const create = () => {
+      if (!this.#isActive || token !== this.#token || !replica.isLeader)
+        throw new ConflictError('the leader has changed');
+      return encodeCheckpointLeases(
+        ids.map((id) => ({ id, index: machine.leaseIndex(id) ?? 0, usedMs: usedMsOf(id) })),
+      );
+    };
+    return this.#kv.write(create, { freesSpace: true, timeoutMs: this.#graceMs });
   }
 
   async #revoke(id: bigint, timer: Timer): Promise<void> {

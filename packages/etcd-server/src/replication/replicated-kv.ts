@@ -53,6 +53,8 @@ export class ReplicatedKv {
   readonly node: ClusterNode<KvResult>;
   readonly replica: Replica<KvResult>;
   readonly machine: KvStateMachine;
+  /** The initial corruption check, until it has passed. Reads and writes wait for it, and fail with it. */
+  pendingCheck: Promise<void> | undefined;
   readonly #timeoutMs: number;
   /** Identifies the commands of this server. Random, because commands from before a restart may still be applied. */
   readonly #origin: number;
@@ -96,13 +98,16 @@ export class ReplicatedKv {
     return this.retry((leftMs) => {
       const deadlineMs = clock.now() + leftMs;
       const propose = () => this.#propose(create(), deadlineMs, options);
-      return this.node.hasCaughtUp ? propose() : this.barrier(leftMs).then(propose);
+      return this.node.hasCaughtUp && this.pendingCheck === undefined
+        ? propose()
+        : this.barrier(leftMs).then(propose);
     }, options.timeoutMs);
   }
 
   /** Resolves when the local state contains every write that was acknowledged before this call. */
   barrier(timeoutMs = this.#timeoutMs): Promise<void> {
-    return this.node.barrier({ timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
+    const read = this.node.barrier({ timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
+    return this.pendingCheck === undefined ? read : read.then(() => this.pendingCheck);
   }
 
   /**
@@ -116,7 +121,7 @@ export class ReplicatedKv {
 
   /** Rejects if the local state must not be read, because it has diverged. */
   checkState(): Promise<unknown> {
-    return this.replica.readBounded(ignore, anyAge);
+    return (this.node.hasCaughtUp && this.pendingCheck) || this.replica.readBounded(ignore, anyAge);
   }
 
   /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */

@@ -1,12 +1,13 @@
-/** The service `Maintenance`: status, alarms, hashes, snapshots and leadership transfer. */
+/** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { encodeSetAlarm, type KvStateMachine } from '@synod/kv';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
-import { etcdVersion } from '../settings.js';
+import { isAtLeast } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
 import type { Backend } from './backend.js';
+import { clusterVersionOf, downgrade, downgradeTargetOf } from './downgrade.js';
 
 // Indexed by the numeric values of etcd's enums.
 const alarmTypes = [undefined, 'NOSPACE', 'CORRUPT'] as const;
@@ -40,9 +41,11 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
         header: backend.header(),
         hash,
         compactRevision: compactRevision === 0 ? -1 : compactRevision,
+        hashRevision: revision > 0 ? revision : machine.revision,
       };
     },
     Snapshot: snapshotHandler(machine, (call) => backend.beforeRead(call, rootOnly, true)),
+    Downgrade: (request, call) => downgrade(backend, request, call),
     async MoveLeader({ targetID }, call) {
       await access.authorize(call, rootOnly);
       if (!replica.isLeader) throw etcdError('notLeader');
@@ -58,14 +61,14 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
 }
 
 function statusOf(backend: Backend): Wire<'StatusResponse'> {
-  const { machine, members, kv } = backend;
+  const { machine, members, kv, settings } = backend;
   const { engine, appliedIndex } = kv.replica.status();
   const dbSize = Math.max(1, Math.ceil(machine.stats().totalBytes / pageBytes)) * pageBytes;
   const alarms = machine.alarms.map(({ member, type }) => `memberID:${member} alarm:${type} `);
-  const header = backend.header();
+  const targetVersion = downgradeTargetOf(backend) ?? '';
   return {
-    header,
-    version: etcdVersion,
+    header: backend.header(),
+    version: settings.version,
     dbSize,
     dbSizeInUse: dbSize,
     leader: engine.leader === undefined ? 0n : members.idOf(engine.leader),
@@ -73,7 +76,12 @@ function statusOf(backend: Backend): Wire<'StatusResponse'> {
     raftTerm: engine.term,
     raftAppliedIndex: appliedIndex,
     errors: engine.leader === undefined ? [etcdError('noLeader').message, ...alarms] : alarms,
-    isLearner: members.list().some(({ ID, isLearner }) => isLearner && ID === header.memberId),
+    isLearner: members.isLearner,
+    ...(isAtLeast(settings.version, 6) && {
+      storageVersion: clusterVersionOf(backend),
+      dbSizeQuota: settings.quotaBytes,
+      downgradeInfo: { enabled: targetVersion !== '', targetVersion },
+    }),
   };
 }
 
@@ -101,6 +109,8 @@ async function alarm(
   return [{ memberID, alarm: request.alarm }];
 }
 
+/** The storage version of the files that are written. etcd 3.5 and 3.6 both restore them. */
+const snapshotVersion = '3.5.0';
 const blobBytes = 32 * 1024;
 /**
  * Maximum number of concurrent snapshots. Each one takes CPU time, and holds its key versions in memory even if a
@@ -140,7 +150,7 @@ export function snapshotHandler(
           for (let offset = 0; offset < chunk.length; offset += blobBytes) {
             const blob = chunk.subarray(offset, offset + blobBytes);
             remainingBytes = Math.max(0, remainingBytes - blob.length);
-            if (!sink.write({ blob, remainingBytes })) await drained();
+            if (!sink.write({ blob, remainingBytes, version: snapshotVersion })) await drained();
           }
         }
         sink.end();

@@ -7,6 +7,7 @@
 
 import type { Sink, Wire } from '@synod/etcd-client/wire';
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
+import { etcdError } from '../errors.js';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
 import {
   type ChangeFeed,
@@ -84,7 +85,8 @@ export class WatchStream implements Holder {
 
   create(interval: KeyInterval, request: Wire<'WatchCreateRequest'>): void {
     const { machine, feed, header, count } = this.#context;
-    const problem = this.#problemOf(interval, request.watchId);
+    const problem =
+      request.startRevision < 0 ? etcdError('compacted').message : this.#problemOf(interval, request.watchId);
     if (problem !== undefined) {
       this.refuse(problem);
       return;
@@ -97,7 +99,7 @@ export class WatchStream implements Holder {
       fragment,
       progressNotify,
       wants: { put: !filters.includes(filterTypes.noPut), delete: !filters.includes(filterTypes.noDelete) },
-      nextRevision: request.startRevision === 0 ? machine.revision + 1 : Math.max(1, request.startRevision),
+      nextRevision: request.startRevision === 0 ? machine.revision + 1 : request.startRevision,
       isIdle: true,
       onChanges: (revision, changes) => {
         if (revision < watch.nextRevision) return;

@@ -94,10 +94,26 @@ export class ClientProtocols {
    */
   attach(server: Server): void {
     divertHttp2(server, this.#undecided, (socket) => void this.#accept(socket));
+    this.keepStreamsOpen(server);
   }
 
   /**
-   * Serves the JSON gateway. A server that listens to `checkContinue` must send `100 Continue` itself.
+   * Exempts the streams of the JSON gateway from a server's `requestTimeout`. {@link ClientProtocols.attach} includes
+   * this.
+   */
+  keepStreamsOpen(server: Server): void {
+    // Node.js closes a connection whose request takes longer than `requestTimeout`, unless this event has a listener.
+    // The listeners that the server has would close it too.
+    const emit = server.emit.bind(server);
+    server.emit = (event: string, ...args: unknown[]): boolean => {
+      const [error, socket] = args as [NodeJS.ErrnoException, Socket];
+      const isTimeout = event === 'clientError' && error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
+      return (isTimeout && this.#gateway.isStreaming(socket)) || emit(event, ...args);
+    };
+  }
+
+  /**
+   * Serves the JSON gateway, also over WebSocket. A server that listens to `checkContinue` must send `100 Continue` itself.
    *
    * @returns `false` if the path is not below `/v3/` or `/v3beta/`. The caller must then handle the request.
    */

@@ -1,9 +1,11 @@
 /** The routes of etcd's JSON gateway, and the limit of its concurrent calls. */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Duplex, Readable } from 'node:stream';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { decodeJson, encodeJson, JsonScanner } from './json.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
+import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
 
 /** The path of each method below `/v3/`. */
 const paths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -37,6 +39,7 @@ const paths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     HashKV: 'maintenance/hashkv',
     Snapshot: 'maintenance/snapshot',
     MoveLeader: 'maintenance/transfer-leadership',
+    Downgrade: 'maintenance/downgrade',
   },
   Auth: {
     AuthEnable: 'auth/enable',
@@ -78,7 +81,8 @@ export class JsonGateway {
   readonly #routes = new Map<string, Route>();
   readonly #callsMax: number;
   /** Calls beyond the limit, oldest first. */
-  readonly #waiting = new Map<JsonCall, IncomingMessage>();
+  readonly #waiting = new Map<JsonCall, Readable>();
+  readonly #streaming = new WeakSet<Socket>();
   readonly #pipelined = new WeakMap<Socket, Set<IncomingMessage>>();
   #running = 0;
 
@@ -105,10 +109,16 @@ export class JsonGateway {
     if (!prefixes.some((prefix) => url.startsWith(prefix))) return false;
     const route = this.#routes.get(url) ?? this.#routes.get(url.replace(/\?.*/, ''));
     if (route === undefined) sendStatus(response, 404);
-    else if (request.method !== 'POST') sendStatus(response, 405);
+    else if (request.method !== 'POST' && !isWebSocket(request)) sendStatus(response, 405);
+    else if (request.method === 'GET' && isCrossOrigin(request)) sendStatus(response, 403);
     else if (response.socket === null) this.#awaitTurn(route, request, response);
     else this.#accept(route, request, response);
     return true;
+  }
+
+  /** Returns whether the current request of a connection is a stream, whose body may stay open without a time limit. */
+  isStreaming(socket: Socket): boolean {
+    return this.#streaming.has(socket);
   }
 
   /**
@@ -126,15 +136,28 @@ export class JsonGateway {
   }
 
   #accept(route: Route, request: IncomingMessage, response: ServerResponse): void {
-    const call = new JsonCall(this.#host, route, request, response);
-    response.on('close', () => this.#closed(call));
-    if (this.#running < this.#callsMax) this.#start(call, request);
-    else this.#waiting.set(call, request);
+    const { socket } = request;
+    if (route.kind === 'bidirectional') {
+      this.#streaming.add(socket);
+      response.on('close', () => this.#streaming.delete(socket));
+    }
+    if (request.method === 'POST')
+      this.#admit(new JsonCall(this.#host, route, request, response), request, response);
+    else
+      acceptWebSocket(request, this.#host, (stream) =>
+        this.#admit(new WebSocketCall(this.#host, route, request, response, stream), stream, response),
+      );
   }
 
-  #start(call: JsonCall, request: IncomingMessage): void {
+  #admit(call: JsonCall, input: Readable, response: ServerResponse): void {
+    response.on('close', () => this.#closed(call));
+    if (this.#running < this.#callsMax) this.#start(call, input);
+    else this.#waiting.set(call, input);
+  }
+
+  #start(call: JsonCall, input: Readable): void {
     this.#running += 1;
-    call.start(request);
+    call.start(input);
   }
 
   #closed(call: JsonCall): void {
@@ -152,8 +175,8 @@ function sendStatus(response: ServerResponse, code: number): void {
   response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8' }).end(`${STATUS_CODES[code]}\n`);
 }
 
-/** HTTP status by gRPC status code, as in etcd 3.4. */
-const httpStatuses = [200, 408, 500, 400, 504, 404, 409, 403, 429, 412, 409, 400, 501, 500, 503, 500, 401];
+/** HTTP status by gRPC status code, as in etcd 3.6. */
+const httpStatuses = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
 
 /** Metadata keys that are sent as plain HTTP headers, without the prefix `Grpc-Metadata-`. */
 const plainHeaders = ['grpc-timeout', 'traceparent', 'tracestate'];
@@ -168,8 +191,14 @@ class JsonCall extends ServerCall {
   readonly #scanner = new JsonScanner();
   protected isDisconnected = false;
 
-  constructor(host: CallHost, route: Route, request: IncomingMessage, response: ServerResponse) {
-    super(host, route, response);
+  constructor(
+    host: CallHost,
+    route: Route,
+    request: IncomingMessage,
+    response: ServerResponse,
+    output: Duplex | ServerResponse = response,
+  ) {
+    super(host, route, output);
     this.#request = request;
     this.#response = response;
   }
@@ -221,12 +250,8 @@ class JsonCall extends ServerCall {
 
   protected finish(error: RpcError | undefined, body: Buffer | string = ''): void {
     if (error === undefined) return this.#send(200, body);
-    const { code, message } = error;
-    const httpCode = httpStatuses[code] ?? 500;
-    if (!this.#response.headersSent)
-      return this.#send(httpCode, JSON.stringify({ error: message, message, code }));
-    const details = { grpc_code: code, http_code: httpCode, message, http_status: STATUS_CODES[httpCode] };
-    this.#response.end(`${JSON.stringify({ error: details })}\n`);
+    if (this.#response.headersSent) this.#response.end(`${streamErrorOf(error)}\n`);
+    else this.#send(httpStatuses[error.code] ?? 500, errorOf(error));
   }
 
   #send(httpCode: number, body: Buffer | string): void {
@@ -239,4 +264,49 @@ class JsonCall extends ServerCall {
       });
     response.end(body);
   }
+}
+
+/** A call of the JSON gateway over a WebSocket. Each response is one text message. */
+class WebSocketCall extends JsonCall {
+  readonly #stream: Duplex;
+
+  constructor(
+    host: CallHost,
+    route: Route,
+    request: IncomingMessage,
+    response: ServerResponse,
+    stream: Duplex,
+  ) {
+    super(host, route, request, response, stream);
+    this.#stream = stream;
+  }
+
+  protected override encode(response: object): string {
+    return super.encode(response).toString().trimEnd();
+  }
+
+  protected override sendHeaders(): void {}
+
+  protected override finish(error: RpcError | undefined, body?: Buffer | string): void {
+    if (error === undefined) this.#stream.end(body);
+    else this.#stream.end(this.route.kind === 'unary' ? errorOf(error) : streamErrorOf(error));
+  }
+}
+
+// Errors have the fields of etcd 3.6, and also those that clients for etcd 3.4 read.
+
+function errorOf({ code, message }: RpcError): string {
+  return JSON.stringify({ error: message, message, code });
+}
+
+function streamErrorOf({ code, message }: RpcError): string {
+  const httpCode = httpStatuses[code] ?? 500;
+  const details = {
+    grpc_code: code,
+    http_code: httpCode,
+    message,
+    http_status: STATUS_CODES[httpCode],
+    code,
+  };
+  return JSON.stringify({ error: details });
 }

@@ -122,8 +122,9 @@ function readBytes(value: unknown, name: string): Buffer {
   const bytes = Buffer.from(value, 'base64');
   if (bytes.toString('base64') === value) return bytes;
   const joined = value.replace(/[\r\n]/g, '');
-  if (joined.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(joined)) return bytes;
-  throw new Error(`illegal base64 data in ${name}: use the standard alphabet with padding`);
+  const hasLength = joined.endsWith('=') ? joined.length % 4 === 0 : joined.length % 4 !== 1;
+  if (hasLength && /^[\w+/-]*={0,2}$/.test(joined)) return bytes;
+  throw new Error(`illegal base64 data in ${name}: use the standard or the URL-safe alphabet`);
 }
 
 function readInteger(value: unknown, { kind, name }: Field): number | bigint {

@@ -1,9 +1,11 @@
-/** The JSON gateway. The expected statuses and codes are those of etcd 3.4.23. */
+/** The JSON gateway. The expected statuses and codes are those of etcd 3.6. */
 import { once } from 'node:events';
+import { request } from 'node:http';
 import { connect } from 'node:net';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type ClientOptions, WebSocket } from 'ws';
 import { echo, serve } from './stub-server.js';
 
 async function post(url: string, body = '', headers = {}): Promise<[number, string]> {
@@ -17,6 +19,7 @@ test.each([
   ['{"key":"YQ==","value":null,"other":"}\\"{"} ignored', '{"key":"YQ=="}'],
   ['{"key":[97],"value":"YQ\\n=="}', '{"key":"YQ==","value":"YQ=="}'],
   ['{"lease": 9223372036854775807,"other":":1234567890123456789"}', '{"lease":"9223372036854775807"}'],
+  ['{"key":"YQ","value":"-_-_"}', '{"key":"YQ==","value":"+/+/"}'],
   ['{"lease":"-5"}', '{"lease":"-5"}'],
 ])('accepts %j', async (body, echoed) => {
   expect(await post(`${(await serve(echo)).url}/v3/kv/put`, body)).toEqual([200, `{"prev_kv":${echoed}}`]);
@@ -25,7 +28,18 @@ test.each([
 test('refuses malformed and oversized requests', async () => {
   const { url } = await serve({}, { messageBytesMax: 100_000 });
   const malformed = {
-    put: ['{', '}', '[]', '[{}]', '1', '{"key":"YQ"}', '{"key":"-_-_"}', '{"key":1}', '{"prev_kv":"true"}'],
+    put: [
+      '{',
+      '}',
+      '[]',
+      '[{}]',
+      '1',
+      '{"key":"Y"}',
+      '{"key":"YQ="}',
+      '{"key":"Y!=="}',
+      '{"key":1}',
+      '{"prev_kv":"true"}',
+    ],
     range: [
       '{"limit":"x"}',
       '{"limit":""}',
@@ -88,7 +102,7 @@ test('streams have one line per message, outlast the request body, and report er
   protocols.drain();
   expect((await watch.text()).split('\n')).toEqual([
     '{"result":{"created":true}}',
-    '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable"}}',
+    '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: server stopped","http_status":"Service Unavailable","code":14}}',
     '',
   ]);
 });
@@ -119,4 +133,68 @@ test('a connection that pipelines without limit is closed', async () => {
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   socket.resume().write('POST /v3/kv/put HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(300));
   await eventually(() => expect(socket.destroyed).toBe(true));
+});
+
+test('the body of a stream may stay open beyond the request timeout, but no other body', async () => {
+  const { url, server } = await serve(echo);
+  // Node.js reads the interval when the server starts to listen.
+  Object.assign(server, { requestTimeout: 50, headersTimeout: 50, connectionsCheckingInterval: 10 });
+  server.emit('listening');
+  const stream = request(`${url}/v3/lease/keepalive`, { method: 'POST' });
+  stream.write('{"ID":1}');
+  const [response] = await once(stream, 'response');
+  const unary = request(`${url}/v3/kv/put`, { method: 'POST' });
+  unary.write('{');
+  expect((await once(unary, 'response'))[0].statusCode).toBe(408);
+  stream.end('{"ID":2}');
+  expect((await response.toArray()).join('')).toBe('{"result":{"ID":"1"}}\n{"result":{"ID":"2"}}\n');
+});
+
+async function webSocket(url: string, protocols: string[] = [], options: ClientOptions = {}) {
+  const socket = new WebSocket(url.replace('http', 'ws'), protocols, options);
+  onTestFinished(() => socket.terminate());
+  const messages: unknown[] = [];
+  socket.on('message', (data, isBinary) => messages.push(isBinary || JSON.parse(String(data))));
+  await once(socket, 'open');
+  return { socket, messages };
+}
+
+test('a WebSocket carries a stream, one response in each text message, until the client leaves', async () => {
+  const onCall = vi.fn();
+  const reason = 'x'.repeat(3_000_000);
+  const { url } = await serve(
+    { Watch: { Watch: (sink) => ({ onMessage: () => void sink.write({ cancelReason: reason }) }) } },
+    { onCall },
+  );
+  const { socket, messages } = await webSocket(`${url}/v3/watch`, [], { origin: url });
+  socket.send('{}');
+  socket.send(`{"other":"${'x'.repeat(100_000)}"}`);
+  await eventually(() => expect(messages).toEqual(Array(2).fill({ result: { cancel_reason: reason } })));
+  socket.ping();
+  await once(socket, 'pong');
+  socket.close();
+  await eventually(() => expect(onCall).toHaveBeenCalledOnce());
+});
+
+test('a WebSocket carries a unary call or its error, with a token as subprotocol', async () => {
+  const { url } = await serve({
+    Auth: { UserList: (_, call) => ({ users: [`${call.metadata('token')}`] }) },
+  });
+  for (const [sent, response] of [
+    ['{}', { users: ['secret'] }],
+    ['{]}', { code: status.invalidArgument }],
+  ] as const) {
+    const { socket, messages } = await webSocket(`${url}/v3/auth/user/list`, ['Bearer', 'secret']);
+    socket.send(sent);
+    await once(socket, 'close');
+    expect(messages).toMatchObject([response]);
+  }
+});
+
+test('a WebSocket is refused to pages of other origins, and closed when its message exceeds the memory', async () => {
+  const { url } = await serve({}, { requestsBytesMax: 20_000 });
+  await expect(webSocket(`${url}/v3/watch`, [], { origin: 'https://evil.example' })).rejects.toThrow('403');
+  const sockets = await Promise.all([1, 2, 3].map(async () => (await webSocket(`${url}/v3/watch`)).socket));
+  for (const socket of sockets) socket.send(Buffer.alloc(50_000), { fin: false });
+  await Promise.race(sockets.map((socket) => once(socket, 'close')));
 });

@@ -23,6 +23,7 @@ export const commandKinds = {
   revokeLease: 9,
   setAlarm: 10,
   setMetadata: 11,
+  checkpointLeases: 12,
 } as const;
 
 /** Alarm types in the order of their number. */

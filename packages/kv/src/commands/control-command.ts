@@ -13,6 +13,16 @@ export interface Lease {
   readonly ttlSeconds: number;
 }
 
+/** How much of its time to live a lease has used since its last renewal. */
+export interface LeaseCheckpoint {
+  /** Id of the lease. */
+  readonly id: bigint;
+  /** Its {@link KvStateMachine.leaseIndex}, so that a delayed checkpoint does not affect a new lease with the same id. */
+  readonly index: number;
+  /** An integer of 0 or more. The store only records it. */
+  readonly usedMs: number;
+}
+
 /** An alarm. While it is active, the store refuses the commands that etcd would refuse under this alarm. */
 export interface Alarm {
   /** Id of the affected member: an unsigned 64-bit integer. */
@@ -33,6 +43,7 @@ export type ControlCommand =
   | { readonly type: 'setHistoryLimit'; readonly bytes: number }
   | { readonly type: 'grantLease'; readonly lease: Lease }
   | { readonly type: 'revokeLease'; readonly id: bigint; readonly ifIndex: number | undefined }
+  | { readonly type: 'checkpointLeases'; readonly checkpoints: readonly LeaseCheckpoint[] }
   | { readonly type: 'setAlarm'; readonly alarm: Alarm; readonly active: boolean }
   | { readonly type: 'setMetadata'; readonly entries: readonly MetadataEntry[] };
 
@@ -96,6 +107,23 @@ export function encodeRevokeLease(id: bigint, ifIndex?: number): Bytes {
 }
 
 /**
+ * Encodes a command that sets {@link KvStateMachine.leaseUsedMs}. Leases that do not exist are skipped.
+ *
+ * @throws InvalidArgumentError when a number is out of range.
+ */
+export function encodeCheckpointLeases(checkpoints: readonly LeaseCheckpoint[]): Bytes {
+  parseArray(checkpoints, 'checkpoints');
+  const writer = begin('checkpointLeases');
+  writer.varint(checkpoints.length);
+  for (const { id, index, usedMs } of checkpoints) {
+    writeLease(writer, id);
+    writer.varint(parseInteger(index, 'index', 0));
+    writer.varint(parseInteger(usedMs, 'usedMs', 0));
+  }
+  return writer.copy();
+}
+
+/**
  * Encodes a command that raises or clears an alarm.
  *
  * @param active - Whether to raise it.
@@ -155,6 +183,11 @@ export function readControlCommand(reader: ByteReader, kind: number): ControlCom
         id: readLease(reader),
         ifIndex: reader.boolean() ? reader.varint() : undefined,
       };
+    case commandKinds.checkpointLeases: {
+      const length = reader.count(reader.remaining, 'checkpoints');
+      const read = () => ({ id: readLease(reader), index: reader.varint(), usedMs: reader.varint() });
+      return { type: 'checkpointLeases', checkpoints: Array.from({ length }, read) };
+    }
     case commandKinds.setAlarm: {
       const member = readUint64(reader);
       const type = alarmTypes[reader.u8()];

@@ -92,6 +92,9 @@ export class KeyValueStore {
         return this.leases.grant(command.lease, index) ? undefined : 'LEASE_EXISTS';
       case 'revokeLease':
         return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#revoke(command.id, command.ifIndex);
+      case 'checkpointLeases':
+        for (const checkpoint of command.checkpoints) this.leases.checkpoint(checkpoint);
+        return undefined;
       case 'setAlarm': {
         const { alarm, active } = command;
         const others = this.alarms.filter(

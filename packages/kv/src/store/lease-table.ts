@@ -1,12 +1,10 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
-import type { Lease } from '../commands/control-command.js';
+import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
 import type { KeyText } from '../key-range.js';
 import { hashOfText } from './state-digest.js';
 
-/** A lease and the log index at which it was granted. */
-export interface GrantedLease extends Lease {
-  readonly index: number;
-}
+/** A lease, the log index at which it was granted, and its last checkpoint. */
+export interface GrantedLease extends Lease, LeaseCheckpoint {}
 
 /** All leases, in the order in which they were granted. */
 export class LeaseTable {
@@ -22,15 +20,26 @@ export class LeaseTable {
   /** Adds a lease; returns `false` if its id is in use. */
   grant({ id, ttlSeconds }: Lease, index: number): boolean {
     if (this.#leases.has(id)) return false;
-    this.#leases.set(id, { id, ttlSeconds, index, keys: undefined });
-    this.hash = (this.hash + hashOfText(`${id} ${ttlSeconds}`)) >>> 0;
+    this.#leases.set(id, { id, ttlSeconds, index, usedMs: 0, keys: undefined });
+    this.hash = (this.hash + hashOfLease(id, ttlSeconds, 0)) >>> 0;
     return true;
+  }
+
+  /** Records a checkpoint, if its lease still exists. */
+  checkpoint({ id, index, usedMs }: LeaseCheckpoint): void {
+    const lease = this.#leases.get(id);
+    if (lease?.index !== index) return;
+    const { ttlSeconds, keys } = lease;
+    // A new object, because a snapshot in progress refers to the old one.
+    this.#leases.set(id, { id, ttlSeconds, index, usedMs, keys });
+    this.hash =
+      (this.hash - hashOfLease(id, ttlSeconds, lease.usedMs) + hashOfLease(id, ttlSeconds, usedMs)) >>> 0;
   }
 
   /** Removes a lease; returns whether it existed. */
   revoke(id: bigint): boolean {
     const lease = this.#leases.get(id);
-    if (lease !== undefined) this.hash = (this.hash - hashOfText(`${id} ${lease.ttlSeconds}`)) >>> 0;
+    if (lease !== undefined) this.hash = (this.hash - hashOfLease(id, lease.ttlSeconds, lease.usedMs)) >>> 0;
     return this.#leases.delete(id);
   }
 
@@ -53,4 +62,8 @@ export class LeaseTable {
     }
     return keys.sort();
   }
+}
+
+function hashOfLease(id: bigint, ttlSeconds: number, usedMs: number): number {
+  return hashOfText(usedMs === 0 ? `${id} ${ttlSeconds}` : `${id} ${ttlSeconds} ${usedMs}`);
 }

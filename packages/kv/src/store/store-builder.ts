@@ -3,6 +3,7 @@ import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 import { readCommand } from '../commands/command-reader.js';
 import {
   type Alarm,
+  encodeCheckpointLeases,
   encodeGrantLease,
   encodeSetAlarm,
   encodeSetHistoryLimit,
@@ -46,9 +47,14 @@ export function* setupRecords(contents: Omit<KvContents, 'versions'>): Generator
     writer.raw(command);
     return writer.view();
   };
-  const leases: Iterable<Lease & { readonly index?: number }> = contents.leases ?? [];
+  const leases: Iterable<Lease & { readonly index?: number; readonly usedMs?: number }> =
+    contents.leases ?? [];
   if (contents.historyLimit !== undefined) yield record(encodeSetHistoryLimit(contents.historyLimit));
-  for (const lease of leases) yield record(encodeGrantLease(lease), lease.index);
+  for (const lease of leases) {
+    const { id, index = 0, usedMs = 0 } = lease;
+    yield record(encodeGrantLease(lease), index);
+    if (usedMs > 0) yield record(encodeCheckpointLeases([{ id, index, usedMs }]));
+  }
   for (const entry of contents.metadata ?? []) yield record(encodeSetMetadata([entry]));
   // Alarms come last, because an active alarm would make the store refuse the lease grants.
   for (const alarm of contents.alarms ?? []) yield record(encodeSetAlarm(alarm, true));
@@ -71,7 +77,11 @@ export class StoreBuilder {
     const command = readCommand(reader.raw(reader.remaining), widestKvLimits);
     const { type } = command;
     const isSetup =
-      type === 'setHistoryLimit' || type === 'grantLease' || type === 'setMetadata' || type === 'setAlarm';
+      type === 'setHistoryLimit' ||
+      type === 'grantLease' ||
+      type === 'checkpointLeases' ||
+      type === 'setMetadata' ||
+      type === 'setAlarm';
     if (!isSetup || this.#lastRevision > firstRevision) throw new DecodeError(`${type} is not expected here`);
     const refusal = this.#store.control(index, command);
     if (refusal !== undefined) throw new DecodeError(`${type} is refused with ${refusal}`);

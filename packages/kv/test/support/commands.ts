@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import {
   type Compare,
   type ControlCommand,
+  encodeCheckpointLeases,
   encodeCompact,
   encodeGrantLease,
   encodeRevokeLease,
@@ -191,6 +192,8 @@ export function encodeControl(command: ControlCommand): Uint8Array {
       return encodeGrantLease(command.lease);
     case 'revokeLease':
       return encodeRevokeLease(command.id, command.ifIndex);
+    case 'checkpointLeases':
+      return encodeCheckpointLeases(command.checkpoints);
     case 'setAlarm':
       return encodeSetAlarm(command.alarm, command.active);
     case 'setMetadata':

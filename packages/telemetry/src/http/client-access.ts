@@ -4,7 +4,7 @@ import type { HttpRequest } from './http-request.js';
 import { RestError } from './rest-errors.js';
 
 /** Paths that need no token. Load balancers and supervisors poll the health check, which reveals almost nothing. */
-const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health']);
+const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health', '/livez', '/readyz']);
 
 /**
  * Authenticates clients by token. The token is sent as `Authorization: Bearer TOKEN`, or as the password of

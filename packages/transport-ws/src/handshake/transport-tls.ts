@@ -29,6 +29,8 @@ export interface TransportTls {
   readonly mutual?: boolean;
   /** Minimum TLS version. Default `TLSv1.2`. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  /** Newest version of TLS that is accepted. Default `TLSv1.3`. */
+  readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
   /** Cipher suites, as an OpenSSL cipher list. Default: those of Node.js. */
   readonly ciphers?: string;
   /**
@@ -49,6 +51,7 @@ const tlsNames: readonly (keyof TransportTls)[] = [
   'ca',
   'mutual',
   'minVersion',
+  'maxVersion',
   'ciphers',
   'acceptsCertificate',
   'insecureSkipVerify',
@@ -185,6 +188,7 @@ function readTls(tls: TransportTls, id: NodeId): SecureContextOptions {
     cert: pemText(cert, 'tls.cert'),
     ca: authorities,
     minVersion,
+    maxVersion: parseChoice(tls.maxVersion ?? 'TLSv1.3', 'tls.maxVersion', ['TLSv1.2', 'TLSv1.3']),
     ciphers: tls.ciphers,
     // Session resumption is off, so that each connection is verified with the certificates that are valid when it is
     // opened.

@@ -1,0 +1,45 @@
+/** etcd's initial corruption check: a starting member compares the hash of its history with those of the others. */
+import { ByteReader, ByteWriter, SynodError } from '@synod/core';
+import type { ReplicatedKv } from './replicated-kv.js';
+
+const method = 'etcd.hash';
+const timeoutMs = 3000;
+
+/** Answers the checks of other members. Returns a function that stops it. */
+export function answerInitialChecks({ node, machine }: ReplicatedKv): () => void {
+  return node.peers.handle(method, async (request) => {
+    const revision = new ByteReader(request).varint();
+    await node.barrier({ timeoutMs });
+    // This member has caught up after the other one, so a later revision means a different history.
+    return encodeNumber(revision > machine.revision ? 0 : machine.hashAt(revision).hash);
+  });
+}
+
+/**
+ * Catches up with the leader, and then compares. As in etcd, a member that does not answer is left out.
+ *
+ * @throws SynodError `STATE_DIVERGED` if more members differ from this one than agree with it.
+ */
+export async function runInitialCheck({ node, machine }: ReplicatedKv): Promise<void> {
+  await node.ready();
+  const { hash, revision } = machine.hashAt();
+  const decode = (answer: Uint8Array) => new ByteReader(answer).varint();
+  const peers = node.platform.transport.connected();
+  const hashes = await Promise.all(
+    peers.map((peer) =>
+      node.peers.callFor(decode, peer, method, encodeNumber(revision), timeoutMs).catch(() => undefined),
+    ),
+  );
+  const differing = peers.filter((_, at) => (hashes[at] ?? hash) !== hash);
+  if (differing.length <= hashes.filter((other) => other === hash).length) return;
+  throw new SynodError({
+    code: 'STATE_DIVERGED',
+    message: `at revision ${revision}, the data of this member differs from that of ${differing.join(', ')}: remove the member, and add it again with an empty directory`,
+  });
+}
+
+function encodeNumber(value: number): Uint8Array {
+  const writer = new ByteWriter(16);
+  writer.varint(value);
+  return writer.view();
+}
