@@ -314,6 +314,13 @@ export function requireProgram(test: SkippableTest, program: string, debianPacka
     skipWithout(test, `${program} (Debian: ${debianPackage})`);
 }
 
+/** Skips a test unless the programs of Kubernetes are on the PATH. Also in CI, because Debian does not have them. */
+export function requireKubernetes(test: SkippableTest): void {
+  for (const program of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubeadm', 'kubectl'])
+    if (spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0)
+      test.skip(`needs ${program} 1.34 or later (conda-forge: kubernetes-server and kubernetes-client)`);
+}
+
 /** Skips a test unless this process may mount file systems. Also in CI, where containers rarely permit it. */
 export function requireMount(test: SkippableTest): void {
   if (spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status !== 0)
