@@ -93,6 +93,18 @@ describe('changeMembershipWhenCaughtUp', () => {
     expect(membersOf(leader)).toEqual(['n1 voter', 'n2 voter', 'n3 voter']);
   });
 
+  it('reports a conflict if another change has taken the ordinal of its new node', async () => {
+    const leader = await startThree();
+    const { members } = voters('n1', 'n2', 'n3');
+    const adding = (id: string): Membership => ({
+      members: [...members, { id, ordinal: 4, role: 'learner' }],
+      outgoingVoters: [],
+    });
+    await leader.replica.changeMembership(adding('n4'));
+    const change = changeMembershipWhenCaughtUp(leader.replica, adding('n5'), { ifMembershipIndex: 0 });
+    expect(await stopped(change)).toBeInstanceOf(ConflictError);
+  });
+
   it('does nothing on a node that is not the leader, and names the leader', async () => {
     const leader = await startThree();
     const follower = cluster.ids.find((id) => id !== leader.id) ?? '';

@@ -77,8 +77,9 @@ export async function changeMembershipWhenCaughtUp(
     const learners = target.members
       .filter(({ id }) => !membership.members.some((member) => member.id === id))
       .map((member): Member => ({ ...member, role: 'learner' }));
-    const next =
-      learners.length === 0 ? target : nextMembership(membership, [...membership.members, ...learners]);
+    // After another caller's change, the learners' ordinals may be taken. The engine then refuses the target.
+    const isLast = learners.length === 0 || membershipIndex !== expected;
+    const next = isLast ? target : nextMembership(membership, [...membership.members, ...learners]);
     try {
       expected = (await replica.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
         .index;
