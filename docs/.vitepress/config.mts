@@ -72,6 +72,7 @@ export default defineConfig({
           page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
           page('Migrating from and to etcd', '/guide/etcd-migration'),
+          page('Move to etcd', '/guide/move-to-etcd'),
           page('Upgrade', '/guide/upgrade'),
           page('Monitoring', '/guide/monitoring'),
           page('Alerts', '/guide/alerts'),

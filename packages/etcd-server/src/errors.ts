@@ -111,5 +111,6 @@ export function toEtcdError(error: unknown): RpcError {
 function statusOf({ code, retryable }: SynodError): number {
   if (code === 'INVALID_ARGUMENT') return status.invalidArgument;
   if (code === 'TOO_MANY_KEYS') return status.resourceExhausted;
-  return retryable ? status.unavailable : status.unknown;
+  // Clients of a frozen store keep running and try again, as during an outage.
+  return retryable || code === 'FROZEN' ? status.unavailable : status.unknown;
 }

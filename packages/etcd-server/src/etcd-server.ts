@@ -9,6 +9,7 @@ import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
 import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
+import { setFrozen } from './replication/freezing.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
 import { ReplicatedKv } from './replication/replicated-kv.js';
 import { authService } from './services/auth-service.js';
@@ -160,6 +161,11 @@ export class EtcdServer {
    */
   handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
     return handleProbe(this.#backend, request, response);
+  }
+
+  /** Makes the whole cluster refuse all changes and renewals of leases, so that its data can move; or ends that state. */
+  setFrozen(isFrozen: boolean): Promise<void> {
+    return setFrozen(this.#backend.kv, isFrozen);
   }
 
   /** Whether clients must authenticate as a user. */

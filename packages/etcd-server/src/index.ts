@@ -42,6 +42,6 @@ export {
   type RestoredMember,
   readRestoredEtcdDirectory,
 } from './snapshot/restored-directory.js';
-export { copyFromEtcd, copyToEtcd, type EtcdEndpoint } from './snapshot/running-etcd.js';
+export { copyFromEtcd, copyToEtcd, type EtcdEndpoint, prepareEtcd } from './snapshot/running-etcd.js';
 export { type Etcd, type EtcdNode, type StartEtcdOptions, startEtcd } from './start-etcd.js';
 export { ClientProtocols, type ClientProtocolsOptions } from './wire/client-protocols.js';

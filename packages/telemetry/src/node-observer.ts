@@ -300,6 +300,15 @@ export class NodeObserver {
   }
 
   /**
+   * Makes the key-value store refuse all changes, or ends that state. The observer of the store overrides it.
+   *
+   * @internal
+   */
+  async setFrozen(_isFrozen: boolean): Promise<void> {
+    throw new RestError({ code: 'UNSUPPORTED', message: `${this.id} has no key-value store that could move to etcd` });
+  }
+
+  /**
    * Publishes an event, unless it is routine or has just been published.
    *
    * @internal

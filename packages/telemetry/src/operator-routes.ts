@@ -28,6 +28,7 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
     const document = await observer.members(parseMemberRequest(fields), readTimeoutMs(request));
     return respond(document, document.waitsFor === undefined ? 200 : 202);
   };
+  const setFrozen = (frozen: boolean) => observer.setFrozen(frozen).then(() => respond({ frozen }));
   return [
     get('/v1/status', (request) => respond(observer.status({ withHash: request.flag('hash') }))),
     get('/v1/health', () => {
@@ -68,6 +69,8 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
       path: '/v1/transfer-leadership',
       handler: (request) => members(request, { type: 'transfer', to: request.query.get('to') ?? undefined }),
     },
+    { method: 'PUT', path: '/v1/frozen', handler: () => setFrozen(true) },
+    { method: 'DELETE', path: '/v1/frozen', handler: () => setFrozen(false) },
     { method: 'POST', path: '/v1/resync', handler: () => respond(resync(observer.attached())) },
   ];
 }

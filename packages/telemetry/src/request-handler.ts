@@ -38,7 +38,7 @@ const bodiesBytesMax = 64 * bodyBytesMax;
 
 /**
  * Returns a handler for the routes of a node: status, health, metrics, explain, events, log, recording, backup,
- * members, transfer-leadership and resync. The commands of the program `synod` and its gateway work against it.
+ * members, transfer-leadership, resync and frozen. The commands of the program `synod` and its gateway work against it.
  *
  * @param observer - An observer that is attached to its node.
  * @throws InvalidArgumentError when an option is wrong.

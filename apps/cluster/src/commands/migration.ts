@@ -1,21 +1,27 @@
-/** `synod import` and `synod export`: move data from and to etcd. */
+/** `synod import`, `synod export` and `synod move`: bring data from and to etcd. */
+import * as fs from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import {
   copyFromEtcd,
   copyToEtcd,
   createEtcdSnapshot,
   type EtcdEndpoint,
+  prepareEtcd,
   readEtcdSnapshot,
 } from '@synod/etcd-server';
 import type { KvStateMachine } from '@synod/kv';
-import { checkAbsent, writeNewFile } from '@synod/node/internal';
+import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
+import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { createCluster, loadBackup } from '../offline/store-backup.js';
 import { readSecurityFile, readTlsFiles } from '../security/security-files.js';
 import { addNewClusterFlags, type NewClusterFlags, parseNewCluster, printStartCommand } from './backup.js';
-import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
+import { addEndpointFlags, downloadFrom, type EndpointFlags, withClient } from './keys.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface EtcdFlags {
@@ -23,6 +29,11 @@ interface EtcdFlags {
   readonly etcdCert?: string;
   readonly etcdKey?: string;
   readonly etcdUser?: string;
+}
+
+interface MoveFlags extends EndpointFlags, EtcdFlags {
+  readonly data?: string;
+  readonly undo?: boolean;
 }
 
 /** Adds the commands. */
@@ -35,6 +46,12 @@ export function addMigrationCommands(program: Command): void {
     .description('write the data of a running cluster to an etcd snapshot, or to a running etcd')
     .addHelpText('after', exportHelp)
     .action(exportToEtcd);
+  addEtcdFlags(addEndpointFlags(program.command('move [file-or-url]')))
+    .description('move the data to etcd for good, from a running store or from the disks of a stopped one')
+    .option('--data <dir>', 'data directory of a stopped node, or one that contains those of a majority')
+    .option('--undo', 'let a frozen store accept changes again')
+    .addHelpText('after', moveHelp)
+    .action(moveToEtcd);
 }
 
 const importHelp = `
@@ -48,11 +65,21 @@ Example:
 
 const exportHelp = `
 A snapshot has the keys with their history and revisions, the leases, and the users and roles. A running etcd must be
-empty, and gets only the current keys, with new revisions, and the leases. Stop all writers first.
+empty, and gets only the current keys, with new and larger revisions, and the leases. Stop all writers first, or use
+synod move.
 
 Example:
   $ synod export snapshot.db && etcdctl snapshot restore snapshot.db
   $ synod export http://127.0.0.1:2379`;
+
+const moveHelp = `
+Copies like synod export, but first freezes a running store: it then refuses all changes and renews no leases, so no
+write is left behind and its locks end before etcd grants them again. Fencing tokens on etcd are larger than all earlier
+ones. For an embedded store, --endpoint is the URL of its request handler, or of its port if that has an operatorToken.
+
+Example:
+  $ synod move http://127.0.0.1:2379 --endpoint http://127.0.0.1:8080/ops --token-file ops.token
+  $ synod move http://127.0.0.1:2379 --data ./data`;
 
 function addEtcdFlags(command: Command): Command {
   return command
@@ -75,14 +102,54 @@ async function importFromEtcd(source: string, flags: NewClusterFlags & EtcdFlags
 async function exportToEtcd(target: string, flags: EndpointFlags & EtcdFlags): Promise<void> {
   const etcd = parseEtcd(target, flags);
   if (etcd === undefined) await checkAbsent(target);
-  const { machine } = await loadBackup(downloadFrom(flags, '/v1/backup'));
+  await writeToEtcd((await loadBackup(downloadFrom(flags, '/v1/backup'))).machine, target, etcd, 'exported');
+}
+
+async function moveToEtcd(target: string | undefined, flags: MoveFlags): Promise<void> {
+  const setFrozen = (method: string) =>
+    withClient(flags, (client) => client.request<{ frozen: boolean }>(method, '/v1/frozen', 'frozen'));
+  if (flags.undo === true) return await setFrozen('DELETE').then(() => printLine('the store accepts changes again'));
+  if (target === undefined) throw new InvalidArgumentError('the target is missing: use synod move URL_OF_ETCD, or a file');
+  const etcd = parseEtcd(target, flags);
+  if (etcd === undefined) await checkAbsent(target);
+  if (flags.data !== undefined) return await writeToEtcd(await loadDisks(flags.data), target, etcd, 'moved');
+  if (etcd !== undefined) {
+    // Before the store is frozen, so that it keeps working meanwhile, and also if etcd cannot be used.
+    const { document } = await withClient(flags, (client) => client.request<NodeStatusDocument>('GET', '/v1/status', 'state'));
+    const revision = document.keyValue?.revision ?? 0;
+    printLine(`raising the revision of etcd to ${revision}, so that fencing tokens keep growing`);
+    await prepareEtcd(etcd, revision);
+  }
+  printLine('freezing the store. If the move fails, repeat it, or run the same command with --undo');
+  await setFrozen('PUT');
+  await writeToEtcd((await loadBackup(downloadFrom(flags, '/v1/backup'))).machine, target, etcd, 'moved');
+}
+
+/** Refuses a minority of the disks, because it can lack acknowledged writes and the latest fencing tokens. */
+async function loadDisks(data: string): Promise<KvStateMachine> {
+  const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-move-'));
+  try {
+    const file = path.join(directory, 'backup');
+    const { confirmed, unreadable } = await makeOfflineBackup({ data, file, nowMs: Date.now() });
+    if (confirmed) return (await loadBackup(readBackupFile(file))).machine;
+    const reasons = [...unreadable].map(([node, why]) => ` (${node}: ${why})`).join('');
+    throw new InvalidArgumentError(
+      `--data: ${data} does not have the disks of a majority${reasons}, so acknowledged writes could be lost: ` +
+        'copy the data directories of all nodes into one directory, or start the nodes and use --endpoint',
+    );
+  } finally {
+    await fs.rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function writeToEtcd(machine: KvStateMachine, target: string, etcd: EtcdEndpoint | undefined, verb: string): Promise<void> {
   if (etcd === undefined) await writeNewFile(target, (await createEtcdSnapshot(machine)).chunks);
   else await copyToEtcd(machine, etcd);
-  printResult('exported', machine);
+  printResult(verb, machine);
   printLine(
     etcd === undefined
       ? `  restore   etcdctl snapshot restore ${target}`
-      : '  not copied: revisions, history, users and roles. Export to a file to keep them',
+      : '  not copied: history, users and roles; keys have new, larger revisions. A file would keep all of these',
   );
 }
 

@@ -1,5 +1,6 @@
 /** Makes a backup from the disks of stopped nodes. */
 
+import { readdir } from 'node:fs/promises';
 import * as path from 'node:path';
 import {
   createMembership,
@@ -31,7 +32,7 @@ import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
 /** Options of an offline backup. */
 export interface OfflineBackupOptions {
-  /** Data directory of a node, or of a cluster on this machine. */
+  /** Data directory of a node, or a directory that contains those of several nodes. */
   readonly data: string;
   readonly file: string;
   /** Time to record in the backup, in milliseconds since 1970. */
@@ -71,11 +72,7 @@ interface Disk {
  */
 export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
   const directory = path.resolve(options.data);
-  const identity = await readClusterIdentity(directory);
-  const nodes =
-    identity === undefined
-      ? [{ id: path.basename(directory), directory }]
-      : identity.nodes.map((id) => ({ id, directory: path.join(directory, id) }));
+  const nodes = await nodesIn(directory);
   const unreadable = new Map<NodeId, string>();
   const present = [];
   for (const node of nodes) {
@@ -99,12 +96,22 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       throw new InvalidArgumentError(
         'these disks were never used by an engine, so there is nothing to back up',
       );
+    const clusterOf = ({ contents }: Disk) => contents.identity.node?.clusterId ?? owner.clusterId;
+    if (disks.some((disk) => clusterOf(disk) !== owner.clusterId))
+      throw new InvalidArgumentError(`--data: ${directory} contains nodes of several clusters: keep those of one`);
     const checked = disks.map((each) => checkVotes(each, disks, unreadable));
     const log = committedLog(checked, kind, createMembership([...owner.founders].sort()));
     const source = { cluster: owner.clusterId ?? 'unknown', engine: kind, createdMs: options.nowMs };
     const backup = await backupOf(checked, log, source, names, options.file);
     return { ...backup, unreadable: new Map([...unreadable].map(([id, why]) => [names.inText(id), why])) };
   });
+}
+
+async function nodesIn(directory: string): Promise<readonly Pick<Disk, 'id' | 'directory'>[]> {
+  if (await isNodeDirectory(directory)) return [{ id: path.basename(directory), directory }];
+  // Without the file of `synod up`, these are directories that were collected from several machines.
+  const ids = (await readClusterIdentity(directory))?.nodes ?? (await readdir(directory).catch(() => []));
+  return ids.map((id) => ({ id, directory: path.join(directory, id) }));
 }
 
 /**

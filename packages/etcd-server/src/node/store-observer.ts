@@ -10,8 +10,9 @@ import {
   type ObserverOptions,
   type StatusDetail,
 } from '@synod/telemetry';
-import { RestError } from '@synod/telemetry/internal';
+import { RestError, startingError } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
+import { frozenMessage, isFrozen } from '../replication/freezing.js';
 import { describeCommand } from './command-summary.js';
 
 /** The store of a running node. */
@@ -43,6 +44,7 @@ export class StoreObserver extends NodeObserver {
     const problems = [
       ...(status.problems ?? []),
       ...alarms.map((type) => ({ code: `ALARM_${type}`, message: alarmMessages[type] })),
+      ...(isFrozen(this.#machine) ? [{ code: 'FROZEN', message: frozenMessage }] : []),
     ];
     const hash = detail.withHash === true && { hash: this.#machine.hash() };
     return {
@@ -52,6 +54,11 @@ export class StoreObserver extends NodeObserver {
       ...(alarms.includes('CORRUPT') && { ready: false, reason: alarmMessages.CORRUPT }),
       ...(status.engine && { keyValue: { ...this.#machine.stats(), ...hash } }),
     };
+  }
+
+  override async setFrozen(frozen: boolean): Promise<void> {
+    if (this.server === undefined) throw startingError(this.id);
+    await this.server.setFrozen(frozen);
   }
 
   override metricValues(): MetricValues {

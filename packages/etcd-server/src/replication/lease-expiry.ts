@@ -16,6 +16,7 @@ import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
 import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
 import type { EtcdSettings } from '../settings.js';
+import { checkNotFrozen, isFrozen } from './freezing.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
@@ -107,7 +108,7 @@ export class LeaseExpiry {
       if (!this.#isTakingOver) void this.#takeOver();
       return;
     }
-    if (nowMs < this.#earliestMs || this.#kv.isCorrupt) return;
+    if (nowMs < this.#earliestMs || this.#kv.isCorrupt || isFrozen(this.#kv.machine)) return;
     let earliestMs = Number.POSITIVE_INFINITY;
     const due: bigint[] = [];
     for (const [id, timer] of this.#timers) {
@@ -167,6 +168,7 @@ export class LeaseExpiry {
   async #answer(id: bigint, renew: boolean): Promise<number> {
     const { ms, checkpoint, token } = await this.#kv.replica.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
+      if (renew) checkNotFrozen(this.#kv.machine);
       const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - this.#clock.now();
       if (remainingMs <= 0) return { ms: 0 };
       if (!renew) return { ms: Math.ceil(remainingMs) };

@@ -6,6 +6,7 @@ import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine
 import type { Platform } from '@synod/node';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import type { ClusterMembers } from '../members/cluster-members.js';
+import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
 import { ChangeFeed } from '../watch/change-feed.js';
@@ -94,6 +95,7 @@ export class Backend {
     }
     const createChecked = () => {
       access.check(call, rule);
+      checkNotFrozen(this.machine);
       return create();
     };
     // The store checks the quota again when it applies the command, because concurrent writes may have exhausted the

@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseInteger, parseObject } from '@synod/core/internal';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
 import type { KeyValue, KvStateMachine } from '@synod/kv';
@@ -13,6 +13,10 @@ import { readEtcdSnapshot } from './etcd-snapshot.js';
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** Maximum size of a batch, chosen to stay within etcd's default limits for a transaction. */
 const batchMax = { keys: 128, bytes: 1024 * 1024 };
+/** The key that is written to raise etcd's revision. */
+const scratchKey = Buffer.from('\0synod/revision');
+const writesInFlight = 1000;
+const compactionRevisions = 100_000;
 
 /**
  * Loads the data of a running etcd into a new store, through a snapshot in the temporary directory. The store contains
@@ -39,7 +43,8 @@ async function* download(etcd: Connection): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Writes the current keys and the leases of a store to a running etcd that has no keys. The keys get new revisions.
+ * Writes the current keys and the leases of a store to a running etcd that has no keys. The keys get new revisions, above
+ * all revisions of the store, so fencing tokens keep growing. See {@link prepareEtcd} for the time that this takes.
  * History, users and roles are not copied. After a failure, etcd keeps what it has received.
  *
  * @param machine - The store. It must not change meanwhile.
@@ -50,15 +55,40 @@ export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Pro
   parseObject(machine, 'machine');
   parseObject(endpoint, 'endpoint');
   return withEtcd(endpoint, async (etcd) => {
-    const { count } = await etcd.call('Range', { ...allKeys, countOnly: true }, once);
-    if (count > 0)
-      throw new InvalidArgumentError(
-        `${endpoint.url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
-      );
+    await prepare(etcd, endpoint.url, machine.revision);
     for (const batch of batchesWithoutLease(machine)) await put(etcd, batch);
     // Leases are copied last, because their TTL starts when they are granted.
     await copyLeases(machine, etcd);
   });
+}
+
+/**
+ * Checks that a running etcd has no keys, and raises its revision to at least `revision`. etcd's API can do that only with
+ * one write for each revision, at some thousands a second. {@link copyToEtcd} does this too; call it earlier to shorten
+ * the time for which the source must not change.
+ *
+ * @throws The errors of {@link copyToEtcd}.
+ */
+export function prepareEtcd(endpoint: EtcdEndpoint, revision: number): Promise<void> {
+  parseInteger(revision, 'revision', 0);
+  return withEtcd(parseObject(endpoint, 'endpoint'), (etcd) => prepare(etcd, endpoint.url, revision));
+}
+
+async function prepare(etcd: Connection, url: string, target: number): Promise<void> {
+  // An interrupted run may have left the key behind.
+  await etcd.call('DeleteRange', { key: scratchKey }, once);
+  const { count, header } = await etcd.call('Range', { ...allKeys, countOnly: true }, once);
+  if (count > 0)
+    throw new InvalidArgumentError(`${url} already has keys (${count}): use an empty etcd, so that no data is overwritten`);
+  for (let revision = header?.revision ?? 0; revision < target; ) {
+    const length = Math.min(target - revision, writesInFlight);
+    await Promise.all(Array.from({ length }, () => etcd.call('Put', { key: scratchKey }, once)));
+    revision += length;
+    // The history of these writes could otherwise fill etcd's quota.
+    if (revision % compactionRevisions < length)
+      await etcd.call('Compaction', { revision }, once).catch(ignoring(status.outOfRange));
+  }
+  await etcd.call('DeleteRange', { key: scratchKey }, once);
 }
 
 function* batchesWithoutLease(machine: KvStateMachine): Generator<KeyValue[]> {

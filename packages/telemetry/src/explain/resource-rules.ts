@@ -53,9 +53,10 @@ export function overloads({ ports, reports }: ClusterView): readonly Symptom[] {
 const alarmRemedies = {
   ALARM_CORRUPT: 'Replace the member that "etcdctl alarm list" names, and run: etcdctl alarm disarm',
   ALARM_NOSPACE: 'Delete keys and compact, or raise the quota. Then run: etcdctl alarm disarm',
+  FROZEN: 'Connect the clients to etcd. If the move has failed and no client uses etcd, run: synod move --undo',
 } as const;
 
-/** Returns one finding for each active alarm of etcd. Alarms are replicated, so all nodes report the same. */
+/** Returns one finding for each active alarm of etcd, and for a frozen store. Both are replicated, so all nodes report the same. */
 export function alarms({ reports }: ClusterView): readonly Symptom[] {
   const problems = reports.flatMap(({ id, problems = [] }) => problems.map((each) => ({ id, ...each })));
   return Object.entries(alarmRemedies).flatMap(([code, next]) => {
@@ -66,7 +67,7 @@ export function alarms({ reports }: ClusterView): readonly Symptom[] {
       severity: 'critical',
       nodes: [],
       cause: `On all nodes, ${found.message}.`,
-      effect: 'Requests fail until the alarm is cleared.',
+      effect: code === 'FROZEN' ? 'Writes, locks and registrations fail.' : 'Requests fail until the alarm is cleared.',
       evidence: [{ node: found.id, fact: `its status lists ${code}` }],
       next,
     };

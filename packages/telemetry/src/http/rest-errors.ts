@@ -58,6 +58,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'STORAGE_FULL',
     'STATE_DIVERGED',
     'CORRUPT',
+    'FROZEN',
     'NOT_READY',
   ],
   504: ['TIMED_OUT', 'OUTCOME_UNKNOWN', 'NODE_UNREACHABLE'],

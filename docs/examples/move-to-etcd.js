@@ -1,0 +1,23 @@
+import { setInterval } from 'node:timers/promises';
+import * as synod from '@synod/etcd-server';
+
+const { ID: id = 'n1', DATA = 'data', PEERS = '{}', PORT = '0', OPS_TOKEN } = process.env;
+const serve = { port: Number(PORT), operatorToken: OPS_TOKEN };
+
+const { client } = await synod.embed({ id, directory: `${DATA}/${id}`, peers: JSON.parse(PEERS), serve });
+
+await client.register('api', { address: `${id}.example.com:8080` }, { ttlMs: 3000 });
+void client.lead('scheduler', runJob, { ttlMs: 3000 });
+for await (const instances of client.discover('api'))
+  console.log(`instances: ${instances.map(({ address }) => address).join(' ')}`);
+
+/** @param {synod.Lock} lock */
+async function runJob({ signal, token, guard }) {
+  const counters = client.keys('counters/', 'text');
+  signal.addEventListener('abort', () => console.log(`token ${token} has ended at ${Date.now()}`));
+  for await (const _ of setInterval(100, undefined, { signal })) {
+    const runs = Number((await counters.get('runs', { signal }))?.value ?? 0) + 1;
+    await counters.put('runs', String(runs), { when: [guard], signal });
+    console.log(`run ${runs} with token ${token} at ${Date.now()}`);
+  }
+}

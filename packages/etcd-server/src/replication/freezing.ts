@@ -1,0 +1,31 @@
+/**
+ * A frozen store refuses every change, and neither renews nor expires leases. Its data can then move to another cluster
+ * while clients still run: no write is left behind, no further fencing token is issued, and each holder of a lock is told
+ * of the loss before the copy of its lease can expire.
+ *
+ * The mark is metadata, so a command that was checked before the store was frozen is refused if it is applied later.
+ */
+import { SynodError } from '@synod/core';
+import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
+import type { ReplicatedKv } from './replicated-kv.js';
+
+const name = 'frozen';
+
+/** Describes the state, for errors and for the status. */
+export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
+
+/** Returns whether the store is frozen, as far as this node knows. */
+export function isFrozen(machine: KvStateMachine): boolean {
+  return machine.metadata.has(name);
+}
+
+/** Throws if the store is frozen. */
+export function checkNotFrozen(machine: KvStateMachine): void {
+  if (isFrozen(machine))
+    throw new SynodError({ code: 'FROZEN', message: `${frozenMessage}: connect to etcd, or run "synod move --undo"` });
+}
+
+/** Freezes the store, or ends that state. */
+export async function setFrozen(kv: ReplicatedKv, frozen: boolean): Promise<void> {
+  await kv.write(() => encodeSetMetadata([[name, frozen ? 'true' : undefined]]), { freesSpace: true });
+}
