@@ -97,6 +97,9 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../../packages/core
+      '@synod/etcd-client':
+        specifier: workspace:^
+        version: link:../../packages/etcd-client
       '@synod/etcd-server':
         specifier: workspace:^
         version: link:../../packages/etcd-server

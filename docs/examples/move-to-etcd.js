@@ -6,7 +6,7 @@ const serve = { port: Number(PORT), operatorToken: OPS_TOKEN };
 
 const { client } = await synod.embed({ id, directory: `${DATA}/${id}`, peers: JSON.parse(PEERS), serve });
 
-await client.register('api', { address: `${id}.example.com:8080` }, { ttlMs: 3000 });
+await client.register('api', { address: `${id}.example.com:8080` }, { ttlMs: 3000, timeoutMs: 60_000 });
 void client.lead('scheduler', runJob, { ttlMs: 3000 });
 for await (const instances of client.discover('api'))
   console.log(`instances: ${instances.map(({ address }) => address).join(' ')}`);

@@ -114,7 +114,7 @@ describe('the command line', () => {
 });
 
 describe('the demo', () => {
-  it('exits after the first write and read with --smoke, and removes its data', async () => {
+  it('checks the store and the workers with --smoke, and removes its data', async () => {
     const temporary = await temporaryDirectory('demo-home');
     const { code, stdout } = await runSynod(['demo', '--smoke', '--port', '0'], {
       env: { TMPDIR: temporary },
@@ -124,13 +124,27 @@ describe('the demo', () => {
     expect(stdout).toMatch(
       /read +greeting = "hello from synod-\w+" +\(revision 2, linearizable, answered by n\d\)/,
     );
+    expect(stdout).toMatch(
+      /listed +w1, w2, w3 .*\nelected +(w\d) .*\nbalanced .*\nkilled +\1\nlisted +w\d, w\d as/,
+    );
     expect(await fs.readdir(temporary)).toEqual([]);
   });
 
   it('keeps its data in the directory given with --data, and can be started again', async () => {
     const data = path.join(await temporaryDirectory('demo'), 'kept');
     expect(
-      (await runSynod(['demo', '--smoke', ...(await portOption()), '--nodes', '5', '--data', data])).code,
+      (
+        await runSynod([
+          'demo',
+          '--smoke',
+          '--workers=0',
+          ...(await portOption()),
+          '--nodes',
+          '5',
+          '--data',
+          data,
+        ])
+      ).code,
     ).toBe(0);
     expect((await fs.readdir(data)).sort()).toEqual([
       '.recordings',
@@ -141,7 +155,7 @@ describe('the demo', () => {
       'n4',
       'n5',
     ]);
-    const again = await runSynod(['demo', '--smoke', ...(await portOption()), '--data', data]);
+    const again = await runSynod(['demo', '--smoke', '--workers=0', ...(await portOption()), '--data', data]);
     expect(again.stdout).toMatch(/starting 5 nodes[\s\S]*revision 3/);
   });
 });

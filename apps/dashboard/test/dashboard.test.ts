@@ -320,6 +320,35 @@ describe('faults', () => {
     expect(gateway.faults).toEqual(['{"type":"loss","nodes":["n2","n1"],"amount":25}']);
   });
 
+  it('kill a worker of the demo, and show how the job, the registry and the requests react', async () => {
+    const worker = (id: string, state: string, addresses: string[], requests: number) => ({
+      id,
+      process: { state },
+      addresses,
+      requests,
+    });
+    const common = { service: 'api', election: 'scheduler', runs: 4, requests: 60, failures: 0 };
+    const w2 = worker('w2', 'running', ['127.0.0.1:2'], 30);
+    gateway.workers = {
+      ...common,
+      leader: { id: 'w1', token: 3 },
+      workers: [worker('w1', 'running', ['127.0.0.1:1'], 30), w2],
+    };
+    const page = await open();
+    const row = (id: string) => page.locator(`[data-worker="${id}"]`);
+    await row('w1').getByText('holds the job, token 3').waitFor();
+    await page.getByRole('button', { name: 'Kill w1' }).click();
+    await expect.poll(() => gateway.faults).toEqual(['kill w1']);
+    gateway.workers = {
+      ...common,
+      leader: { id: 'w2', token: 9 },
+      workers: [worker('w1', 'stopped', [], 0), { ...w2, requests: 60 }],
+    };
+    await page.getByRole('button', { name: 'Restart w1' }).waitFor();
+    expect(await row('w1').textContent()).toMatch(/down.*not registered0 %/);
+    expect(await row('w2').textContent()).toMatch(/token 9.*registered as 127.0.0.1:2100 %/);
+  });
+
   it('can be sent again after a kill was refused', async () => {
     const page = await open();
     const error = { code: 'PROCESS_STATE', message: 'not now' };

@@ -50,6 +50,8 @@ export class FakeGateway {
   diagnosis: { readonly findings?: readonly object[]; readonly [field: string]: unknown } = {};
   /** Whether the nodes are embedded in an application, and so have no keys. */
   isEmbedded = false;
+  /** The workers of the demo, if there are any. */
+  workers: object | undefined;
   revision = 1;
 
   readonly #server = http.createServer((request, response) => void this.#handle(request, response));
@@ -124,7 +126,7 @@ export class FakeGateway {
     const { id: leader, term = 4 } = this.nodes.find(({ isUp, role }) => isUp && role === 'leader') ?? {};
     const strategies = ['round-robin', 'peak-ewma'];
     const gateway = { strategy: this.strategy, strategies, faultsEnabled: this.faultsEnabled };
-    sendJson(response, 200, { cluster: 'demo', leader, term, nodes, gateway });
+    sendJson(response, 200, { cluster: 'demo', leader, term, nodes, gateway, workers: this.workers });
   }
 
   #openStream(response: http.ServerResponse): void {

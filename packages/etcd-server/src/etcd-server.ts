@@ -8,8 +8,8 @@ import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachin
 import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
-import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
 import { setFrozen } from './replication/freezing.js';
+import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
 import { ReplicatedKv } from './replication/replicated-kv.js';
 import { authService } from './services/auth-service.js';

@@ -65,7 +65,10 @@ it('the job and the registry survive a kill, and no acknowledged write is lost',
 it('etcdctl reaches the port with a certificate of the authority, and nobody without one', async (context) => {
   requireProgram(context, 'etcdctl', 'etcd-client');
   const directory = await temporaryDirectory('embed');
-  const [authority, other] = [createAuthority({ name: 'ours', days: 1 }), createAuthority({ name: 'theirs', days: 1 })];
+  const [authority, other] = [
+    createAuthority({ name: 'ours', days: 1 }),
+    createAuthority({ name: 'theirs', days: 1 }),
+  ];
   const names = { dnsNames: ['n1'], ipAddresses: ['127.0.0.1'], days: 1 };
   const tls = { ...issueCertificate(authority, names), ca: authority.cert };
   await using store = await embed({

@@ -305,7 +305,10 @@ export class NodeObserver {
    * @internal
    */
   async setFrozen(_isFrozen: boolean): Promise<void> {
-    throw new RestError({ code: 'UNSUPPORTED', message: `${this.id} has no key-value store that could move to etcd` });
+    throw new RestError({
+      code: 'UNSUPPORTED',
+      message: `${this.id} has no key-value store that could move to etcd`,
+    });
   }
 
   /**

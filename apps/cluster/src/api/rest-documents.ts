@@ -197,6 +197,8 @@ export interface ClusterDocument {
    * The members whose addresses are known. Until a leader has reported the members, this lists the configured nodes.
    */
   readonly nodes: readonly NodeViewDocument[];
+  /** The workers of `synod demo`. */
+  readonly workers?: WorkersDocument | undefined;
   /** The gateway itself. */
   readonly gateway: {
     readonly version: string;
@@ -221,6 +223,32 @@ export interface ClusterDocument {
       readonly failed: number;
     };
   };
+}
+
+/** The workers of `synod demo`, as a client of the store sees them. */
+export interface WorkersDocument {
+  /** Names of the service in the registry, and of the election. */
+  readonly service: string;
+  readonly election: string;
+  readonly workers: readonly WorkerDocument[];
+  /** The worker that holds the job, with its fencing token. */
+  readonly leader?: { readonly id: string; readonly token: number } | undefined;
+  /** How often the job has run. */
+  readonly runs: number;
+  /** Number of recent requests through the balancer. */
+  readonly requests: number;
+  /** Number of requests since the start that no worker has answered. */
+  readonly failures: number;
+}
+
+/** One worker of `synod demo`. */
+export interface WorkerDocument {
+  readonly id: string;
+  readonly process: ProcessDocument;
+  /** Its entries in the registry. After a restart, that of the killed process remains until its lease expires. */
+  readonly addresses: readonly string[];
+  /** Number of the recent requests that it has answered. */
+  readonly requests: number;
 }
 
 /** Body of `POST /v1/faults`. */

@@ -1,28 +1,36 @@
-/** `synod demo`: starts a demo cluster, writes a first key and reads it back. */
+/** `synod demo`: starts a cluster, writes a first key and reads it back, and starts workers that use the store. */
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
+import { invariant } from '@synod/core/internal';
 import { formatTerm } from '@synod/node';
+import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
+import type { WorkersDocument } from '../api/rest-documents.js';
+import type { DemoWorkers } from '../local/demo-workers.js';
 import type { ClusterFlags, LocalCluster } from '../local/local-cluster.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { paintFor, printLine } from './terminal.js';
+import { failure, paintFor, printLine } from './terminal.js';
 import { addClusterFlags, startCluster, waitForLeader } from './up.js';
 
 interface DemoFlags extends ClusterFlags {
   readonly smoke?: boolean;
 }
 
+const workersTimeoutMs = 60_000;
+
 /** Adds the command. */
 export function addDemoCommand(program: Command): void {
   addClusterFlags(
     program
       .command('demo')
-      .description('run a demo cluster with fault injection and recording enabled, and write a first key'),
+      .description('run a demo cluster with fault injection and recording enabled, and workers that use it'),
   )
-    .option('--smoke', 'exit after the first write and read')
+    .option('--workers <n>', 'number of workers that register, elect a leader and get requests, 0 to 9', '3')
+    .option('--smoke', 'check the store, kill the leading worker, check that another takes over, and exit')
     .addHelpText(
       'after',
       `
@@ -41,7 +49,7 @@ async function runDemo(flags: DemoFlags): Promise<void> {
     const record = flags.record ?? path.join(data, '.recordings');
     const cluster = await startCluster({ ...flags, record, data, allowFaults: true });
     try {
-      const result = await Promise.race([show(cluster), requested]);
+      const result = await Promise.race([show(cluster, flags.smoke === true), requested]);
       if (result === undefined || flags.smoke === true) return;
       printUsage(cluster, flags.data);
       await requested;
@@ -53,7 +61,15 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   }
 }
 
-async function show(cluster: LocalCluster): Promise<'shown'> {
+async function show(cluster: LocalCluster, isSmoke: boolean): Promise<'shown'> {
+  await showStore(cluster);
+  if (cluster.workers === undefined) return 'shown';
+  const before = await showWorkers(cluster.workers);
+  if (isSmoke && cluster.workers.processes.size > 1) await showFailover(cluster.workers, before);
+  return 'shown';
+}
+
+async function showStore(cluster: LocalCluster): Promise<void> {
   const paint = paintFor(process.stdout);
   const { identity, gateway } = cluster;
   printLine(
@@ -82,13 +98,69 @@ async function show(cluster: LocalCluster): Promise<'shown'> {
     printLine(
       `${paint.green('read')}     greeting = ${JSON.stringify(back.toString())}  (revision ${modRevision}, linearizable, answered by ${read.node})`,
     );
-    return 'shown';
   } finally {
     client.close();
   }
 }
 
-function printUsage({ gateway, identity }: LocalCluster, data: string | undefined): void {
+async function showWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
+  printLine(`starting ${formatAmount(workers.processes.size, 'worker')}, each in its own process`);
+  workers.start();
+  const document = await waitForWorkers(
+    workers,
+    'register, elect a leader and answer requests',
+    ({ leader, workers: all }) =>
+      leader !== undefined && all.every(({ addresses, requests }) => addresses.length > 0 && requests > 0),
+  );
+  printWorkers(document);
+  return document;
+}
+
+/** Kills the worker that holds the job, and checks that the election, the registry and the balancer react. */
+async function showFailover(workers: DemoWorkers, before: WorkersDocument): Promise<void> {
+  const { leader: old, failures } = before;
+  invariant(old !== undefined, 'the workers must have a leader');
+  await workers.processes.get(old.id)?.kill();
+  printLine(`${paintFor(process.stdout).red('killed')}   ${old.id}`);
+  const after = await waitForWorkers(
+    workers,
+    `replace ${old.id}`,
+    ({ leader = old, workers: all }) =>
+      leader.id !== old.id && all.every(({ id, addresses }) => (addresses.length === 0) === (id === old.id)),
+  );
+  invariant((after.leader?.token ?? 0) > old.token, 'a new leader must get a larger token');
+  printWorkers(after);
+  printLine(`         ${formatAmount(after.failures - failures, 'request')} failed meanwhile`);
+}
+
+async function waitForWorkers(
+  workers: DemoWorkers,
+  goal: string,
+  isReached: (document: WorkersDocument) => boolean,
+): Promise<WorkersDocument> {
+  for (const endMs = performance.now() + workersTimeoutMs; performance.now() < endMs; await sleep(20)) {
+    const document = workers.document();
+    if (isReached(document)) return document;
+  }
+  const advice = 'use --verbose to see their output, or --workers 0 to run without them';
+  throw failure('TIMED_OUT', `the workers did not ${goal} within ${workersTimeoutMs / 1000} s: ${advice}`);
+}
+
+function printWorkers({ service, election, workers, leader }: WorkersDocument): void {
+  const paint = paintFor(process.stdout);
+  const listed = workers.filter(({ addresses }) => addresses.length > 0);
+  printLine(
+    `${paint.green('listed')}   ${listed.map(({ id }) => id).join(', ')} as instances of "${service}"`,
+  );
+  printLine(
+    `${paint.green('elected')}  ${leader?.id} runs the job "${election}" with token ${leader?.token}`,
+  );
+  printLine(
+    `${paint.green('balanced')} recent requests: ${listed.map(({ id, requests }) => `${requests} to ${id}`).join(', ')}`,
+  );
+}
+
+function printUsage({ gateway, identity, workers }: LocalCluster, data: string | undefined): void {
   const paint = paintFor(process.stdout);
   const [first = 'n1'] = identity.nodes;
   printLine();
@@ -96,8 +168,8 @@ function printUsage({ gateway, identity }: LocalCluster, data: string | undefine
   printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/color`);
   printLine(`  read       curl ${gateway.url}/v1/kv/color`);
   printLine(
-    `  kill       curl -X POST ${gateway.url}/v1/faults/${first}/kill    ${paint.dim('(and …/restart)')}`,
+    `  kill       curl -X POST ${gateway.url}/v1/faults/${first}/kill    ${paint.dim(`(and …/restart${workers === undefined ? '' : '; also for w1'})`)}`,
   );
   if (data === undefined) printLine(paint.dim('  the data is temporary; use --data DIR to keep it'));
-  printLine(paint.dim('Ctrl-C stops all nodes.'));
+  printLine(paint.dim('Ctrl-C stops everything.'));
 }

@@ -108,14 +108,18 @@ async function exportToEtcd(target: string, flags: EndpointFlags & EtcdFlags): P
 async function moveToEtcd(target: string | undefined, flags: MoveFlags): Promise<void> {
   const setFrozen = (method: string) =>
     withClient(flags, (client) => client.request<{ frozen: boolean }>(method, '/v1/frozen', 'frozen'));
-  if (flags.undo === true) return await setFrozen('DELETE').then(() => printLine('the store accepts changes again'));
-  if (target === undefined) throw new InvalidArgumentError('the target is missing: use synod move URL_OF_ETCD, or a file');
+  if (flags.undo === true)
+    return await setFrozen('DELETE').then(() => printLine('the store accepts changes again'));
+  if (target === undefined)
+    throw new InvalidArgumentError('the target is missing: use synod move URL_OF_ETCD, or a file');
   const etcd = parseEtcd(target, flags);
   if (etcd === undefined) await checkAbsent(target);
   if (flags.data !== undefined) return await writeToEtcd(await loadDisks(flags.data), target, etcd, 'moved');
   if (etcd !== undefined) {
     // Before the store is frozen, so that it keeps working meanwhile, and also if etcd cannot be used.
-    const { document } = await withClient(flags, (client) => client.request<NodeStatusDocument>('GET', '/v1/status', 'state'));
+    const { document } = await withClient(flags, (client) =>
+      client.request<NodeStatusDocument>('GET', '/v1/status', 'state'),
+    );
     const revision = document.keyValue?.revision ?? 0;
     printLine(`raising the revision of etcd to ${revision}, so that fencing tokens keep growing`);
     await prepareEtcd(etcd, revision);
@@ -142,7 +146,12 @@ async function loadDisks(data: string): Promise<KvStateMachine> {
   }
 }
 
-async function writeToEtcd(machine: KvStateMachine, target: string, etcd: EtcdEndpoint | undefined, verb: string): Promise<void> {
+async function writeToEtcd(
+  machine: KvStateMachine,
+  target: string,
+  etcd: EtcdEndpoint | undefined,
+  verb: string,
+): Promise<void> {
   if (etcd === undefined) await writeNewFile(target, (await createEtcdSnapshot(machine)).chunks);
   else await copyToEtcd(machine, etcd);
   printResult(verb, machine);

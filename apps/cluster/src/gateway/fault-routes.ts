@@ -79,7 +79,8 @@ async function killOrRestart(
 ): Promise<HttpAnswer> {
   const control = authorize(parts, request);
   const [node = '', action, ...more] = request.rest.split('/');
-  checkNode(node);
+  // The workers of the demo have processes, but are not nodes.
+  if (parts.processOf?.(node) === undefined) checkNode(node);
   if ((action !== 'kill' && action !== 'restart') || more.length > 0) {
     const message =
       'unknown action: use POST /v1/faults, /v1/faults/{node}/kill or /v1/faults/{node}/restart';

@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/core';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
 import type { HttpLimits } from '../api/http-limits.js';
-import type { ActiveFault } from '../api/rest-documents.js';
+import type { ActiveFault, WorkersDocument } from '../api/rest-documents.js';
 import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './node-balancer.js';
 
@@ -36,6 +36,8 @@ export interface GatewayOptions {
   readonly faults?: FaultControl;
   /** Returns the state of a node's process, if the process runs on this machine under the gateway's control. */
   readonly processOf?: (id: NodeId) => ProcessDocument | undefined;
+  /** Returns the state of the demo's workers. */
+  readonly workers?: () => WorkersDocument | undefined;
   /** TLS and token settings of the client port. Default: no authentication, no TLS. */
   readonly security?: ClientPortSecurity;
   /** TLS and token settings for connections to nodes. */

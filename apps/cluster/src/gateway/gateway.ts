@@ -209,6 +209,7 @@ export class Gateway {
       leader: this.directory.leader()?.id,
       term: Math.max(0, ...nodes.map(({ status }) => status?.engine?.term ?? 0)),
       nodes,
+      workers: this.#options.workers?.(),
       gateway: {
         version,
         pid: process.pid,

@@ -23,6 +23,7 @@ import {
   securityFileFlags,
 } from '../security/security-options.js';
 import { type ClusterIdentity, openClusterDirectory } from './cluster-directory.js';
+import { DemoWorkers } from './demo-workers.js';
 import { choosePorts } from './free-ports.js';
 import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
@@ -38,6 +39,8 @@ export interface ClusterFlags extends EngineFlags, SecurityFlags {
   readonly strategy: string;
   readonly verbose?: boolean;
   readonly allowFaults?: boolean;
+  /** Number of workers, in the demo. */
+  readonly workers?: string;
 }
 
 /** The first port that is tried for the gateway. */
@@ -71,7 +74,9 @@ export interface LocalCluster {
   /** URLs of the nodes' REST interfaces. */
   readonly clientUrls: ReadonlyMap<NodeId, string>;
   readonly processes: ReadonlyMap<NodeId, NodeProcess>;
-  /** Stops the gateway and all nodes. Resolves when all processes have exited. */
+  /** The workers of the demo. The caller starts them. */
+  readonly workers: DemoWorkers | undefined;
+  /** Stops the gateway, the workers and all nodes. Resolves when all processes have exited. */
   stop(): Promise<void>;
 }
 
@@ -87,6 +92,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
   const count =
     flags.nodes === undefined ? undefined : parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);
+  const workerCount = parseInteger(Number(flags.workers ?? 0), '--workers', 0, nodesMax);
   const port = flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port;
   const strategy = parseStrategy(flags.strategy);
   const { engine } = readEngineFlags(flags);
@@ -106,7 +112,11 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
     processes.set(id, new NodeProcess(id, argumentsOf(all), output));
   }
-  const faults = flags.allowFaults ? new LocalFaults(processes, ports.peers, data) : undefined;
+  const workers =
+    workerCount === 0
+      ? undefined
+      : new DemoWorkers(workerCount, [...clientUrls.values()], clientSecurity, output);
+  const faults = flags.allowFaults ? new LocalFaults(processes, ports.peers, data, workers) : undefined;
   const gateway = await startGateway({
     nodes: [...clientUrls].map(([id, url]) => ({ id, url })),
     host,
@@ -114,7 +124,8 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     strategy,
     security,
     nodeSecurity: clientSecurity,
-    processOf: (id) => processes.get(id)?.document(),
+    processOf: (id) => (processes.get(id) ?? workers?.processes.get(id))?.document(),
+    workers: () => workers?.document(),
     ...(faults === undefined ? {} : { faults }),
   });
   for (const node of processes.values()) node.start();
@@ -126,9 +137,11 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     clientUrls,
     clientSecurity,
     processes,
+    workers,
     stop: async () => {
-      // The gateway is closed first, because nodes wait until their clients have disconnected.
+      // The clients stop first, because nodes wait until their clients have disconnected.
       await gateway.close();
+      await workers?.stop();
       await Promise.all([...processes.values()].map((node) => node.stop()));
     },
   };
@@ -161,25 +174,33 @@ class LocalFaults implements FaultControl {
   readonly #processes: ReadonlyMap<NodeId, NodeProcess>;
   readonly #peerPorts: ReadonlyMap<NodeId, number>;
   readonly #data: string;
+  readonly #workers: DemoWorkers | undefined;
   #active: readonly ActiveFault[] = [];
 
   /**
    * @param processes - The node processes. Their arguments must include {@link agentArguments}.
    * @param peerPorts - Their peer ports, in the same order.
    * @param data - Directory of the cluster.
+   * @param workers - Further processes, which can only be killed and restarted.
    */
-  constructor(processes: ReadonlyMap<NodeId, NodeProcess>, peerPorts: readonly number[], data: string) {
+  constructor(
+    processes: ReadonlyMap<NodeId, NodeProcess>,
+    peerPorts: readonly number[],
+    data: string,
+    workers?: DemoWorkers,
+  ) {
+    this.#workers = workers;
     this.#processes = processes;
     this.#peerPorts = new Map([...processes.keys()].map((id, at) => [id, peerPorts[at] ?? 0]));
     this.#data = data;
   }
 
   async kill(id: NodeId): Promise<void> {
-    await this.#running(id).kill();
+    await (this.#workers?.processes.get(id) ?? this.#running(id)).kill();
   }
 
   async restart(id: NodeId): Promise<void> {
-    const node = this.#process(id);
+    const node = this.#workers?.processes.get(id) ?? this.#process(id);
     if (node.isAlive)
       throw new RestError({ code: 'PROCESS_STATE', message: `node ${id} is running: kill it first` });
     node.start();

@@ -29,11 +29,12 @@ export interface NodeOutput {
  */
 const stopTimeoutMs = 10_000;
 
-/** Starts, kills and restarts the process of one node. */
+/** Starts, kills and restarts the process of one node, or of one worker of the demo. */
 export class NodeProcess {
   readonly #id: NodeId;
   readonly #arguments: readonly string[];
   readonly #output: NodeOutput;
+  readonly #env: NodeJS.ProcessEnv;
   #child: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
   #state: ProcessDocument['state'] = 'stopped';
@@ -42,11 +43,20 @@ export class NodeProcess {
   #isStopRequested = false;
   #isPaused = false;
 
-  /** @param programArguments - Program and arguments for `node`, such as `dist/main.js node --id n1 …`. */
-  constructor(id: NodeId, programArguments: readonly string[], output: NodeOutput) {
+  /**
+   * @param programArguments - Program and arguments for `node`, such as `dist/main.js node --id n1 …`.
+   * @param env - Additional environment variables.
+   */
+  constructor(
+    id: NodeId,
+    programArguments: readonly string[],
+    output: NodeOutput,
+    env: NodeJS.ProcessEnv = {},
+  ) {
     this.#id = id;
     this.#arguments = programArguments;
     this.#output = output;
+    this.#env = env;
   }
 
   /** Returns whether the process is running. */
@@ -75,6 +85,7 @@ export class NodeProcess {
     if (this.#child !== undefined) return;
     const child = spawn(process.execPath, this.#arguments, {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      env: { ...process.env, ...this.#env },
     });
     this.#child = child;
     this.#state = 'starting';

@@ -98,7 +98,9 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       );
     const clusterOf = ({ contents }: Disk) => contents.identity.node?.clusterId ?? owner.clusterId;
     if (disks.some((disk) => clusterOf(disk) !== owner.clusterId))
-      throw new InvalidArgumentError(`--data: ${directory} contains nodes of several clusters: keep those of one`);
+      throw new InvalidArgumentError(
+        `--data: ${directory} contains nodes of several clusters: keep those of one`,
+      );
     const checked = disks.map((each) => checkVotes(each, disks, unreadable));
     const log = committedLog(checked, kind, createMembership([...owner.founders].sort()));
     const source = { cluster: owner.clusterId ?? 'unknown', engine: kind, createdMs: options.nowMs };

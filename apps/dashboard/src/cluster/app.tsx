@@ -21,6 +21,7 @@ import { NetworkMap } from './network-map.js';
 import { NodeCard } from './node-card.js';
 import { TryBox } from './try-box.js';
 import { VerdictBanner } from './verdict-banner.js';
+import { WorkersPanel } from './workers-panel.js';
 
 /** The dashboard. */
 export function App() {
@@ -75,6 +76,7 @@ function Panels({ state, cluster }: PanelsProperties) {
       {hasKeys(cluster) && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} control={control} />
+      {cluster.workers && <WorkersPanel document={cluster.workers} control={control} />}
       {cluster.gateway.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
       <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />

@@ -22,7 +22,10 @@ export function isFrozen(machine: KvStateMachine): boolean {
 /** Throws if the store is frozen. */
 export function checkNotFrozen(machine: KvStateMachine): void {
   if (isFrozen(machine))
-    throw new SynodError({ code: 'FROZEN', message: `${frozenMessage}: connect to etcd, or run "synod move --undo"` });
+    throw new SynodError({
+      code: 'FROZEN',
+      message: `${frozenMessage}: connect to etcd, or run "synod move --undo"`,
+    });
 }
 
 /** Freezes the store, or ends that state. */

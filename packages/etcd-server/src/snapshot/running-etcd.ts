@@ -79,7 +79,9 @@ async function prepare(etcd: Connection, url: string, target: number): Promise<v
   await etcd.call('DeleteRange', { key: scratchKey }, once);
   const { count, header } = await etcd.call('Range', { ...allKeys, countOnly: true }, once);
   if (count > 0)
-    throw new InvalidArgumentError(`${url} already has keys (${count}): use an empty etcd, so that no data is overwritten`);
+    throw new InvalidArgumentError(
+      `${url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
+    );
   for (let revision = header?.revision ?? 0; revision < target; ) {
     const length = Math.min(target - revision, writesInFlight);
     await Promise.all(Array.from({ length }, () => etcd.call('Put', { key: scratchKey }, once)));

@@ -53,7 +53,8 @@ export function overloads({ ports, reports }: ClusterView): readonly Symptom[] {
 const alarmRemedies = {
   ALARM_CORRUPT: 'Replace the member that "etcdctl alarm list" names, and run: etcdctl alarm disarm',
   ALARM_NOSPACE: 'Delete keys and compact, or raise the quota. Then run: etcdctl alarm disarm',
-  FROZEN: 'Connect the clients to etcd. If the move has failed and no client uses etcd, run: synod move --undo',
+  FROZEN:
+    'Connect the clients to etcd. If the move has failed and no client uses etcd, run: synod move --undo',
 } as const;
 
 /** Returns one finding for each active alarm of etcd, and for a frozen store. Both are replicated, so all nodes report the same. */
@@ -67,7 +68,10 @@ export function alarms({ reports }: ClusterView): readonly Symptom[] {
       severity: 'critical',
       nodes: [],
       cause: `On all nodes, ${found.message}.`,
-      effect: code === 'FROZEN' ? 'Writes, locks and registrations fail.' : 'Requests fail until the alarm is cleared.',
+      effect:
+        code === 'FROZEN'
+          ? 'Writes, locks and registrations fail.'
+          : 'Requests fail until the alarm is cleared.',
       evidence: [{ node: found.id, fact: `its status lists ${code}` }],
       next,
     };

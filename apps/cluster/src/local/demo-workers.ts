@@ -1,0 +1,111 @@
+/**
+ * Runs the workers of the demo, and acts as their customer: it follows the registry and the election, and sends requests
+ * through the balancer. It learns about the workers only from the store, so the dashboard shows what an application sees.
+ */
+import { fileURLToPath } from 'node:url';
+import { balancedFetch } from '@synod/balancer/fetch';
+import { type Client, connect, type DiscoveredInstance, type Leader } from '@synod/etcd-client';
+import type { WorkersDocument } from '../api/rest-documents.js';
+import type { ClientSecurity } from '../security/security-options.js';
+import { type NodeOutput, NodeProcess } from './node-process.js';
+import { demoNames, type WorkerSettings } from './worker-settings.js';
+
+const requestIntervalMs = 50;
+/** Number of recent requests whose distribution is reported: those of three seconds. */
+const recentRequests = 60;
+const requestTimeoutMs = 10_000;
+/** The build puts the worker beside the program. */
+const workerFile = fileURLToPath(new URL('./demo-worker.js', import.meta.url));
+
+/** The workers, from {@link DemoWorkers.start} to {@link DemoWorkers.stop}. */
+export class DemoWorkers {
+  readonly processes = new Map<string, NodeProcess>();
+  readonly #client: Client;
+  readonly #fetch = balancedFetch([]);
+  #instances: readonly DiscoveredInstance[] = [];
+  #leader: Leader | undefined;
+  #runs = 0;
+  /** The workers that answered the recent requests, oldest first; `undefined` for a request that failed. */
+  readonly #answers: (string | undefined)[] = [];
+  #failures = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  /** @param endpoints - Client URLs of the nodes. */
+  constructor(count: number, endpoints: readonly string[], security: ClientSecurity, output: NodeOutput) {
+    const [ca, cert, key] = [security.ca, security.cert, security.key].map((pem) => pem?.toString());
+    const access = {
+      token: security.token,
+      ...(endpoints[0]?.startsWith('https') && { tls: { ca, cert, key } }),
+    };
+    // The dashboard reports outages of the store itself.
+    this.#client = connect(endpoints, { ...access, onWarning: () => {} });
+    for (let number = 1; number <= count; number++) {
+      const settings: WorkerSettings = { id: `w${number}`, endpoints, access };
+      const env = { SYNOD_WORKER: JSON.stringify(settings) };
+      this.processes.set(settings.id, new NodeProcess(settings.id, [workerFile], output, env));
+    }
+  }
+
+  /** Starts the processes and the requests. */
+  start(): void {
+    for (const worker of this.processes.values()) worker.start();
+    const { service, election, runs } = demoNames;
+    void follow(this.#client.discover(service), (instances) => {
+      this.#instances = instances;
+      // After an outage of the store, all leases can expire although the workers still answer.
+      if (instances.length > 0) this.#fetch.update(instances);
+    });
+    void follow(this.#client.leader(election), (leader) => {
+      this.#leader = leader;
+    });
+    void follow(this.#client.keys(runs).watch(), ({ changes: [change] }) => {
+      if (change?.type === 'put') this.#runs = Number(change.value);
+    });
+    this.#timer = setInterval(() => void this.#request(), requestIntervalMs);
+  }
+
+  /** Returns what the dashboard shows. */
+  document(): WorkersDocument {
+    const workers = [...this.processes].map(([id, worker]) => ({
+      id,
+      process: worker.document(),
+      addresses: this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address),
+      requests: this.#answers.filter((answer) => answer === id).length,
+    }));
+    const leader = this.#leader && { id: this.#leader.value, token: this.#leader.token };
+    const { service, election } = demoNames;
+    return {
+      service,
+      election,
+      workers,
+      leader,
+      runs: this.#runs,
+      requests: this.#answers.length,
+      failures: this.#failures,
+    };
+  }
+
+  /** Resolves when all processes have exited. */
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    await Promise.all([this.#client.close(), ...[...this.processes.values()].map((worker) => worker.stop())]);
+  }
+
+  async #request(): Promise<void> {
+    // The requests begin when the first worker is listed.
+    if (this.#instances.length === 0 && this.#answers.length === 0) return;
+    const answer = await this.#fetch('/', { signal: AbortSignal.timeout(requestTimeoutMs) })
+      .then((response) => response.text())
+      .catch(() => undefined);
+    if (answer === undefined) this.#failures++;
+    if (this.#answers.push(answer) > recentRequests) this.#answers.shift();
+  }
+}
+
+async function follow<Value>(values: AsyncIterable<Value>, use: (value: Value) => void): Promise<void> {
+  try {
+    for await (const value of values) use(value);
+  } catch {
+    // Somebody has enabled authentication or overwritten the demo's keys. The last state stays, and the nodes continue.
+  }
+}

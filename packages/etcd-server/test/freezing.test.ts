@@ -1,0 +1,38 @@
+/** A frozen store. The whole move to etcd is tested with the program `synod`. */
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { memoryPlatform } from '@synod/node';
+import { expect, it, onTestFinished } from 'vitest';
+import { openStore } from '../src/node/open-store.js';
+
+it('refuses a write that was admitted before the store was frozen, until it is thawed', async () => {
+  const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
+  const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
+  const { node, machine, server } = await openStore({ id: 'n1', platform }, {});
+  onTestFinished(() => node.stop());
+  const call = {
+    metadata: () => undefined,
+    commonName: undefined,
+    timeoutMs: undefined,
+    requestBytes: 1,
+    signal: node.ended,
+  };
+  const request = {
+    key: Uint8Array.of(1),
+    value: Uint8Array.of(1),
+    lease: 0n,
+    prevKv: false,
+    ignoreValue: false,
+    ignoreLease: false,
+  };
+  const put = async () => await server.services.KV.Put(request, call);
+  await server.ready();
+  await expect.poll(() => machine.metadata.has('leader')).toBe(true);
+
+  const frozen = server.setFrozen(true);
+  await expect(put()).rejects.toThrow('the store is frozen');
+  await frozen;
+  expect(machine.stats().keys).toBe(0);
+  await server.setFrozen(false);
+  await put();
+  expect(machine.stats().keys).toBe(1);
+});
