@@ -25,7 +25,11 @@ const isLong = process.env.SYNOD_LONG !== undefined;
 const attacks = 'apps/lab/test/attacks.test.ts';
 const notNow = isLong
   ? []
-  : ['apps/cluster/test/overwrites.test.ts', 'packages/balancer/test/nginx.e2e.test.ts'];
+  : [
+      'apps/cluster/test/overwrites.test.ts',
+      'apps/lab/test/client/faults.test.ts',
+      'packages/balancer/test/nginx.e2e.test.ts',
+    ];
 const onBothEngines = isLong
   ? [
       'apps/cluster/test/{cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,smoke,telemetry}.test.ts',

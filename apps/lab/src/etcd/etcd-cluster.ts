@@ -15,6 +15,8 @@ export interface MemberPlace {
   readonly name: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
+  /** Where it listens, if `peerUrl` is that of a proxy. */
+  readonly peerListenUrl?: string;
   readonly directory: string;
   /** Additional environment variables. */
   readonly env?: NodeJS.ProcessEnv;
@@ -98,7 +100,8 @@ export class EtcdCluster {
       ...(this.kind === 'etcd' ? ['etcd'] : [process.execPath, programFile(), 'etcd']),
       ...['--name', place.name, '--data-dir', place.directory],
       ...['--listen-client-urls', place.clientUrl, '--advertise-client-urls', place.clientUrl],
-      ...['--listen-peer-urls', place.peerUrl, '--initial-advertise-peer-urls', place.peerUrl],
+      ...['--listen-peer-urls', place.peerListenUrl ?? place.peerUrl],
+      ...['--initial-advertise-peer-urls', place.peerUrl],
       ...['--initial-cluster', initial.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join()],
       ...flags,
     ];

@@ -1,4 +1,4 @@
-/** A cluster of `synod etcd` whose processes, links, disks and clocks can be made to fail. */
+/** A cluster of `synod etcd` or of etcd whose processes, links, disks and clocks can be made to fail. */
 import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import { runCommand, waitFor } from '@synod/testing/processes';
@@ -17,7 +17,10 @@ import { ProxiedNetwork } from './proxied-network.js';
 /** Starts a fault of some members, and returns the function that ends it. */
 export type Fault = (victims: readonly Member[]) => Promise<() => Promise<unknown>>;
 
-/** A cluster and its faults by name. `fullDisk` is missing where mounting is not permitted. */
+/**
+ * A cluster and its faults by name. `fullDisk` is missing where mounting is not permitted. etcd has neither that fault nor
+ * `clockStep`, because the clock of a Go program cannot be replaced.
+ */
 export interface FaultyCluster {
   readonly cluster: EtcdCluster;
   readonly faults: Readonly<Record<string, Fault>>;
@@ -28,7 +31,8 @@ export interface FaultyCluster {
 const ids = nodeIds(3);
 const diskSize = 'size=512m';
 const dayMs = 86_400_000;
-const steppedClock = new URL('../../../cluster/test/stepped-clock.mjs', import.meta.url);
+/** The module to preload, which adds the offset in the file `SYNOD_CLOCK` to the wall clock. */
+export const steppedClock = new URL('../../../cluster/test/stepped-clock.mjs', import.meta.url);
 
 /** Starts a cluster that is stopped at the end of the test. */
 export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluster> {
@@ -39,6 +43,7 @@ export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluste
   const cluster = await EtcdCluster.start(kind, {
     flags: ['--snapshot-count=200'],
     prepare: async (place) => {
+      if (kind === 'etcd') return await network.routeEtcd(place);
       await fs.mkdir(place.directory);
       await runCommand('mount', '-t', 'tmpfs', '-o', diskSize, 'tmpfs', place.directory).then(
         () => disks.push(place.directory),
@@ -60,7 +65,13 @@ export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluste
   return {
     cluster,
     fallBehind,
-    faults: { clockStep, kill, pause, partition, ...(disks.length === ids.length ? { fullDisk } : {}) },
+    faults: {
+      ...(kind === 'etcd' ? {} : { clockStep }),
+      kill,
+      pause,
+      partition,
+      ...(disks.length === ids.length ? { fullDisk } : {}),
+    },
   };
 }
 

@@ -25,6 +25,8 @@ export class ProxiedNetwork {
   readonly #sockets = new Set<net.Socket>();
   readonly #ports = new Map<string, number>();
   readonly #ownPorts = new Map<string, number>();
+  /** The members of etcd by peer URL. */
+  readonly #senders = new Map<string, string>();
 
   private constructor(ids: readonly string[], delayMs: number) {
     this.#ids = ids;
@@ -46,7 +48,11 @@ export class ProxiedNetwork {
       }
     }
     for (const from of ids) {
-      for (const to of ids) if (from !== to) await network.#listen(from, to);
+      for (const to of ids.filter((id) => id !== from))
+        network.#ports.set(
+          keyOf(from, to),
+          await network.#listen((near) => network.#connect(from, to, near)),
+        );
     }
     return network;
   }
@@ -61,6 +67,25 @@ export class ProxiedNetwork {
       SYNOD_REDIRECTS: JSON.stringify(Object.fromEntries(redirects)),
     };
     return { ...place, peerUrl: `http://127.0.0.1:${this.#ownPorts.get(place.name)}`, env };
+  }
+
+  /**
+   * Like {@link route}, for etcd itself, whose connections cannot be redirected. Its peer URL becomes that of one proxy,
+   * which learns the sender from the header `X-PeerURLs`. A connection without that header, such as a forwarded renewal
+   * of a lease, counts as one from the receiver to itself.
+   */
+  async routeEtcd(place: MemberPlace): Promise<MemberPlace> {
+    const to = place.name;
+    const port = await this.#listen((near) =>
+      near.once('data', (head) => {
+        const from = this.#senders.get(/^x-peerurls: (\S+)/im.exec(String(head))?.[1] ?? '') ?? to;
+        this.#connect(from, to, near);
+        near.emit('data', head);
+      }),
+    );
+    const peerUrl = `http://127.0.0.1:${port}`;
+    this.#senders.set(peerUrl, to);
+    return { ...place, peerUrl, peerListenUrl: `http://127.0.0.1:${this.#ownPorts.get(to)}` };
   }
 
   /** Cuts both directions between each of some nodes and each of others. */
@@ -93,15 +118,16 @@ export class ProxiedNetwork {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  async #listen(from: string, to: string): Promise<void> {
-    const server = net.createServer({ noDelay: true }, (near) => this.#connect(from, to, near));
+  /** Opens a proxy and returns its port. */
+  async #listen(onConnection: (near: net.Socket) => void): Promise<number> {
+    const server = net.createServer({ noDelay: true }, (near) => onConnection(near.on('error', () => {})));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();
     if (address === null || typeof address === 'string')
       throw new Error('a proxy is not listening on a port');
     this.#servers.push(server);
-    this.#ports.set(keyOf(from, to), address.port);
+    return address.port;
   }
 
   #connect(from: string, to: string, near: net.Socket): void {

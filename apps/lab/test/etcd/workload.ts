@@ -165,7 +165,8 @@ async function execute(
   return [kvs?.[0]?.value?.toString() ?? null, header.revision];
 }
 
-function changeOf({ type, kv }: WatchEvent): Change {
+/** Converts an event of a watch. */
+export function changeOf({ type, kv }: WatchEvent): Change {
   const value = type?.toUpperCase() === 'DELETE' ? null : String(kv.value ?? '');
   return { revision: Number(kv.mod_revision), key: String(kv.key), value };
 }
