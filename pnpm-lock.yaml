@@ -274,6 +274,9 @@ importers:
 
   docs:
     devDependencies:
+      '@synod/balancer':
+        specifier: workspace:*
+        version: link:../packages/balancer
       '@synod/core':
         specifier: workspace:*
         version: link:../packages/core
@@ -337,6 +340,9 @@ importers:
       ws:
         specifier: 8.23.0
         version: 8.23.0(bufferutil@4.3.0)
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
 
   packages/balancer:
     dependencies:

@@ -20,7 +20,9 @@ export async function runGuides(folder, compile, installSimulator) {
   const tutorial = filesOf('lock-service');
   const lineCount = tutorial.flatMap(([, text]) => text.match(/.+/g)).length;
   assert.ok(lineCount < 80, `the tutorial has ${lineCount} lines: it must have fewer than 80`);
-  const [, readme] = /```js\n([\s\S]*?)```/.exec(fs.readFileSync(path.join(root, 'README.md'), 'utf8'));
+  // docs/test/coordination.test.ts runs the README's other example, which needs another package.
+  const page = fs.readFileSync(path.join(root, 'README.md'), 'utf8');
+  const [, readme] = /#region example.*?```js\n(.*?)```/s.exec(page);
   const files = new Map([...tutorial, ...filesOf('upgrade'), ['tickets.ts', readme]]);
   for (const [name, text] of files) {
     assert.doesNotMatch(text, /from '\..*\.js'/, 'Node runs TypeScript only if imports name the .ts files');
@@ -70,7 +72,10 @@ async function restartOneNode(cwd, program, meanwhile) {
     const [from, endMs] = [lines().length, performance.now() + waitMsMax];
     const hasPrinted = (id) => lines().some((line, index) => index >= from && line.startsWith(id));
     while (!wanted.every(hasPrinted)) {
-      assert.ok(performance.now() < endMs, `${program}: not all of ${wanted} printed:\n${lines().join('\n')}`);
+      assert.ok(
+        performance.now() < endMs,
+        `${program}: not all of ${wanted} printed:\n${lines().join('\n')}`,
+      );
       await setTimeout(50);
     }
   };

@@ -40,6 +40,18 @@ export default defineConfig({
         ],
       },
       {
+        text: 'Coordinate',
+        items: [
+          page('Leader election', '/guide/leader-election'),
+          page('Locks', '/guide/locks'),
+          page('Configuration', '/guide/configuration'),
+          page('Service discovery', '/guide/service-discovery'),
+          page('Embed a store', '/guide/embedded-store'),
+          page('Coming from ZooKeeper, Consul, Redlock or etcd3', '/guide/coming-from'),
+          page('The store or a machine?', '/guide/store-or-machine'),
+        ],
+      },
+      {
         text: 'Build',
         items: [
           page('Build a lock service', '/guide/lock-service'),
@@ -47,7 +59,6 @@ export default defineConfig({
           page('Run a task on one node', '/guide/leader-task'),
           page('Back up and restore', '/guide/back-up-a-machine'),
           page('An event stream with consumer offsets', '/guide/event-stream'),
-          page('Embed a store', '/guide/embedded-store'),
           page('The etcd API', '/guide/etcd'),
           page('Choose an engine', '/guide/choose-an-engine'),
           page('Run an engine yourself', '/guide/run-an-engine'),

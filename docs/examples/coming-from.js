@@ -1,0 +1,21 @@
+import { connect } from '@synod/etcd-client';
+
+const client = connect('http://127.0.0.1:2379');
+
+// An ephemeral node in ZooKeeper, a key with a session in Consul, a key with a lease in etcd3.
+const members = client.keys('members/', 'text');
+const session = await client.session({ ttlMs: 10_000 });
+await members.put('alice', 'online', { session });
+console.log((await members.get('alice'))?.value);
+await session.close();
+console.log(await members.get('alice'));
+
+// Curator's InterProcessMutex, `consul lock`, `redlock.using()`, etcd3's `lock().do()`.
+const lock = await client.lock('invoices');
+try {
+  await client.keys('counters/').update('invoice', (last = 0) => last + 1, { when: [lock.guard] });
+} finally {
+  await lock.release();
+}
+
+await client.close();

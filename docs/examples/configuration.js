@@ -1,0 +1,44 @@
+// #region open
+import { embed } from '@synod/etcd-server';
+import { z } from 'zod';
+
+const store = await embed({ id: 'n1', directory: 'data/configuration' });
+const { client } = store;
+
+const limits = client.keys('limits/', z.object({ perMinute: z.number().int().positive() }));
+await limits.put('search', { perMinute: 60 });
+await limits.put('search', { perMinute: -1 }).catch(({ code }) => console.log('refused:', code));
+// #endregion open
+
+// #region mirror
+const mirror = await limits.mirror();
+const limitOf = (route) => mirror.current.get(route)?.perMinute ?? 10;
+console.log('search:', limitOf('search'), 'upload:', limitOf('upload'));
+// #endregion mirror
+
+// #region update
+await limits.update('search', (old) => ({ perMinute: 2 * (old?.perMinute ?? 10) }));
+
+const search = await limits.get('search');
+const { succeeded, revision } = await client.txn({
+  when: [limits.unchanged('search', search)],
+  write: [limits.putting('find', search.value), limits.deleting('search')],
+});
+console.log('renamed:', succeeded);
+// #endregion update
+
+// #region react
+for await (const current of mirror) {
+  console.log('now:', Object.fromEntries(current));
+  if (current.has('find')) break; // an application would keep listening
+}
+// #endregion react
+
+// #region watch
+for await (const { changes } of limits.watch({ from: revision })) {
+  console.log(changes.map(({ type, key }) => `${type} ${key}`).join(', '));
+  break;
+}
+
+await store.close();
+// #endregion watch

@@ -1,0 +1,14 @@
+import { createServer } from 'node:http';
+import { setInterval } from 'node:timers/promises';
+import { balancedFetch } from '@synod/balancer/fetch';
+import { embed } from '@synod/etcd-server';
+
+const [id, port] = process.argv.slice(2);
+const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };
+const { client } = await embed({ id, directory: `data/${id}`, peers });
+
+createServer((_, response) => response.end(`hello from ${id}`)).listen(port, '127.0.0.1');
+await client.register('api', { address: `127.0.0.1:${port}` }, { timeoutMs: 120_000 });
+
+const api = balancedFetch(client.discover('api'));
+for await (const _ of setInterval(500)) console.log(await api('/').then((answer) => answer.text(), String));

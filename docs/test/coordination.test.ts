@@ -1,0 +1,123 @@
+/** Runs the examples of the guides in the section "Coordinate" against the built packages. */
+import { readFileSync } from 'node:fs';
+import {
+  cleanUp,
+  reserveAddress,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/processes';
+import { afterAll, describe, expect, it } from 'vitest';
+
+afterAll(cleanUp);
+
+const ids = ['n1', 'n2', 'n3'];
+const read = (file: string) => readFileSync(new URL(`../${file}`, import.meta.url), 'utf8');
+const lineCount = (code: string) => code.trimEnd().split('\n').length;
+
+/** Returns an example with free ports and a temporary directory. */
+async function localized(name: string): Promise<string> {
+  let code = read(`examples/${name}.js`).replaceAll('data/', `${await temporaryDirectory(name)}/`);
+  for (const port of [7001, 7002, 7003]) code = code.replace(`127.0.0.1:${port}`, await reserveAddress());
+  return code;
+}
+
+function start(code: string, ...values: string[]): Subprocess {
+  const command = [process.execPath, '--input-type=module', '-e', code, 'example', ...values];
+  return new Subprocess(command, { cwd: new URL('../examples', import.meta.url) });
+}
+
+let server: Subprocess | undefined;
+
+/** Replaces etcd's default address by that of a server which the tests share. */
+async function onServer(code: string): Promise<string> {
+  server ??= start(`import { startEtcd } from '@synod/etcd-server';
+    console.log((await startEtcd()).endpoints[0], 'is ready');
+    setInterval(() => {}, 60_000);`);
+  const [, url = ''] = await server.printed(/(\S+) is ready/);
+  return code.replace('http://127.0.0.1:2379', url);
+}
+
+/** Makes the change that the guide "Leader election" describes. */
+function connecting(code: string): Promise<string> {
+  const [line = ''] = /^const client = connect.*$/m.exec(read('guide/leader-election.md')) ?? [];
+  return onServer(
+    code
+      .replace("{ embed } from '@synod/etcd-server'", "{ connect } from '@synod/etcd-client'")
+      .replace(/^.*await embed.*$/m, line),
+  );
+}
+
+/** Starts the job several times, kills the process that runs it, and expects that one other takes over. */
+async function expectTakeover(code: string, names: readonly string[]): Promise<void> {
+  const withShortTtl = code.replace(/\}\);\n$/, '}, { ttlMs: 3000 });');
+  const servers = names.map((id) => start(withShortTtl, id));
+  const tokensOf = ({ stdout }: Subprocess) => (stdout.match(/\d+(?=\n)/g) ?? []).map(Number);
+  const leader = await waitFor('a leader', () => servers.find((one) => tokensOf(one).length > 0));
+  await leader.stop();
+  const last = Math.max(...tokensOf(leader));
+  await waitFor('a greater token', () => servers.flatMap(tokensOf).some((token) => token > last));
+  await Promise.all(servers.map((one) => one.stop()));
+  const tokens = servers.flatMap((one) => [...new Set(tokensOf(one))]);
+  expect(tokens, 'no token is shared').toEqual([...new Set(tokens)]);
+}
+
+it('the job has at most 10 lines and is the first example of the README; the registry has at most 15', () => {
+  const job = read('examples/leader-election.js');
+  expect(lineCount(job)).toBeLessThanOrEqual(10);
+  expect(/```js\n(.*?)```/s.exec(read('../README.md'))?.[1]).toBe(job);
+  expect(lineCount(read('examples/service-discovery.js'))).toBeLessThanOrEqual(15);
+});
+
+describe.concurrent('the guide', () => {
+  it('"Leader election" moves a job to another of three servers', async () => {
+    await expectTakeover(await localized('leader-election'), ids);
+  });
+
+  it('"Leader election" does the same on a separate store', async () => {
+    await expectTakeover(await connecting(read('examples/leader-election.js')), ['n1', 'n2']);
+  });
+
+  it('"Service discovery" spreads requests, and hides the death of an instance', async () => {
+    const embedded = (await localized('service-discovery')).replace('setInterval(500)', 'setInterval(100)');
+    // Three more embedded nodes take too much CPU time for every run.
+    const code = process.env.SYNOD_LONG === undefined ? await connecting(embedded) : embedded;
+    const port = await reservePorts(ids.length);
+    const [caller, victim, other] = ids.map((id, at) => start(code, id, String(port + at)));
+    for (const id of ids) await caller?.printed(`hello from ${id}`);
+    await victim?.stop();
+    const answers = () => caller?.stdout.match(/.+/g) ?? [];
+    const before = answers().length;
+    await waitFor('more answers', () => answers().length > before + 10);
+    await Promise.all([caller?.stop(), other?.stop()]);
+    expect(answers().filter((answer) => !answer.startsWith('hello from'))).toEqual([]);
+  });
+
+  it('"Locks" refuses an old holder, and stops the work of a broken lock', async () => {
+    expect((await start(await localized('locks')).result()).split('\n')).toEqual([
+      'a second attempt gets undefined',
+      'the old holder: CONDITION_FAILED',
+      'new holder: printed',
+      'old holder: refused',
+      'the work ends with SESSION_LOST',
+      'a third export gets undefined',
+      '',
+    ]);
+  });
+
+  it('"Configuration" validates, mirrors, changes and watches settings', async () => {
+    const output = await start(await localized('configuration')).result();
+    expect(output).toMatch(/^refused: INVALID_VALUE\nsearch: 60 upload: 10\nrenamed: true\n/);
+    expect(output).toMatch(/\nnow: \{ find: \{ perMinute: 120 \} \}\nput find, delete search\n$/);
+  });
+
+  it('"Coming from" removes a key with its session', async () => {
+    expect(await start(await onServer(read('examples/coming-from.js'))).result()).toBe('online\nundefined\n');
+  });
+
+  it('"The store or a machine?" counts with both', async () => {
+    const output = await start(await localized('store-or-machine')).result();
+    expect(output).toBe('the store has sold 1\nthe machine has sold 1\n');
+  });
+});
