@@ -34,6 +34,10 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: 'run simulated clusters under faults and check all invariants (also: npm run sim)',
     load: () => import('./simulate/command.js'),
   },
+  steps: {
+    summary: "search for the request to etcd's API that blocks a node for the longest time",
+    load: () => import('./steps/command.js'),
+  },
 };
 
 const [name = '--help', ...flags] = process.argv.slice(2);

@@ -42,7 +42,7 @@ export type {
 } from './contracts/durable.js';
 export { DurableState } from './contracts/durable-state.js';
 export type { FileHandle, FileSystem } from './contracts/file-system.js';
-export type { StateMachine, StateMachineRestore } from './contracts/state-machine.js';
+export type { StateMachine, StateMachineRestore, Steps } from './contracts/state-machine.js';
 export type {
   HelloRefusal,
   HelloRefusalCode,

@@ -32,3 +32,4 @@ export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
 export { type Deferred, deferred, sleep } from './promises.js';
 export { naturalLogarithm } from './random.js';
+export { addWork, finishSteps, isStepFull, listOf, nextStep, sortInSteps } from './steps.js';

@@ -201,7 +201,7 @@ export class EtcdServer {
     const nowMs = this.#clock.now();
     const { kv, machine, settings } = this.#backend;
     kv.tick(nowMs);
-    this.#expiry.tick(nowMs);
+    this.#expiry.tick();
     this.#watch.tick(nowMs);
     this.members.tick();
     this.#compactor?.tick(nowMs);
@@ -225,7 +225,7 @@ export class EtcdServer {
     else if (event.type === 'leaderChanged') {
       this.#backend.term = event.term;
       this.#expiry.reset();
-      queueMicrotask(() => this.#expiry.tick(this.#clock.now()));
+      queueMicrotask(() => this.#expiry.tick());
     }
   }
 

@@ -1,8 +1,8 @@
 /** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
 import { generateKeyPairSync } from 'node:crypto';
-import { KvStateMachine } from '@synod/kv';
+import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { eventually } from '@synod/testing/processes';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type EtcdSettings, startEtcd } from '../src/index.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient } from './wire/stub-server.js';
@@ -162,6 +162,51 @@ test('concurrent reads of a large value are spread over event-loop iterations', 
   expect(readsInFirstTurn).toBeLessThan(5);
 });
 
+test('a long list is read and encoded over many event-loop iterations', async () => {
+  const call = jsonClient(await started({ settings: { transactionOperationsMax: 4096 } }));
+  const keyAt = (index: number) => btoa(String(10_000 + index));
+  for (const first of [0, 2100]) {
+    const success = Array.from({ length: 2100 }, (_, at) => ({ request_put: { key: keyAt(first + at) } }));
+    await call('kv/txn', { success });
+  }
+  // With a clock that jumps, each turn has time for only one step.
+  let [turns, nowMs] = [0, performance.now()];
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
+    nowMs += 6;
+    return nowMs;
+  });
+  const { rangeInSteps } = KvStateMachine.prototype;
+  const read = vi.spyOn(KvStateMachine.prototype, 'rangeInSteps');
+  onTestFinished(() => void vi.restoreAllMocks());
+  read.mockImplementation(function* (this: KvStateMachine, request) {
+    const steps = rangeInSteps.call(this, request);
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      let hasTurned = false;
+      setImmediate(() => {
+        hasTurned = true;
+      });
+      yield;
+      turns += Number(hasTurned);
+    }
+  });
+  const { kvs } = await call('kv/range', everything);
+  clock.mockRestore();
+  expect((kvs as { key: string }[]).map((kv) => kv.key)).toEqual(
+    Array.from({ length: 4200 }, (_, at) => keyAt(at)),
+  );
+  expect(turns).toBeGreaterThanOrEqual(3);
+});
+
+test('a lease outlives a stall of its server, and then expires', async () => {
+  const call = jsonClient(await started({ settings: fast }));
+  await call('lease/grant', { ID: 1, TTL: 2 });
+  await call('lease/keepalive', { ID: 1 });
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2400);
+  expect(await call('lease/keepalive', { ID: 1 })).toHaveProperty('result.TTL', '2');
+  await eventually(async () => expect(await call('lease/timetolive', { ID: 1 })).toHaveProperty('TTL', '-1'));
+});
+
 test.each([
   [{ mode: 'revision', revisions: 2 }, '4'],
   [{ mode: 'periodic', ms: 100 }, '6'],
@@ -236,6 +281,44 @@ describe('authentication', () => {
     };
     return { etcd, anonymous, logIn, root: await logIn('root', 1), alice: await logIn('alice', 2) };
   }
+
+  test('a write in flight is stopped by the changes that take rights from its user, and by no others', async () => {
+    const { root, alice, logIn } = await secured({}, 1);
+    const apply = vi.spyOn(KvStateMachine.prototype, 'apply');
+    onTestFinished(() => apply.mockRestore());
+    const permission = { key: btoa('a'), range_end: btoa('c') };
+    const other = { key: btoa('x') };
+    for (const [path, body, outcome] of [
+      ['role/add', { name: 'other' }, 'transaction'],
+      ['role/grant', { name: 'other', perm: other }, 'transaction'],
+      ['role/revoke', { role: 'other', ...other }, 'transaction'],
+      ['user/add', { name: 'bob', password: 'secret' }, 'transaction'],
+      ['user/delete', { name: 'bob' }, 'transaction'],
+      ['user/grant', { user: 'alice', role: 'other' }, 'transaction'],
+      ['role/grant', { name: 'alice', perm: other }, 'transaction'],
+      ['role/grant', { name: 'alice', perm: permission }, 'refused'],
+      ['role/revoke', { role: 'alice', ...permission }, 'refused'],
+      ['user/revoke', { name: 'alice', role: 'other' }, 'refused'],
+      ['user/changepw', { name: 'alice', password: 'secret' }, 'refused'],
+      ['user/grant', { user: 'alice', role: 'other' }, 'transaction'],
+      ['role/delete', { role: 'other' }, 'refused'],
+      ['user/delete', { name: 'alice' }, 'refused'],
+    ] as const) {
+      const writer = (await alice('kv/range', { key: btoa('d') })).header ? alice : await logIn('alice', 0);
+      expect(await writer('kv/put', { key: btoa('w') })).toHaveProperty('header');
+      const [[, command = new Uint8Array()] = [], machine] = [
+        apply.mock.lastCall,
+        apply.mock.contexts.at(-1),
+      ];
+      expect(await root(`auth/${path}`, body)).toHaveProperty('header');
+      // The same command arrives late at a copy of the store.
+      const copy = new KvStateMachine(widestKvLimits);
+      const restore = copy.restore();
+      for (const chunk of (machine as KvStateMachine).snapshot()) restore.write(chunk);
+      restore.finish();
+      expect([path, copy.apply(1000, command).type]).toEqual([path, outcome]);
+    }
+  });
 
   test('no method reaches a key without permission', async () => {
     const { root, alice, anonymous, etcd } = await secured();

@@ -29,7 +29,9 @@ export function textOf(key: Uint8Array): KeyText {
 
 /** Converts a string from {@link textOf} back to the key. */
 export function keyOfText(text: KeyText): Bytes {
-  return new Uint8Array(text.length).map((_, position) => text.charCodeAt(position));
+  const key = new Uint8Array(text.length);
+  for (let position = 0; position < key.length; position++) key[position] = text.charCodeAt(position);
+  return key;
 }
 
 /** Returns the direct successor of a key: there is no key between them. */

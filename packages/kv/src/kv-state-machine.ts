@@ -12,11 +12,19 @@ import {
   type LogIndex,
   type StateMachine,
   type StateMachineRestore,
+  type Steps,
 } from '@synod/core';
-import { CallbackGuard, invariant, parseInteger, parseKnown } from '@synod/core/internal';
+import {
+  CallbackGuard,
+  finishSteps,
+  invariant,
+  listOf,
+  parseInteger,
+  parseKnown,
+} from '@synod/core/internal';
 import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
-import { type Command, CommandRefusal, readCommand } from './commands/command-reader.js';
+import { type Command, CommandRefusal, readCommandInSteps } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
 import { type RefusalCode, refusalReason } from './commands/refusal.js';
 import {
@@ -29,12 +37,14 @@ import {
   type TransactionResult,
 } from './commands/result.js';
 import type {
+  Compare,
+  Operation,
   RangeRequest,
   SessionSequence,
   Transaction,
   TransactionCommand,
 } from './commands/transaction.js';
-import { bytesOf, keyOf, keyOfText, textOf } from './key-range.js';
+import { bytesOf, isOneKey, type KeyText, keyOf, keyOfText, textOf } from './key-range.js';
 import {
   type ByteSource,
   type Change,
@@ -50,6 +60,7 @@ import { digestOf, type RestoredState, SnapshotReader, type State, snapshotOf } 
 import { type KvContents, StoreBuilder, setupRecords } from './store/store-builder.js';
 import { hasOperation } from './store/transaction-plan.js';
 import { type BlockStore, memoryBlocks } from './versions/segment.js';
+import { isLarge } from './versions/versioned-keys.js';
 
 /** Options of a store. */
 export interface KvOptions extends Partial<KvLimits> {
@@ -105,12 +116,22 @@ export interface KvStats {
   readonly sessions: number;
 }
 
+/** A command after decoding. */
+interface Decoded {
+  readonly tag: CommandTag | undefined;
+  readonly read: Command | RefusedResult;
+}
+
+/** Larger commands, and transactions with a longer list, are applied in steps. */
+const shortMax = { bytes: 8192, operations: 4 };
+
 /**
  * A replicated key-value store. Pass it to a replica as its state machine, propose commands made by the encoders of
  * this package, and query it locally; for linearizable results, query it after the replica's read barrier.
  *
  * @remarks Revisions are the same as in etcd: an empty store has revision 1, and every command that changes something
- * adds exactly 1.
+ * adds exactly 1. A list of more than 4096 keys or changes is a read-only proxy of an array, which decodes an element
+ * each time that it is read.
  * @example
  * ```ts
  * const machine = new KvStateMachine();
@@ -132,6 +153,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #listeners: readonly KvListener[] = [];
   #store: KeyValueStore;
   #sessions: SessionTable;
+  /** The digest from before the command that is being applied in steps, if there is one. */
+  #digestBefore: string | undefined;
+  /** The last command that {@link applyInSteps} has left to {@link apply}, so that it is not decoded twice. */
+  #short: (Decoded & { readonly command: Uint8Array }) | undefined;
 
   /**
    * @param options - Limits, which must be the same on every node, and local options.
@@ -170,6 +195,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.metadata.version;
   }
 
+  /**
+   * Whether a command from {@link applyInSteps} has begun and not ended. Reads and {@link digest} then see the state
+   * before it. {@link snapshot} and {@link hash} throw, and statistics and the keys of leases may be ahead.
+   */
+  get isApplying(): boolean {
+    return this.#digestBefore !== undefined;
+  }
+
   /** The active alarms. */
   get alarms(): readonly Alarm[] {
     return this.#store.alarms;
@@ -195,19 +228,26 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @returns The result, the same on every node. An invalid command gives a result too: `refused`.
    */
   apply(index: LogIndex, command: Uint8Array): KvResult {
-    const { revision, keys } = this.#store;
-    const { deletions } = keys;
-    const { lastId } = keys.log;
-    const bytesBefore = keys.log.bytes;
-    const { tag, read } = this.#read(command, this.#limits);
-    const result = (tag && this.#refusalOfTag(tag)) ?? this.#execute(index, read);
-    // Do this before enforcing the history limit, which may discard the previous versions.
-    if (this.revision > revision) this.#reportChanges();
-    this.#changes += keys.log.lastId - lastId;
-    this.#deletions += keys.deletions - deletions;
-    this.#store.maintain(keys.log.bytes - bytesBefore);
-    if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
-    return result;
+    const short = this.#short;
+    this.#short = undefined;
+    const decoded = short?.command === command ? short : finishSteps(this.#read(command, this.#limits));
+    return finishSteps(this.#apply(index, decoded));
+  }
+
+  /** Like {@link apply}, for a replica. Returns `undefined` for a short command, which must be passed to `apply` next. */
+  applyInSteps(index: LogIndex, command: Uint8Array): Steps<KvResult> | undefined {
+    if (command.length <= shortMax.bytes) {
+      const { tag, read } = finishSteps(this.#read(command, this.#limits));
+      this.#short = this.#isShort(read) ? { tag, read, command } : undefined;
+      if (this.#short !== undefined) return undefined;
+    }
+    return this.#applyLong(index, command);
+  }
+
+  /** Returns whether a command with this tag is refused with `METADATA_CHANGED`, now and at any later time. */
+  isOutdated({ ifMetadataVersion, fences }: Pick<CommandTag, 'ifMetadataVersion' | 'fences'>): boolean {
+    if (ifMetadataVersion === undefined || ifMetadataVersion >= this.metadataVersion) return false;
+    return fences?.some((name) => Number(this.metadata.get(name)) > ifMetadataVersion) ?? true;
   }
 
   /**
@@ -219,10 +259,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @returns The refusal, or `undefined` if the result depends on the state.
    */
   check(command: Uint8Array, limits?: Partial<KvLimits>): RefusedResult | undefined {
-    const { read } = this.#read(
-      command,
-      limits === undefined ? this.#limits : resolveLimits(limits, this.#limits),
-    );
+    const resolved = limits === undefined ? this.#limits : resolveLimits(limits, this.#limits);
+    const { read } = finishSteps(this.#read(command, resolved));
     return read.type === 'refused' ? read : undefined;
   }
 
@@ -234,7 +272,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when the key is empty.
    */
   get(key: ByteSource): KeyValue | undefined {
-    return this.#store.keys.get(textOf(keyOf(key)));
+    return this.#store.keys.get(textOf(keyOf(key)), this.revision);
   }
 
   /**
@@ -254,8 +292,19 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * ```
    */
   range(request: RangeRequest): RangeResponse {
-    const keys = this.#store.keys.at(this.#readable(request.revision ?? 0));
-    return executeRange(keys, checkedRange(request), this.revision);
+    return finishSteps(this.rangeInSteps(request));
+  }
+
+  /**
+   * Like {@link range}, in steps. The result is the one at the time of the first step, whatever is applied, compacted
+   * or restored between the steps.
+   */
+  *rangeInSteps(request: RangeRequest): Steps<RangeResponse> {
+    const { keys, revision } = this.#store;
+    this.#readable(request.revision ?? 0);
+    const range = checkedRange(request);
+    const steps = executeRange(keys, range, revision);
+    return yield* isOneKey(range) ? steps : keys.log.pinned(steps);
   }
 
   /**
@@ -266,24 +315,31 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when it contains a write, or {@link encodeTransaction} would throw.
    */
   query(transaction: Transaction): TransactionResult {
-    const { read } = this.#read(encodeTransaction(transaction), this.#limits);
+    return finishSteps(this.queryInSteps(transaction));
+  }
+
+  /** Like {@link query}, in steps. The whole transaction sees one state, whatever is applied between the steps. */
+  *queryInSteps(transaction: Transaction): Steps<TransactionResult> {
+    const { read } = yield* this.#read(encodeTransaction(transaction), this.#limits);
     if (read.type === 'refused') throw this.#error(read.code);
     invariant(read.type === 'transaction', 'an encoded transaction must be decoded as a transaction');
     if (hasOperation(read.transaction, 'put') || hasOperation(read.transaction, 'deleteRange')) {
       throw new InvalidArgumentError('a query contains a put or a deletion: propose it as a command instead');
     }
-    return readTransaction(this.#run(read));
+    return readTransaction(yield* this.#store.keys.log.pinned(this.#run(read)));
   }
 
   /**
    * Iterates lazily over past changes, in the order of their revisions. Do not use the iterator after the next `apply`.
    *
    * @param revision - The first revision; may be in the future.
+   * @param mayMatter - Selects changes by their key before they are decoded, which may leave a revision without
+   * changes. Only an optimization: a large revision always has all its changes.
    * @throws {@link CommandRefusedError} `COMPACTED` when it is below {@link compactRevision}.
    */
-  changesSince(revision: number): Iterable<RevisionChanges> {
+  changesSince(revision: number, mayMatter?: (key: Uint8Array) => boolean): Iterable<RevisionChanges> {
     if (parseInteger(revision, 'revision', 0) < this.compactRevision) throw this.#error('COMPACTED');
-    return this.#store.keys.changesSince(revision);
+    return this.#store.keys.changesBetween(revision, this.revision, mayMatter);
   }
 
   /**
@@ -294,17 +350,21 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @throws InvalidArgumentError when the key is empty.
    */
   history(key: ByteSource): Iterable<KeyValue> {
-    return this.#store.keys.historyOf(textOf(keyOf(key)));
+    return upTo(this.revision, this.#store.keys.historyOf(textOf(keyOf(key))));
   }
 
   /**
    * Returns all kept versions and tombstones in the order of their revisions. Later commands do not affect the result.
    */
   versions(): Iterable<KeyValue> {
-    const frozen = this.#store.keys.log.freeze();
+    const { revision, keys } = this.#store;
+    const frozen = keys.log.freeze();
     return {
       *[Symbol.iterator]() {
-        for (const encoded of frozen) yield readKeyValue(new ByteReader(encoded));
+        for (const encoded of frozen) {
+          const kv = readKeyValue(new ByteReader(encoded));
+          if (kv.modRevision <= revision) yield kv;
+        }
       },
     };
   }
@@ -332,12 +392,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#store.leases.granted.get(id)?.index;
   }
 
-  /**
-   * Returns the keys that are attached to a lease, in ascending order. If there are more than `countMax`, returns an
-   * arbitrary subset of that size.
-   */
-  leaseKeys(id: bigint, countMax?: number): Bytes[] {
-    return this.#store.leases.keysOf(id, countMax).map(keyOfText);
+  /** Returns the keys of a lease in ascending order: at most `countMax`, and none below the key `first`. */
+  leaseKeys(id: bigint, countMax?: number, first?: KeyText): readonly Bytes[] {
+    const keys = this.#store.leases.keysOf(id, countMax, first);
+    let bytes = 0;
+    const isLazy = keys.some((key) => {
+      bytes += key.length;
+      return isLarge(keys.length, bytes);
+    });
+    return listOf(keys.length, (index) => keyOfText(keys[index] ?? ''), isLazy);
   }
 
   /**
@@ -353,7 +416,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Spends up to a few tens of milliseconds freeing the space of compacted versions. Every command also frees some
+   * Spends up to about ten milliseconds freeing the space of compacted versions. Every command also frees some
    * space, so this call is needed only for an idle store. The call affects only this node and does not change the
    * replicated state.
    *
@@ -368,6 +431,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * commands. Reads every byte of the state, so its duration is proportional to the size.
    */
   hash(): Fingerprint {
+    return finishSteps(this.hashInSteps());
+  }
+
+  /** Like {@link hash}, in steps. The result is the one at the time of this call. */
+  hashInSteps(): Steps<Fingerprint> {
     return digestOf(this.#state());
   }
 
@@ -382,6 +450,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * everything.
    */
   digest(): string {
+    if (this.#digestBefore !== undefined) return this.#digestBefore;
     const { revision, keys, leases, metadata, alarms, totalBytes } = this.#store;
     const sizes = [totalBytes, this.historyLimit, alarms.length, this.#sessions.size];
     return [
@@ -462,15 +531,42 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#notify((listener) => listener.onRestore?.());
   }
 
-  #read(
-    command: Uint8Array,
-    limits: KvLimits,
-  ): { tag: CommandTag | undefined; read: Command | RefusedResult } {
+  #isShort(read: Decoded['read']): boolean {
+    if (read.type === 'revokeLease') return this.#store.leases.keysOf(read.id, 1).length === 0;
+    if (read.type !== 'transaction') return read.type !== 'compact';
+    const { compares, success, failure } = read.transaction;
+    return isShortList(compares) && isShortList(success) && isShortList(failure);
+  }
+
+  *#applyLong(index: LogIndex, command: Uint8Array): Steps<KvResult> {
+    this.#digestBefore = this.digest();
+    const decoded = yield* this.#read(command, this.#limits);
+    const result = yield* this.#apply(index, decoded, true);
+    this.#digestBefore = undefined;
+    return result;
+  }
+
+  *#apply(index: LogIndex, { tag, read }: Decoded, isLong = false): Steps<KvResult> {
+    const { revision, keys } = this.#store;
+    const { deletions } = keys;
+    const { lastId, bytes } = keys.log;
+    const steps = this.#execute(index, read);
+    const result = (tag && this.#refusalOfTag(tag, read)) ?? (yield* isLong ? keys.log.pinned(steps) : steps);
+    // Do this before enforcing the history limit, which may discard the previous versions.
+    if (this.revision > revision) this.#reportChanges();
+    this.#changes += keys.log.lastId - lastId;
+    this.#deletions += keys.deletions - deletions;
+    yield* this.#store.maintain(read.type === 'compact' ? 2 * reclaimStepBytes : keys.log.bytes - bytes);
+    if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
+    return result;
+  }
+
+  *#read(command: Uint8Array, limits: KvLimits): Steps<Decoded> {
     let tag: CommandTag | undefined;
     try {
       const parts = splitTag(command);
       tag = parts.tag;
-      return { tag, read: readCommand(parts.body, limits) };
+      return { tag, read: yield* readCommandInSteps(parts.body, limits) };
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       return {
@@ -480,17 +576,19 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
   }
 
-  #refusalOfTag({ ifMetadataVersion, quotaBytes }: CommandTag): RefusedResult | undefined {
-    if (ifMetadataVersion !== undefined && ifMetadataVersion !== this.metadataVersion)
+  #refusalOfTag(tag: CommandTag, read: Decoded['read']): RefusedResult | undefined {
+    const { ifMetadataVersion = this.metadataVersion, quotaBytes } = tag;
+    const isStrict = tag.fences === undefined || read.type === 'setMetadata';
+    if (isStrict ? ifMetadataVersion !== this.metadataVersion : this.isOutdated(tag))
       return this.#refused('METADATA_CHANGED');
     return quotaBytes !== undefined && this.#store.totalBytes > quotaBytes
       ? this.#refused('NO_SPACE')
       : undefined;
   }
 
-  #execute(index: LogIndex, read: Command | RefusedResult): KvResult {
+  *#execute(index: LogIndex, read: Command | RefusedResult): Steps<KvResult> {
     if (read.type === 'transaction') {
-      return read.sequence === undefined ? this.#run(read) : this.#runInSession(read, read.sequence);
+      return yield* read.sequence === undefined ? this.#run(read) : this.#runInSession(read, read.sequence);
     }
     if (read.type === 'openSession') return this.#openSession(index);
     if (read.type === 'closeSession') {
@@ -498,7 +596,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         ? { type: 'session', id: read.session }
         : this.#refused('SESSION_EXPIRED');
     }
-    return read.type === 'refused' ? read : this.#control(index, read);
+    return read.type === 'refused' ? read : yield* this.#control(index, read);
   }
 
   #openSession(index: LogIndex): SessionResult {
@@ -506,7 +604,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return { type: 'session', id: index };
   }
 
-  #runInSession(command: TransactionCommand, { session: id, sequence }: SessionSequence): StoredResult {
+  *#runInSession(
+    command: TransactionCommand,
+    { session: id, sequence }: SessionSequence,
+  ): Steps<StoredResult> {
     const session = this.#sessions.get(id);
     if (session === undefined) return this.#refused('SESSION_EXPIRED');
     if (sequence <= session.sequence) {
@@ -516,18 +617,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
       return session.result;
     }
     // Refusals are stored too. Otherwise a delayed duplicate of a refused command could still be applied later.
-    const result = this.#run(command);
+    const result = yield* this.#run(command);
     this.#sessions.set({ id, sequence, result: resultToStore(result, this.#limits.sessionResultBytesMax) });
     return result;
   }
 
-  #run(command: TransactionCommand): StoredResult {
-    const result = this.#store.execute(command.transaction);
+  *#run(command: TransactionCommand): Steps<StoredResult> {
+    const result = yield* this.#store.execute(command.transaction);
     return typeof result === 'string' ? this.#refused(result) : result;
   }
 
-  #control(index: LogIndex, command: ControlCommand): KvResult {
-    const refusal = this.#store.control(index, command);
+  *#control(index: LogIndex, command: ControlCommand): Steps<KvResult> {
+    const refusal = yield* this.#store.control(index, command);
     if (refusal !== undefined) return this.#refused(refusal);
     this.#notify((listener) => {
       if (command.type === 'grantLease')
@@ -540,7 +641,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #reportChanges(): void {
     if (!this.#listeners.some((listener) => listener.onChange !== undefined)) return;
-    for (const { revision, changes } of this.#store.keys.changesSince(this.revision)) {
+    for (const { revision, changes } of this.#store.keys.changesBetween(this.revision, this.revision)) {
       this.#notify((listener) => listener.onChange?.(revision, changes));
     }
   }
@@ -565,6 +666,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   #state(): State {
+    invariant(!this.isApplying, 'the whole state must not be read between the steps of a command');
     const { revision, keys, leases, metadata, alarms, historyLimit } = this.#store;
     return {
       limits: this.#limits,
@@ -580,6 +682,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
       versions: keys.log.freeze(),
     };
   }
+}
+
+function isShortList(items: readonly (Compare<Uint8Array> | Operation<Uint8Array>)[]): boolean {
+  return items.length <= shortMax.operations && items.every((item) => 'key' in item && isOneKey(item));
+}
+
+function* upTo(revision: number, versions: Iterable<KeyValue>): Generator<KeyValue> {
+  for (const kv of versions) if (kv.modRevision <= revision) yield kv;
 }
 
 const noRangeEnd = new Uint8Array(0);

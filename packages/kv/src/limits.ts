@@ -83,7 +83,7 @@ export const widestKvLimits: KvLimits = {
   operationsMax: 4096,
   // This limit depends on the state, so servers cannot check it before proposing. With a higher limit, one result could
   // exhaust the heap of every node.
-  scannedKeysMax: 1_000_000,
+  scannedKeysMax: 4_000_000,
 };
 
 /** Applies the defaults and checks all ranges. */

@@ -107,6 +107,7 @@ it('the digest of commands does not depend on how entries without a command are 
       id: 'n2',
       tickMs: 50,
       digest: undefined,
+      isReadable: () => true,
       members: () => ids.map((id) => ({ id, role: 'voter' })),
       leader: () => 'n1',
       lastIndex: () => 4_097,

@@ -70,8 +70,6 @@ export interface RecordingRange {
 
 /** What a status contains in addition. */
 export interface StatusDetail {
-  /** The digest of the whole store, if the program has one. It is slow to compute. */
-  readonly withHash?: boolean;
   /** The addresses of the busiest clients. Default `true`. */
   readonly withClients?: boolean;
 }
@@ -179,6 +177,11 @@ export class NodeObserver {
     this.#signals = new NodeSignals(node, this.traffic, (event) => this.publish(event));
     this.#signals.onRoundTrip = (peer, ms) => this.#metrics.observeRoundTrip(peer, ms);
     answerStatusCalls(node, () => this.status({ withClients: true }));
+  }
+
+  /** Returns the status with the digest of the whole store, if the node has a store. The digest is slow to compute. */
+  statusWithHash(): Promise<NodeStatusDocument> {
+    return Promise.resolve(this.status());
   }
 
   /** Returns the state of the node. It contacts no other node. */

@@ -30,7 +30,9 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
   };
   const setFrozen = (frozen: boolean) => observer.setFrozen(frozen).then(() => respond({ frozen }));
   return [
-    get('/v1/status', (request) => respond(observer.status({ withHash: request.flag('hash') }))),
+    get('/v1/status', async (request) =>
+      respond(request.flag('hash') ? await observer.statusWithHash() : observer.status()),
+    ),
     get('/v1/health', () => {
       const { id, ready = false, state, engine, reason, problems } = observer.status();
       const document = { node: id, healthy: ready, state, leader: engine?.leader, reason, problems };

@@ -95,10 +95,9 @@ export class ProgramObserver extends StoreObserver {
    * logging in as an etcd user.
    */
   override status({
-    withHash = false,
     withClients = this.#etcd.server?.isAuthEnabled === false,
   }: StatusDetail = {}): NodeStatusDocument {
-    const status = super.status({ withHash, withClients });
+    const status = super.status({ withClients });
     const problems = [...(status.problems ?? []), ...this.certificates.problems()];
     return {
       ...status,

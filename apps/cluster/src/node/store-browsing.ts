@@ -114,7 +114,7 @@ export function leasesOf(machine: KvStateMachine, limit: number): LeasesDocument
     more = leases.length === limit || bytes > rangeBytesMax;
     if (more) break;
     const id = lease.toString(16);
-    const keys = machine.leaseKeys(lease, keysPerLeaseMax + 1);
+    const keys = [...machine.leaseKeys(lease, keysPerLeaseMax + 1)];
     const moreKeys = keys.splice(keysPerLeaseMax).length > 0;
     leases.push({ id, ttlSeconds: machine.leaseTtl(lease) ?? 0, keys: keys.map(keyName), moreKeys });
     for (const key of keys) {

@@ -3,7 +3,7 @@
  * then discard the log entries that it covers. Used by every runtime, in production and in simulation.
  */
 
-import type { StateMachine, StateMachineRestore } from '../contracts/state-machine.js';
+import type { StateMachine, StateMachineRestore, Steps } from '../contracts/state-machine.js';
 import { ByteWriter } from '../encoding/bytes.js';
 import { FingerprintBuilder } from '../encoding/fingerprint.js';
 import type { Entry } from '../engine/entry.js';
@@ -106,24 +106,15 @@ export class CheckedStateMachine<Result> {
    * @returns The result of the state machine.
    * @throws {@link StateMachineError} when the state machine throws, or returns a promise or an iterator.
    */
-  apply({ index, term, data }: Entry): Result {
+  apply(entry: Entry): Result {
+    const { index, term, data } = entry;
     let result: Result;
     let late: string | undefined;
     try {
-      // Copy with the constructor, because slice() does not copy a Buffer.
-      const command = this.#machine.readsCommandsInPlace === true ? data : new Uint8Array(data);
-      result = this.#machine.apply(index, command);
+      result = this.#machine.apply(index, this.#commandOf(entry));
       late = describeAsyncValue(result);
     } catch (cause) {
-      throw new StateMachineError({
-        method: 'apply',
-        at: { index, term },
-        problem: `apply() threw on the command at index ${index} (term ${term}, ${data.length} bytes): ${describeThrown(cause)}`,
-        advice:
-          'Every node stops at this command, even after a restart. Fix apply() and restart all nodes, ' +
-          `or skip the command on all nodes: skipCommands: [{ index: ${index}, term: ${term} }]`,
-        cause,
-      });
+      throw applyFailure(entry, cause);
     }
     if (late === undefined) return result;
     throw new StateMachineError({
@@ -133,6 +124,21 @@ export class CheckedStateMachine<Result> {
       advice:
         'It must change the state synchronously and return the result: make it a function without await or yield',
     });
+  }
+
+  /**
+   * Starts to apply a committed command in steps.
+   *
+   * @returns `undefined` if the command is to be passed to {@link CheckedStateMachine.apply}.
+   * @throws {@link StateMachineError} when the state machine throws, now or in a step.
+   */
+  applyInSteps(entry: Entry): Steps<Result> | undefined {
+    try {
+      const steps = this.#machine.applyInSteps?.(entry.index, this.#commandOf(entry));
+      return steps && checkedSteps(entry, steps);
+    } catch (cause) {
+      throw applyFailure(entry, cause);
+    }
   }
 
   /**
@@ -171,6 +177,31 @@ export class CheckedStateMachine<Result> {
       finish: () => restoring('finish()', at, () => restore.finish()),
     };
   }
+
+  #commandOf({ data }: Entry): Uint8Array {
+    // Copy with the constructor, because slice() does not copy a Buffer.
+    return this.#machine.readsCommandsInPlace === true ? data : new Uint8Array(data);
+  }
+}
+
+function* checkedSteps<Result>(entry: Entry, steps: Steps<Result>): Steps<Result> {
+  try {
+    return yield* steps;
+  } catch (cause) {
+    throw applyFailure(entry, cause);
+  }
+}
+
+function applyFailure({ index, term, data }: Entry, cause: unknown): StateMachineError {
+  return new StateMachineError({
+    method: 'apply',
+    at: { index, term },
+    problem: `apply() threw on the command at index ${index} (term ${term}, ${data.length} bytes): ${describeThrown(cause)}`,
+    advice:
+      'Every node stops at this command, even after a restart. Fix apply() and restart all nodes, ' +
+      `or skip the command on all nodes: skipCommands: [{ index: ${index}, term: ${term} }]`,
+    cause,
+  });
 }
 
 /** Calls `snapshot()` immediately and checks each chunk when it is read. */

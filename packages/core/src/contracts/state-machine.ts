@@ -2,6 +2,12 @@
 import type { LogIndex } from '../ids.js';
 
 /**
+ * Long work as a generator that yields every millisecond or so, and finally returns its result. Whoever abandons it
+ * must call its method `return`.
+ */
+export type Steps<Result> = Generator<void, Result, void>;
+
+/**
  * Receives a snapshot's bytes in order and then replaces the state. If the node closes in the meantime, neither method
  * is called again.
  */
@@ -66,6 +72,14 @@ export interface StateMachine<Result> {
    *   iterator stops the node, just as throwing does.
    */
   apply(index: LogIndex, command: Uint8Array): Result;
+  /**
+   * Applies a command that may take long, so that the node can send heartbeats between the steps. Called before each
+   * command, and must have the same effect and result as {@link StateMachine.apply}, which a runtime may call instead.
+   * Until the last step has ended, the node runs no query, takes no snapshot or digest, and starts no other command.
+   *
+   * @returns The steps, or `undefined` for a short command, which is then passed to `apply`.
+   */
+  applyInSteps?(index: LogIndex, command: Uint8Array): Steps<Result> | undefined;
   /**
    * Returns the whole state as bytes, in chunks of any size.
    *

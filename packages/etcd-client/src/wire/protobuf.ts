@@ -113,6 +113,7 @@ function readMessage(
 ): Message {
   const end = reader.len;
   while (reader.pos < end) {
+    factory.countField();
     const tag = reader.tag();
     const field = type.byNumber[tag >>> 3];
     if (field === undefined) reader.skipType(tag & 7, 0, tag >>> 3);
@@ -120,7 +121,8 @@ function readMessage(
       const isPacked = field.isRepeated && (tag & 7) === 2;
       if (!isPacked) throw new Error(`proto: wrong wireType = ${tag & 7} for field ${field.name}`);
       enterDelimited(reader);
-      while (reader.pos < reader.len) setField(type, message, field, readScalar(reader, field));
+      for (; reader.pos < reader.len; factory.countField())
+        setField(type, message, field, readScalar(reader, field));
     } else if (field.message === undefined) setField(type, message, field, readScalar(reader, field));
     else {
       enterDelimited(reader);

@@ -166,16 +166,19 @@ export function saturate(value: number): number {
 }
 
 const depthMax = 600;
+const fieldsPerMessage = 6;
 
 /**
  * Creates the message objects while one input is decoded. It limits their nesting depth and their number, to bound
- * stack and memory use.
+ * stack use, memory and time.
  */
 export class MessageFactory {
   readonly #messagesMax: number;
   #count = 0;
+  #fields = 0;
 
-  constructor(messagesMax = 200_000) {
+  /** @param messagesMax - The default suffices for the largest transaction that a server accepts. */
+  constructor(messagesMax = 40_000) {
     this.#messagesMax = messagesMax;
   }
 
@@ -187,10 +190,19 @@ export class MessageFactory {
    */
   create(type: MessageType, depth: number): Message {
     this.#count += 1;
-    if (depth > depthMax || this.#count > this.#messagesMax)
-      throw new RpcError(status.invalidArgument, 'etcdserver: too many operations in txn request');
+    if (depth > depthMax || this.#count > this.#messagesMax) throw tooManyOperations();
     const message: Message = {};
     for (const field of type.fields) message[field.property] = field.isRepeated ? [] : field.zero;
     return message;
   }
+
+  /** Counts a field or an element of a list, which may repeat without limit. Throws like {@link create}. */
+  countField(): void {
+    if (++this.#fields > fieldsPerMessage * this.#messagesMax) throw tooManyOperations();
+  }
+}
+
+/** Returns the error for a request with too many parts. */
+export function tooManyOperations(): RpcError {
+  return new RpcError(status.invalidArgument, 'etcdserver: too many operations in txn request');
 }

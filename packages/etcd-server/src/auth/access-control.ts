@@ -37,7 +37,10 @@ export class AccessControl {
   get accounts(): Accounts {
     const { machine } = this.#kv;
     if (this.#cached?.version !== machine.metadataVersion)
-      this.#cached = { version: machine.metadataVersion, accounts: new Accounts(machine.metadata) };
+      this.#cached = {
+        version: machine.metadataVersion,
+        accounts: new Accounts(machine.metadata, this.#cached?.accounts),
+      };
     return this.#cached.accounts;
   }
 
@@ -57,10 +60,13 @@ export class AccessControl {
     }
   }
 
-  /** Checks a rule against the current state. Accepts only tokens that {@link authorize} has verified. */
-  check(caller: Caller, rule: Rule): void {
+  /**
+   * Checks a rule against the current state. Accepts only tokens that {@link authorize} has verified. Returns the user,
+   * if authentication is enabled.
+   */
+  check(caller: Caller, rule: Rule): string | undefined {
     const { accounts } = this;
-    if (!accounts.isEnabled) return;
+    if (!accounts.isEnabled) return undefined;
     const token = tokenOf(caller);
     const certified = this.#usesCommonName ? caller.commonName : undefined;
     const user = token === undefined ? certified : this.tokens.userOf(token, accounts);
@@ -68,6 +74,7 @@ export class AccessControl {
     const rights = accounts.rightsOf(user);
     if (rights === undefined || !(rights.roles.includes(root) || rule(rights)))
       throw etcdError('permissionDenied');
+    return user;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
 import { parseBytes } from '@synod/core/internal';
 import type { Wire } from '@synod/etcd-client/wire';
-import { intervalOf, type KeyInterval, type KeyRange } from '@synod/kv';
+import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '@synod/kv';
 
 /** A stored user. */
 export interface User {
@@ -25,10 +25,19 @@ export interface Rights {
   readonly roles: readonly string[];
   canRead(range: KeyRange<Uint8Array>): boolean;
   canWrite(range: KeyRange<Uint8Array>): boolean;
+  /** Returns the longest readable interval around a key, if the key is readable. */
+  readonly readable: (key: KeyText) => KeyInterval | undefined;
+  readonly writable: (key: KeyText) => KeyInterval | undefined;
 }
 
 /** Sets a metadata entry, or deletes it if the value is undefined. */
 export type MetadataChange = readonly [name: string, value: string | undefined];
+
+/** The permissions of a role, and the stored text from which they were computed. */
+interface RoleIntervals {
+  readonly text: string | undefined;
+  readonly intervals: readonly (KeyInterval & { readonly type: number })[];
+}
 
 /** The values of etcd's `Permission.Type`. */
 const grantTypes = { read: 0, write: 1, readWrite: 2 } as const;
@@ -46,7 +55,10 @@ export function mayEnableAuth(command: Uint8Array): boolean {
   return Buffer.from(buffer, byteOffset, length).includes(names.enabled);
 }
 
-/** The users and roles at one metadata version. */
+/**
+ * The users and roles at one metadata version. Each is parsed when it is first needed, so do not keep the object
+ * beyond that version, except to read again what was already read.
+ */
 export class Accounts {
   readonly isEnabled: boolean;
   /**
@@ -54,32 +66,90 @@ export class Accounts {
    * authentication is disabled.
    */
   readonly secret: string | undefined;
-  readonly users = new Map<string, User>();
-  readonly roles = new Map<string, readonly Grant[]>();
+  readonly users: AccountTable<User>;
+  readonly roles: AccountTable<readonly Grant[]>;
+  readonly #metadata: ReadonlyMap<string, string>;
   readonly #rights = new Map<string, Rights>();
+  readonly #intervals = new Map<string, RoleIntervals>();
+  readonly #earlierIntervals: ReadonlyMap<string, RoleIntervals> | undefined;
 
-  constructor(metadata: ReadonlyMap<string, string>) {
+  /** @param earlier - An earlier version, whose work is reused for the roles that have not changed. */
+  constructor(metadata: ReadonlyMap<string, string>, earlier?: Accounts) {
     this.isEnabled = metadata.has(names.enabled);
     this.secret = metadata.get(names.secret);
-    for (const [name, value] of metadata) {
-      if (name.startsWith(names.user)) this.users.set(name.slice(names.user.length), JSON.parse(value));
-      if (name.startsWith(names.role)) this.roles.set(name.slice(names.role.length), JSON.parse(value));
-    }
+    this.users = new AccountTable(metadata, names.user);
+    this.roles = new AccountTable(metadata, names.role);
+    this.#metadata = metadata;
+    this.#earlierIntervals = earlier === undefined ? undefined : earlier.#intervals;
   }
 
   /** Returns the rights of a user, or undefined if there is no such user. */
   rightsOf(user: string): Rights | undefined {
     const roles = this.users.get(user)?.roles;
     if (roles === undefined || this.#rights.has(user)) return this.#rights.get(user);
-    const grants = roles.flatMap((role) => this.roles.get(role) ?? []);
-    const rights = {
+    const granted = roles.flatMap((role) => this.#intervalsOf(role)).sort(byFirstKey);
+    const [readable, writable] = [coverage(granted, grantTypes.read), coverage(granted, grantTypes.write)];
+    const rights: Rights = {
       user,
       roles,
-      canRead: coverage(grants, grantTypes.read),
-      canWrite: coverage(grants, grantTypes.write),
+      readable,
+      writable,
+      canRead: (range) => covers(readable, intervalOf(range)),
+      canWrite: (range) => covers(writable, intervalOf(range)),
     };
     this.#rights.set(user, rights);
     return rights;
+  }
+
+  /** Returns the names of the users that have a role. */
+  holdersOf(role: string): string[] {
+    return this.users
+      .names(JSON.stringify(role))
+      .filter((name) => this.users.get(name)?.roles.includes(role));
+  }
+
+  #intervalsOf(role: string): RoleIntervals['intervals'] {
+    const text = this.#metadata.get(names.role + role);
+    const known = this.#intervals.get(role) ?? this.#earlierIntervals?.get(role);
+    const intervals =
+      known !== undefined && known.text === text
+        ? known.intervals
+        : (this.roles.get(role) ?? []).map((grant) => ({
+            type: grant.type,
+            ...intervalOf(permissionOf(grant)),
+          }));
+    this.#intervals.set(role, { text, intervals });
+    return intervals;
+  }
+}
+
+/** The users or the roles, by name. */
+class AccountTable<Value> {
+  readonly #metadata: ReadonlyMap<string, string>;
+  readonly #prefix: string;
+  readonly #parsed = new Map<string, Value>();
+
+  constructor(metadata: ReadonlyMap<string, string>, prefix: string) {
+    this.#metadata = metadata;
+    this.#prefix = prefix;
+  }
+
+  has(name: string): boolean {
+    return this.#metadata.has(this.#prefix + name);
+  }
+
+  get(name: string): Value | undefined {
+    const text = this.#parsed.has(name) ? undefined : this.#metadata.get(this.#prefix + name);
+    if (text !== undefined) this.#parsed.set(name, JSON.parse(text));
+    return this.#parsed.get(name);
+  }
+
+  /** Returns the names of all entries whose JSON contains a text. */
+  names(text = ''): string[] {
+    const found: string[] = [];
+    for (const [name, value] of this.#metadata)
+      if (name.startsWith(this.#prefix) && value.includes(text)) found.push(name.slice(this.#prefix.length));
+    return found;
   }
 }
 
@@ -111,22 +181,36 @@ export function grantOf({ permType, key, rangeEnd }: Wire<'Permission'>): Grant 
   };
 }
 
-/** Returns a function that tests whether the grants of a type together cover every key of a range. */
-function coverage(grants: readonly Grant[], type: number): Rights['canRead'] {
-  const granted: readonly KeyInterval[] = grants
-    .filter((grant) => grant.type === type || grant.type === grantTypes.readWrite)
-    .map((grant) => intervalOf(permissionOf(grant)))
-    .sort((left, right) => (left.first < right.first ? -1 : 1));
-  return (range) => {
-    const wanted = intervalOf(range);
-    let uncovered = wanted.first;
-    for (const { first, end } of granted) {
-      if (first > uncovered) return false;
-      if (end === undefined) return true;
-      if (end <= uncovered) continue;
-      if (wanted.end !== undefined && wanted.end <= end) return true;
-      uncovered = end;
+function byFirstKey(left: KeyInterval, right: KeyInterval): number {
+  return left.first < right.first ? -1 : Number(left.first > right.first);
+}
+
+/** Joins the sorted intervals of a type that touch or overlap, and returns a function that finds the one with a key. */
+function coverage(sorted: RoleIntervals['intervals'], wanted: number): Rights['readable'] {
+  const joined: { first: KeyText; end: KeyText | undefined }[] = [];
+  for (const { type, first, end } of sorted) {
+    if ((type !== wanted && type !== grantTypes.readWrite) || !isBelow(first, end)) continue;
+    const last = joined.at(-1);
+    if (last === undefined || (last.end !== undefined && last.end < first)) joined.push({ first, end });
+    else if (last.end !== undefined && isBelow(last.end, end)) last.end = end;
+  }
+  return (key) => {
+    let low = 0;
+    for (let high = joined.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if ((joined[middle]?.first ?? '') <= key) low = middle + 1;
+      else high = middle;
     }
-    return false;
+    const found = joined[low - 1];
+    return found !== undefined && isBelow(key, found.end) ? found : undefined;
   };
+}
+
+function covers(grantedAt: Rights['readable'], { first, end }: KeyInterval): boolean {
+  const granted = grantedAt(first);
+  return granted !== undefined && (granted.end === undefined || !isBelow(granted.end, end));
+}
+
+function isBelow(key: KeyText, end: KeyText | undefined): boolean {
+  return end === undefined || key < end;
 }

@@ -13,6 +13,7 @@ import {
 import { RestError, startingError } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
 import { frozenMessage, isFrozen } from '../replication/freezing.js';
+import { inSlices } from '../slices.js';
 import { describeCommand } from './command-summary.js';
 
 /** The store of a running node. */
@@ -46,19 +47,28 @@ export class StoreObserver extends NodeObserver {
       ...alarms.map((type) => ({ code: `ALARM_${type}`, message: alarmMessages[type] })),
       ...(isFrozen(this.#machine) ? [{ code: 'FROZEN', message: frozenMessage }] : []),
     ];
-    const hash = detail.withHash === true && { hash: this.#machine.hash() };
     return {
       ...status,
       ...(problems.length > 0 && { problems }),
       // As with a full disk, a node stays ready under NOSPACE, because it must get the requests that delete data.
       ...(alarms.includes('CORRUPT') && { ready: false, reason: alarmMessages.CORRUPT }),
-      ...(status.engine && { keyValue: { ...this.#machine.stats(), ...hash } }),
+      ...(status.engine && { keyValue: this.#machine.stats() }),
     };
   }
 
   override async setFrozen(frozen: boolean): Promise<void> {
     if (this.server === undefined) throw startingError(this.id);
     await this.server.setFrozen(frozen);
+  }
+
+  override async statusWithHash(): Promise<NodeStatusDocument> {
+    const read = () => ({ status: this.status(), hash: this.#machine.hashInSteps() });
+    const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
+    const { status, hash } = this.#machine.isApplying
+      ? (await this.attached().replica.readBounded(read, anyAge)).value
+      : read();
+    if (status.keyValue === undefined) return status;
+    return { ...status, keyValue: { ...status.keyValue, hash: await inSlices(hash, { builds: 'read' }) } };
   }
 
   override metricValues(): MetricValues {

@@ -3,7 +3,7 @@
  * while clients still run: no write is left behind, no further fencing token is issued, and each holder of a lock is told
  * of the loss before the copy of its lease can expire.
  *
- * The mark is metadata, so a command that was checked before the store was frozen is refused if it is applied later.
+ * Freezing sets the common fence, so a command that was checked before the store was frozen is refused if it is applied later.
  */
 import { SynodError } from '@synod/core';
 import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
@@ -30,5 +30,6 @@ export function checkNotFrozen(machine: KvStateMachine): void {
 
 /** Freezes the store, or ends that state. */
 export async function setFrozen(kv: ReplicatedKv, frozen: boolean): Promise<void> {
-  await kv.write(() => encodeSetMetadata([[name, frozen ? 'true' : undefined]]), { freesSpace: true });
+  const create = () => encodeSetMetadata([[name, frozen ? 'true' : undefined], kv.fence(undefined)]);
+  await kv.write(create, { freesSpace: true });
 }

@@ -9,10 +9,14 @@
  * 3. A leader confirms a renewal only if its token is still current after a read barrier. So any later leader starts
  * counting the TTL after the client sent the renewal.
  *
+ * A stall of the leader never expires a lease that was renewed in time. Deadlines are measured in a time that stands
+ * still while renewals cannot be answered, and a lease does not expire while a renewal waits for its read barrier.
+ *
  * With checkpoints, the leader stores how much of its TTL a lease has used, and the next leader grants only the rest.
  * A renewal is then confirmed only after the checkpoint has been cleared.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
+import { sleep } from '@synod/core/internal';
 import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
 import type { EtcdSettings } from '../settings.js';
@@ -31,7 +35,11 @@ interface Timer {
 const tokenName = 'leader';
 const method = 'etcd.lease';
 /** Maximum number of revocations in flight, so that a mass expiry does not block the writes of clients. */
-const revocationsMax = 1000;
+const revocationsMax = 500;
+/** A longer time without a tick is a stall, and counts only as this many milliseconds. */
+const tickGapMsMax = 250;
+/** Number of timers that a new leader starts in one turn of the event loop. */
+const takeoverBatch = 10_000;
 /** Bounds of the time between two checkpoints of a lease, and the number of leases in one command. */
 const checkpointing = { msMin: 1000, msMax: 300_000, leasesMax: 1000 };
 
@@ -42,7 +50,11 @@ export class LeaseExpiry {
   readonly #clock: Clock;
   readonly #stopAnswering: () => void;
   readonly #unsubscribe: () => void;
-  readonly #timers = new Map<bigint, Timer>();
+  #timers = new Map<bigint, Timer>();
+  /** Number of unanswered renewals that arrived in time, by lease. */
+  readonly #renewals = new Map<bigint, number>();
+  /** The time of the timers, and the clock's time when it was last advanced. */
+  readonly #time = { ms: 0, clockMs: 0 };
   /** The fencing token under which the timers were started. */
   #token: string | undefined;
   #isTakingOver = false;
@@ -97,12 +109,13 @@ export class LeaseExpiry {
   /** Discards all deadlines. Must be called when the leader changes. */
   reset(): void {
     this.#token = undefined;
-    this.#timers.clear();
+    this.#timers = new Map();
     this.#checkpointed.clear();
   }
 
   /** On the leader, revokes the expired leases. */
-  tick(nowMs: number): void {
+  tick(): void {
+    const nowMs = this.#now();
     if (!this.#kv.replica.isLeader) return;
     if (!this.#isActive) {
       if (!this.#isTakingOver) void this.#takeOver();
@@ -114,7 +127,8 @@ export class LeaseExpiry {
     for (const [id, timer] of this.#timers) {
       if (this.#revocations >= revocationsMax) return;
       if (timer.checkpointMs <= nowMs && due.length < checkpointing.leasesMax) due.push(id);
-      if (timer.deadlineMs <= nowMs && !timer.isRevoking) void this.#revoke(id, timer);
+      if (timer.deadlineMs <= nowMs && !timer.isRevoking && !this.#renewals.has(id))
+        void this.#revoke(id, timer);
       earliestMs = Math.min(earliestMs, timer.deadlineMs, timer.checkpointMs);
     }
     this.#earliestMs = earliestMs;
@@ -131,6 +145,15 @@ export class LeaseExpiry {
     return this.#token !== undefined && this.#kv.machine.metadata.get(tokenName) === this.#token;
   }
 
+  /** Returns the time of the timers, which never runs faster than the clock. */
+  #now(): number {
+    const [time, clockMs] = [this.#time, this.#clock.now()];
+    if (this.#isActive && !this.#kv.machine.isApplying)
+      time.ms += Math.min(clockMs - time.clockMs, tickGapMsMax);
+    time.clockMs = clockMs;
+    return time.ms;
+  }
+
   async #takeOver(): Promise<void> {
     const { replica, machine } = this.#kv;
     const { random } = this.#kv.node.platform;
@@ -139,13 +162,18 @@ export class LeaseExpiry {
     this.#isTakingOver = true;
     const create = () => {
       if (!replica.isLeader) throw new ConflictError('this node is no longer the leader');
-      return encodeSetMetadata([[tokenName, token]]);
+      return encodeSetMetadata([[tokenName, token], this.#kv.fence(undefined)]);
     };
     try {
       await this.#kv.write(create, { freesSpace: true });
+      const timers = this.#timers;
+      this.#takeoverMs = this.#now();
+      for (const id of machine.leaseIds()) {
+        this.#start(id, true);
+        if (timers.size % takeoverBatch === 0) await sleep(this.#clock, 0);
+        if (timers !== this.#timers) throw new ConflictError('the deadlines were discarded');
+      }
       this.#token = token;
-      this.#takeoverMs = this.#clock.now();
-      for (const id of machine.leaseIds()) this.#start(id, true);
     } catch {
       // The next tick tries again.
     }
@@ -154,7 +182,7 @@ export class LeaseExpiry {
 
   /** Starts the timer of a lease that was granted or renewed, or that this leader has inherited. */
   #start(id: bigint, isInherited = false): void {
-    const nowMs = this.#clock.now();
+    const nowMs = this.#now();
     const renewedMs = nowMs - (isInherited ? this.#kv.machine.leaseUsedMs(id) : 0);
     const deadlineMs = renewedMs + this.#ttlMs(id) + (isInherited ? this.#graceMs : 0);
     // Clients renew after a third of the TTL, so a lease that is in use needs no checkpoint.
@@ -166,15 +194,18 @@ export class LeaseExpiry {
   }
 
   async #answer(id: bigint, renew: boolean): Promise<number> {
-    const { ms, checkpoint, token } = await this.#kv.replica.read(() => {
+    const isInTime = renew && (this.#timers.get(id)?.deadlineMs ?? Number.NEGATIVE_INFINITY) > this.#now();
+    const answer = this.#kv.replica.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
       if (renew) checkNotFrozen(this.#kv.machine);
-      const remainingMs = (this.#timers.get(id)?.deadlineMs ?? 0) - this.#clock.now();
-      if (remainingMs <= 0) return { ms: 0 };
+      const timer = this.#timers.get(id);
+      const remainingMs = (timer?.deadlineMs ?? 0) - this.#now();
+      if (timer === undefined || (remainingMs <= 0 && !isInTime)) return { ms: 0 };
       if (!renew) return { ms: Math.ceil(remainingMs) };
       this.#start(id);
       return { ms: this.#ttlMs(id), checkpoint: this.#checkpointed.get(id), token: this.#token };
     });
+    const { ms, checkpoint, token } = await (isInTime ? this.#keepAliveUntil(id, answer) : answer);
     if (checkpoint === undefined) return ms;
     // A renewal is idempotent, so it can be repeated whatever has become of this write.
     await this.#store(token, [id], () => 0).catch(() => {
@@ -182,6 +213,21 @@ export class LeaseExpiry {
     });
     if (this.#checkpointed.get(id) === checkpoint) this.#checkpointed.delete(id);
     return ms;
+  }
+
+  /** Keeps a lease from expiring until a renewal is answered. If that fails, the client gets time to repeat it. */
+  async #keepAliveUntil<Answer>(id: bigint, answer: Promise<Answer>): Promise<Answer> {
+    this.#renewals.set(id, (this.#renewals.get(id) ?? 0) + 1);
+    try {
+      return await answer;
+    } catch (error) {
+      if (this.#isActive && this.#timers.has(id)) this.#start(id);
+      throw error;
+    } finally {
+      const left = (this.#renewals.get(id) ?? 0) - 1;
+      if (left > 0) this.#renewals.set(id, left);
+      else this.#renewals.delete(id);
+    }
   }
 
   #checkpoint(ids: readonly bigint[], nowMs: number): void {
@@ -196,9 +242,7 @@ export class LeaseExpiry {
     }
     const usedMsOf = (id: bigint): number => {
       this.#checkpointed.set(id, ++this.#lastCheckpoint);
-      const usedMs = Math.floor(
-        this.#clock.now() - (this.#timers.get(id)?.renewedMs ?? Number.POSITIVE_INFINITY),
-      );
+      const usedMs = Math.floor(this.#now() - (this.#timers.get(id)?.renewedMs ?? Number.POSITIVE_INFINITY));
       return Math.max(0, Math.min(usedMs, this.#ttlMs(id)));
     };
     // A lost checkpoint only delays the expiry.

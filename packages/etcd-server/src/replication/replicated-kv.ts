@@ -2,16 +2,19 @@
  * Reads and writes the replicated store from any node. A follower forwards a command to the leader, and gets the result
  * when that command is applied locally.
  *
- * Every command carries the version that the store's metadata had when the command was created, and is applied only if
- * that version is still current. This has two uses:
- * - Users and roles are metadata, so a command is applied only under the permissions that it was checked against.
- * - Every new leader changes the metadata (see `lease-expiry.ts`). A command that was not applied before that change
+ * Every command carries the version that the store's metadata had when the command was created. A change of the
+ * metadata is applied only if that version is still current. Any other command is applied unless a later change has
+ * set one of its fences: the common one, or that of its user. This has two uses:
+ * - A change that takes rights from a user sets that user's fence, so a command is applied only while the permissions
+ *   that it was checked against still hold.
+ * - Every new leader sets the common fence (see `lease-expiry.ts`). A command that was not applied before that change
  *   can never be applied, so it is safe to propose it again. Clients therefore get no error when the leader fails.
  *
  * A snapshot holds no results, so a write that this node receives only as part of a snapshot has an unknown outcome. A
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
+import { sleep } from '@synod/core/internal';
 import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { ClusterNode } from '@synod/node';
 import { ClosedError, OutcomeUnknownError, OverloadedError, type Replica } from '@synod/replica';
@@ -27,11 +30,14 @@ export interface WriteOptions {
    * limit.
    */
   readonly quotaBytes?: number | undefined;
+  /** Returns the user whose permissions were checked when the command was created. Default: none. */
+  readonly user?: () => string | undefined;
 }
 
 /** A command that was proposed or forwarded, and has not been applied here. */
 interface Pending {
   readonly metadataVersion: number;
+  readonly fences: readonly string[];
   readonly deadlineMs: number;
   readonly bytes: number;
   readonly resolve: (result: KvResult) => void;
@@ -46,6 +52,11 @@ interface Pending {
 
 const pendingMax = 16_384;
 const pendingBytesMax = 64 * 2 ** 20;
+const commonFences = [fenceOf(undefined)];
+/** Users share this many fences, so that the metadata does not grow with each user that has ever existed. */
+const userFences = 256;
+/** Time for a write that was refused to be proposed again, in milliseconds. */
+const refusedPauseMs = 50;
 const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
 
 /** The replicated store, as seen from one node. */
@@ -63,6 +74,8 @@ export class ReplicatedKv {
   #pendingBytes = 0;
   #lastRequest = 0;
   #isClosed = false;
+  /** Whether a change of the metadata has outdated a command of another node since {@link yieldToRefused}. */
+  #hasRefusedOthers = false;
 
   /** @param timeoutMs - Default and maximum time limit of a request. */
   constructor(node: ClusterNode<KvResult>, machine: KvStateMachine, timeoutMs: number) {
@@ -74,10 +87,12 @@ export class ReplicatedKv {
     this.#origin = random.uint48();
     this.#unsubscribe = machine.subscribe({
       onResult: (origin, request, result) => {
+        const isOutdated = result.type === 'refused' && result.code === 'METADATA_CHANGED';
+        this.#hasRefusedOthers ||= isOutdated && origin !== this.#origin;
         if (origin !== this.#origin) return;
         const pending = this.#take(request);
         if (result.type !== 'refused') pending?.resolve(result);
-        else if (result.code === 'METADATA_CHANGED') pending?.reject(outdated());
+        else if (isOutdated) pending?.reject(outdated());
         else pending?.reject(new CommandRefusedError(result.code, result.reason));
       },
       // Deferred, so that the command that changed the metadata gets its result first.
@@ -104,6 +119,17 @@ export class ReplicatedKv {
     }, options.timeoutMs);
   }
 
+  /** Returns the entry with which the next change of the metadata stops the earlier commands of a user, or of everyone. */
+  fence(user: string | undefined): readonly [name: string, value: string] {
+    return [fenceOf(user), String(this.machine.metadataVersion + 1)];
+  }
+
+  /** Waits briefly if changes of the metadata have outdated other nodes' commands, so that these cannot be starved. */
+  async yieldToRefused(): Promise<void> {
+    if (this.#hasRefusedOthers) await sleep(this.node.platform.clock, refusedPauseMs);
+    this.#hasRefusedOthers = false;
+  }
+
   /** Resolves when the local state contains every write that was acknowledged before this call. */
   barrier(timeoutMs = this.#timeoutMs): Promise<void> {
     const read = this.node.barrier({ timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
@@ -121,7 +147,11 @@ export class ReplicatedKv {
 
   /** Rejects if the local state must not be read, because it has diverged. */
   checkState(): Promise<unknown> {
-    return (this.node.hasCaughtUp && this.pendingCheck) || this.replica.readBounded(ignore, anyAge);
+    if (this.node.hasCaughtUp && this.pendingCheck !== undefined) return this.pendingCheck;
+    // The replica would wait for the end of a long command, but the store can be read meanwhile.
+    if (this.machine.isApplying && this.replica.status().state === 'running' && !this.replica.divergence)
+      return Promise.resolve();
+    return this.replica.readBounded(ignore, anyAge);
   }
 
   /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */
@@ -158,17 +188,20 @@ export class ReplicatedKv {
   #propose(
     command: Uint8Array,
     deadlineMs: number,
-    { freesSpace = false, quotaBytes }: WriteOptions,
+    { freesSpace = false, quotaBytes, user }: WriteOptions,
   ): Promise<KvResult> {
     if (this.#isClosed) throw new ClosedError('the etcd server');
     if (this.#pending.size >= pendingMax || this.#pendingBytes >= pendingBytesMax)
       throw new OverloadedError(`${this.#pending.size} writes of ${this.#pendingBytes} bytes are pending`);
     const request = ++this.#lastRequest;
     const { metadataVersion } = this.machine;
+    const name = user?.();
+    const fences = name === undefined ? commonFences : [...commonFences, fenceOf(name)];
     const tagged = encodeTagged(command, {
       origin: this.#origin,
       request,
       ifMetadataVersion: metadataVersion,
+      fences,
       quotaBytes,
     });
     const submitted = this.node.submit(tagged, { freesSpace });
@@ -181,6 +214,7 @@ export class ReplicatedKv {
     return new Promise((resolve, reject) => {
       this.#pending.set(request, {
         metadataVersion,
+        fences,
         deadlineMs,
         bytes,
         resolve,
@@ -204,9 +238,9 @@ export class ReplicatedKv {
   }
 
   #rejectOutdated(): void {
-    const current = this.machine.metadataVersion;
     this.#reject(
-      ({ metadataVersion, mayBeInSnapshot }) => metadataVersion < current && !mayBeInSnapshot,
+      ({ metadataVersion, fences, mayBeInSnapshot }) =>
+        !mayBeInSnapshot && this.machine.isOutdated({ fences, ifMetadataVersion: metadataVersion }),
       outdated,
     );
   }
@@ -226,6 +260,13 @@ export class ReplicatedKv {
     this.#pendingBytes -= pending?.bytes ?? 0;
     return pending;
   }
+}
+
+function fenceOf(user: string | undefined): string {
+  if (user === undefined) return 'fence';
+  let hash = 0;
+  for (let index = 0; index < user.length; index++) hash = (31 * hash + user.charCodeAt(index)) % userFences;
+  return `fence/${hash}`;
 }
 
 function ignore(): void {}

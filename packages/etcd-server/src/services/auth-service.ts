@@ -30,7 +30,7 @@ export function authService(backend: Backend): EtcdServices['Auth'] {
         const user = users.get(root);
         if (user === undefined) throw etcdError('rootUserNotExist');
         if (!user.roles.includes(root)) throw etcdError('rootRoleNotExist');
-        return [accountChanges.enabled(true)];
+        return [accountChanges.enabled(true), store.fence(undefined)];
       }),
     AuthDisable: (_, call) =>
       store.change(call, () => [accountChanges.enabled(false), accountChanges.secret(undefined)]),
@@ -65,19 +65,22 @@ function userHandlers(store: AuthStore): Handlers<'User'> {
         ({ user }) => user === name,
         (accounts) => ({ roles: userOf(accounts, name).roles }),
       ),
-    UserList: (_, call) => store.read(call, rootOnly, ({ users }) => ({ users: [...users.keys()].sort() })),
+    UserList: (_, call) => store.read(call, rootOnly, ({ users }) => ({ users: users.names().sort() })),
     UserDelete: ({ name }, call) =>
       store.change(call, (accounts) => {
         if (accounts.isEnabled && name === root) throw etcdError('invalidAuthMgmt');
         userOf(accounts, name);
-        return [accountChanges.user(name, undefined)];
+        return [accountChanges.user(name, undefined), store.fence(name)];
       }),
     async UserChangePassword(request, call) {
       const hash = await store.hashOf(request, call);
       return await store.change(call, (accounts) => {
         const { password, roles } = userOf(accounts, request.name);
         // As in etcd, a user that was created without a password can never be given a password.
-        return [accountChanges.user(request.name, { password: password === '' ? '' : hash, roles })];
+        return [
+          accountChanges.user(request.name, { password: password === '' ? '' : hash, roles }),
+          store.fence(request.name),
+        ];
       });
     },
     UserGrantRole: ({ user, role }, call) =>
@@ -91,7 +94,7 @@ function userHandlers(store: AuthStore): Handlers<'User'> {
         if (accounts.isEnabled && name === root && role === root) throw etcdError('invalidAuthMgmt');
         const user = userOf(accounts, name);
         if (!user.roles.includes(role)) throw etcdError('roleNotGranted');
-        return [withoutRole(name, user, role)];
+        return [withoutRole(name, user, role), store.fence(name)];
       }),
   };
 }
@@ -110,33 +113,35 @@ function roleHandlers(store: AuthStore): Handlers<'Role'> {
         ({ roles }) => roles.includes(role),
         (accounts) => ({ perm: grantsOf(accounts, role).map(permissionOf) }),
       ),
-    RoleList: (_, call) => store.read(call, rootOnly, ({ roles }) => ({ roles: [...roles.keys()].sort() })),
+    RoleList: (_, call) => store.read(call, rootOnly, ({ roles }) => ({ roles: roles.names().sort() })),
     RoleDelete: ({ role }, call) =>
       store.change(call, (accounts) => {
         if (accounts.isEnabled && role === root) throw etcdError('invalidAuthMgmt');
         grantsOf(accounts, role);
-        const holders = [...accounts.users].filter(([, { roles }]) => roles.includes(role));
+        const holders = accounts.holdersOf(role);
         return [
           accountChanges.role(role, undefined),
-          ...holders.map(([name, user]) => withoutRole(name, user, role)),
+          ...holders.map((name) => withoutRole(name, userOf(accounts, name), role)),
+          ...store.fences(holders),
         ];
       }),
     RoleGrantPermission: ({ name, perm }, call) =>
       store.change(call, (accounts) => {
         if (!perm) throw etcdError('permissionNotGiven');
-        const permissions = [
-          ...withoutRange(grantsOf(accounts, name), grantOf(perm)).map(permissionOf),
-          perm,
-        ];
-        permissions.sort((left, right) => Buffer.compare(left.key, right.key));
-        return [accountChanges.role(name, permissions.map(grantOf))];
+        const [grants, grant] = [grantsOf(accounts, name), grantOf(perm)];
+        const others = withoutRange(grants, grant);
+        const position = others.findIndex(({ key }) => Buffer.from(key, 'base64').compare(perm.key) > 0);
+        others.splice(position < 0 ? others.length : position, 0, grant);
+        // The new permission replaces one for the same range, which may have allowed more.
+        const holders = others.length > grants.length ? [] : accounts.holdersOf(name);
+        return [accountChanges.role(name, others), ...store.fences(holders)];
       }),
     RoleRevokePermission: ({ role, key, rangeEnd }, call) =>
       store.change(call, (accounts) => {
         const grants = grantsOf(accounts, role);
         const remaining = withoutRange(grants, grantOf({ permType: 0, key, rangeEnd }));
         if (remaining.length === grants.length) throw etcdError('permissionNotGranted');
-        return [accountChanges.role(role, remaining)];
+        return [accountChanges.role(role, remaining), ...store.fences(accounts.holdersOf(role))];
       }),
   };
 }
@@ -161,13 +166,23 @@ class AuthStore {
   async change(call: Call, plan: (accounts: Accounts) => readonly MetadataChange[]) {
     const backend = this.#backend;
     await backend.beforeRead(call, rootOnly);
-    const change = this.#lastChange.then(() => {
+    const change = this.#lastChange.then(async () => {
+      await backend.kv.yieldToRefused();
       call.signal.throwIfAborted();
-      return backend.write(call, rootOnly, () => encodeSetMetadata(plan(backend.access.accounts)));
+      return await backend.write(call, rootOnly, () => encodeSetMetadata(plan(backend.access.accounts)));
     });
     this.#lastChange = change.catch(() => {});
     await change;
     return { header: backend.header() };
+  }
+
+  /** Returns the change that stops the writes in flight of a user who loses rights, or those of everyone. */
+  fence(user: string | undefined): MetadataChange {
+    return this.#backend.kv.fence(user);
+  }
+
+  fences(users: readonly string[]): Iterable<MetadataChange> {
+    return new Map(users.map((user) => this.fence(user)));
   }
 
   async hashOf(
@@ -219,7 +234,7 @@ function withoutRole(name: string, { password, roles }: User, role: string): Met
   return accountChanges.user(name, { password, roles: roles.filter((each) => each !== role) });
 }
 
-function withoutRange(grants: readonly Grant[], { key, rangeEnd }: Grant): readonly Grant[] {
+function withoutRange(grants: readonly Grant[], { key, rangeEnd }: Grant): Grant[] {
   return grants.filter((grant) => grant.key !== key || grant.rangeEnd !== rangeEnd);
 }
 

@@ -1,6 +1,7 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
-import { isSynodError } from '@synod/core';
+import { isSynodError, type Steps } from '@synod/core';
+import { nextStep } from '@synod/core/internal';
 import type { Call, Wire } from '@synod/etcd-client/wire';
 import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { Platform } from '@synod/node';
@@ -9,6 +10,7 @@ import type { ClusterMembers } from '../members/cluster-members.js';
 import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
+import { inSlices } from '../slices.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 
 /** The store of one node, as the services use it. */
@@ -48,20 +50,13 @@ export class Backend {
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
   }
 
-  /** Runs a query of keys on the local state if the caller is allowed to. `bytesOf` returns the size of its result. */
-  async query<Result>(
-    call: Call,
-    rule: Rule,
-    query: () => Result,
-    bytesOf?: (result: Result) => number,
-  ): Promise<Result> {
+  /** Runs a query of keys on the local state if the caller is allowed to. */
+  async query<Result>(call: Call, rule: Rule, query: Steps<Result>): Promise<Result> {
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
-    const checkedQuery = () => {
+    return await this.pacer.run(call, query, () => {
       this.access.check(call, rule);
       this.checkNotCorrupt();
-      return query();
-    };
-    return await this.pacer.run(call, checkedQuery, bytesOf);
+    });
   }
 
   /**
@@ -93,8 +88,9 @@ export class Backend {
         throw new CommandRefusedError('NO_SPACE', reason);
       }
     }
+    let user: string | undefined;
     const createChecked = () => {
-      access.check(call, rule);
+      user = access.check(call, rule);
       checkNotFrozen(this.machine);
       return create();
     };
@@ -106,6 +102,7 @@ export class Backend {
         timeoutMs: call.timeoutMs,
         freesSpace: space === 'frees',
         quotaBytes,
+        user: () => user,
       });
     } catch (error) {
       if (isSynodError(error) && error.code === 'NO_SPACE' && this.exceedsQuota(0))
@@ -133,12 +130,10 @@ export class Backend {
 
 /** Time budget for reads per event-loop iteration, in milliseconds. Further reads wait for the next iteration. */
 const turnMsMax = 10;
-/** Estimated encoding speed. Responses are encoded later, so that time cannot be measured here. */
-const bytesPerMs = 512 * 1024;
 
 /**
  * Spreads expensive reads over several event-loop iterations. Many reads can become ready at once, because they share a
- * read barrier. Running them together would hold all their results in memory and delay heartbeats.
+ * read barrier. Running them together would delay heartbeats.
  */
 class ReadPacer {
   readonly #platform: Platform;
@@ -150,14 +145,11 @@ class ReadPacer {
   }
 
   /**
-   * Runs a query once the time budget allows, unless the call has ended by then. `bytesOf` returns the size of a
-   * result.
+   * Runs the first step of a query once the time budget allows, and the others in slices, unless the call ends.
+   *
+   * @param check - Called just before the first step; may throw.
    */
-  async run<Result>(
-    call: Pick<Call, 'signal'>,
-    query: () => Result,
-    bytesOf?: (result: Result) => number,
-  ): Promise<Result> {
+  async run<Result>(call: Pick<Call, 'signal'>, query: Steps<Result>, check?: () => void): Promise<Result> {
     while (this.#pause !== undefined) {
       await this.#pause;
       call.signal.throwIfAborted();
@@ -165,9 +157,9 @@ class ReadPacer {
     const { clock, defer } = this.#platform;
     const startMs = clock.now();
     try {
-      const result = query();
-      this.#spentMs += (bytesOf?.(result) ?? 0) / bytesPerMs;
-      return result;
+      check?.();
+      const step = nextStep(query);
+      if (step.done === true) return step.value;
     } finally {
       this.#spentMs += clock.now() - startMs;
       if (this.#spentMs > turnMsMax)
@@ -176,5 +168,6 @@ class ReadPacer {
           this.#pause = undefined;
         });
     }
+    return await inSlices(query, { signal: call.signal, builds: 'read' });
   }
 }

@@ -10,6 +10,7 @@ import {
   type Transaction,
 } from '@synod/kv';
 import { type Rule, rootOnly } from '../auth/access-control.js';
+import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
 import { transact } from './kv-service.js';
 
@@ -72,7 +73,11 @@ export class GuardedStore {
     const { kv, machine } = this.#backend;
     await (consistency === 'stale' ? kv.checkState() : kv.barrier(caller.timeoutMs));
     const rule: Rule = (rights) => rights.canRead(keys);
-    return await this.#backend.query(callOf(caller), rule, () => query(machine));
+    return await this.#backend.query(
+      callOf(caller),
+      rule,
+      oneStep(() => query(machine)),
+    );
   }
 
   /** Resolves if authentication is disabled, or if the caller has the role `root`. */

@@ -1,12 +1,16 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
+import type { Steps } from '@synod/core';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import type * as kv from '@synod/kv';
 import {
   encodeCompact,
   encodeTransaction,
+  type KeyInterval,
+  type KeyText,
   type KvResult,
   type KvStateMachine,
+  keyText,
   nestingDepthMax,
   type Operation,
   type OperationResponse,
@@ -26,8 +30,12 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
   return {
     async Range(request, call) {
       const range = rangeOf(request);
-      const { revision, kvs, more, count } = await read(backend, call, range, request.serializable, () =>
-        machine.range(range),
+      const { revision, kvs, more, count } = await read(
+        backend,
+        call,
+        range,
+        request.serializable,
+        machine.rangeInSteps(range),
       );
       return { header: backend.header(revision), kvs, more, count };
     },
@@ -51,7 +59,7 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
       const { revision, succeeded, responses } =
         contains(transaction, 'put') || contains(transaction, 'deleteRange')
           ? readTransaction(await transact(backend, call, transaction))
-          : await read(backend, call, transaction, isSerializable, () => machine.query(transaction));
+          : await read(backend, call, transaction, isSerializable, machine.queryInSteps(transaction));
       return { header: backend.header(revision), succeeded, responses: responses.map(responseOf) };
     },
     async Compact({ revision }, call) {
@@ -85,7 +93,23 @@ export async function transact(
  * key to it.
  */
 export function canWriteLease(rights: Rights, lease: bigint, machine: KvStateMachine): boolean {
-  return lease === 0n || machine.leaseKeys(lease).every((key) => rights.canWrite({ key }));
+  return lease === 0n || coversLease(rights.writable, lease, machine);
+}
+
+/** Returns whether all keys of a lease are in granted intervals. Checks one key of each interval, however many it has. */
+export function coversLease(
+  grantedAt: (key: KeyText) => KeyInterval | undefined,
+  lease: bigint,
+  machine: KvStateMachine,
+): boolean {
+  for (let first: KeyText | undefined = ''; first !== undefined; ) {
+    const key: Uint8Array | undefined = machine.leaseKeys(lease, 1, first)[0];
+    if (key === undefined) return true;
+    const granted = grantedAt(keyText(key));
+    if (granted === undefined) return false;
+    first = granted.end;
+  }
+  return true;
 }
 
 /** Runs a query if the caller has the permissions for its operation. */
@@ -94,19 +118,11 @@ async function read<Result extends OperationResponse>(
   call: Call,
   operation: Operation<Uint8Array>,
   isSerializable: boolean,
-  query: () => Result,
+  query: Steps<Result>,
 ): Promise<Result> {
   const rule = (rights: Rights) => allows(rights, operation, backend.machine);
   await (isSerializable ? backend.kv.readable(call.timeoutMs) : backend.kv.barrier(call.timeoutMs));
-  return await backend.query(call, rule, query, bytesIn);
-}
-
-function bytesIn(response: OperationResponse): number {
-  if (response.type === 'transaction')
-    return response.responses.reduce((sum, each) => sum + bytesIn(each), 0);
-  return response.type === 'range'
-    ? response.kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
-    : 0;
+  return await backend.query(call, rule, query);
 }
 
 function allows(rights: Rights, operation: Operation<Uint8Array>, machine: KvStateMachine): boolean {

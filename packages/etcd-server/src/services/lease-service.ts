@@ -1,12 +1,14 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
+import { listOf } from '@synod/core/internal';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
 import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
+import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
-import { canWriteLease } from './kv-service.js';
+import { canWriteLease, coversLease } from './kv-service.js';
 
 /** etcd's maximum. */
 const ttlSecondsMax = 9_000_000_000;
@@ -37,8 +39,18 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     async LeaseTimeToLive({ ID, keys: withKeys }, call) {
       await backend.beforeRead(call, anyUser);
       const remainingMs = await expiry.remainingMs(ID, { renew: false });
-      const keys = withKeys ? await backend.pacer.run(call, () => machine.leaseKeys(ID)) : [];
-      backend.access.check(call, (rights) => keys.every((key) => rights.canRead({ key })));
+      let keys: readonly Uint8Array[] | undefined = withKeys ? undefined : [];
+      while (keys === undefined) {
+        // Between the steps of a command, the lease may have only a part of its new keys.
+        if (machine.isApplying) await backend.kv.barrier(call.timeoutMs);
+        keys = await backend.pacer.run(
+          call,
+          oneStep(() => {
+            backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine));
+            return machine.isApplying ? undefined : machine.leaseKeys(ID);
+          }),
+        );
+      }
       const grantedTTL = machine.leaseTtl(ID);
       if (grantedTTL === undefined) return { header: backend.header(), ID, TTL: -1 };
       // Subtract 1 ms before rounding down, so that a new lease of 60 seconds reports 59, as in etcd.
@@ -47,7 +59,11 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     },
     async LeaseLeases(_, call) {
       await backend.beforeRead(call, anyUser);
-      const leases = await backend.pacer.run(call, () => Array.from(machine.leaseIds(), (ID) => ({ ID })));
+      const ids = await backend.pacer.run(
+        call,
+        oneStep(() => [...machine.leaseIds()]),
+      );
+      const leases = listOf(ids.length, (index) => ({ ID: ids[index] }));
       return { header: backend.header(), leases };
     },
   };

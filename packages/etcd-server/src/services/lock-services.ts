@@ -4,6 +4,7 @@
  * contender whose key has the lowest create revision is the owner.
  */
 
+import type { Steps } from '@synod/core';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import {
   encodeTransaction,
@@ -16,7 +17,7 @@ import {
   readTransaction,
   type Transaction,
 } from '@synod/kv';
-import { etcdError } from '../errors.js';
+import { etcdError, toEtcdError } from '../errors.js';
 import type { Subscriber } from '../watch/change-feed.js';
 import type { Backend } from './backend.js';
 import { keyOf, transact } from './kv-service.js';
@@ -24,6 +25,8 @@ import { grantLease } from './lease-service.js';
 
 /** TTL of the lease that is created when a request names no lease, as in etcd. */
 const defaultTtlSeconds = 60;
+/** Maximum number of concurrent reads for one observer. Further changes are combined. */
+const observerReadsMax = 16;
 
 /** Creates the handlers of `Lock`. */
 export function lockService(backend: Backend): EtcdServices['Lock'] {
@@ -59,11 +62,7 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
       const range = contendersOf(name);
       await backend.beforeRead(call, (rights) => rights.canRead(range));
       if (backend.kv.isCorrupt) throw etcdError('corrupt');
-      const kv = await backend.pacer.run(
-        call,
-        () => ownerOf(backend, range),
-        (owner) => owner?.value.length ?? 0,
-      );
+      const kv = await backend.pacer.run(call, ownerOf(backend, range));
       if (kv === undefined) throw new RpcError(status.unknown, 'election: no leader');
       return { header: backend.header(), kv };
     },
@@ -96,9 +95,12 @@ async function acquire(
   try {
     while (exists()) {
       const sort = { target: 'createRevision', order: 'descending' } as const;
-      const [predecessor] = machine.range({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 }).kvs;
+      const query = machine.rangeInSteps({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 });
+      const [predecessor] = (await backend.pacer.run(call, query)).kvs;
       if (predecessor === undefined) break;
-      await nextChange(backend, [predecessor.key, key], call.signal);
+      // Either key may have been deleted during the query.
+      if (exists() && machine.get(predecessor.key)?.createRevision === predecessor.createRevision)
+        await nextChange(backend, [predecessor.key, key], call.signal);
     }
     await backend.kv.barrier();
     call.signal.throwIfAborted();
@@ -119,7 +121,7 @@ async function acquire(
 function nextChange({ feed }: Backend, keys: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   return new Promise((resolve, reject) => {
-    const end = () => {
+    const end = (): undefined => {
       for (const subscriber of subscribers) feed.delete(subscriber);
       signal.removeEventListener('abort', end);
       if (signal.aborted) reject(signal.reason);
@@ -138,8 +140,24 @@ function observe(backend: Backend): EtcdServices['Election']['Observe'] {
     let range: KeyRange<Uint8Array> | undefined;
     let sent: KeyValue | undefined;
     let state: 'open' | 'full' | 'closed' = 'open';
-    const send = () => {
-      const kv = range && state === 'open' ? ownerOf(backend, range) : undefined;
+    let reads = 0;
+    let isOutdated = false;
+    let lastRead = Promise.resolve();
+    // Reads start at once, so that each sees its own revision, and their results are sent in order.
+    const send = (): undefined => {
+      if (range === undefined || state !== 'open') return;
+      isOutdated = reads >= observerReadsMax;
+      if (isOutdated) return;
+      reads++;
+      lastRead = Promise.all([backend.pacer.run(call, ownerOf(backend, range)), lastRead]).then(
+        ([kv]) => {
+          if (state === 'open') sendIfChanged(kv);
+          if (--reads === 0 && isOutdated) send();
+        },
+        (error: unknown) => sink.end(toEtcdError(error)),
+      );
+    };
+    const sendIfChanged = (kv: KeyValue | undefined) => {
       if (
         kv === undefined ||
         (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0)
@@ -175,8 +193,8 @@ function contendersOf(name: Uint8Array): KeyRange<Uint8Array> {
   return { key, rangeEnd: prefixRangeEnd(key) };
 }
 
-function ownerOf({ machine }: Backend, range: KeyRange<Uint8Array>): KeyValue | undefined {
-  return machine.range({ ...range, sort: { target: 'createRevision' }, limit: 1 }).kvs[0];
+function* ownerOf({ machine }: Backend, range: KeyRange<Uint8Array>): Steps<KeyValue | undefined> {
+  return (yield* machine.rangeInSteps({ ...range, sort: { target: 'createRevision' }, limit: 1 })).kvs[0];
 }
 
 function ifCreatedAt(

@@ -3,6 +3,7 @@
 import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
 import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
+import { inSlices } from '../slices.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import type { Backend } from './backend.js';
@@ -12,8 +13,6 @@ const watchesMax = 500_000;
 /** Limits on the total size of the watched keys, and of the responses queued for slow clients. Both use heap memory. */
 const keyBytesMax = 128 * 2 ** 20;
 const queuedBytesMax = 256 * 2 ** 20;
-/** Time budget per event-loop iteration for sending past events to lagging watches, in milliseconds. */
-const turnMsMax = 5;
 /**
  * The status codes that refuse a single watch instead of ending the stream. Each code maps to the name that etcd writes
  * in the cancel reason.
@@ -48,7 +47,7 @@ export class WatchService {
         },
         onDrain: () => stream.drain(),
         onClose: () => {
-          stream.close();
+          void inSlices(stream.close());
           this.#streams.delete(stream);
           this.#scheduled.delete(stream);
         },
@@ -67,7 +66,7 @@ export class WatchService {
       header: (revision) => backend.header(revision),
       schedule: (stream) => {
         this.#scheduled.add(stream);
-        this.#turn ??= setImmediate(() => this.#catchUp());
+        this.#turn ??= setImmediate(() => void this.#catchUp());
       },
       count: (sign, { first, end = '' }) => {
         this.#watches += sign;
@@ -85,7 +84,7 @@ export class WatchService {
   tick(nowMs: number): void {
     if (nowMs - this.#progressMs < this.#backend.settings.progressIntervalMs) return;
     this.#progressMs = nowMs;
-    for (const stream of this.#streams) stream.notifyProgress();
+    for (const stream of this.#streams) void inSlices(stream.notifyProgress());
   }
 
   async #create(stream: WatchStream, request: Wire<'WatchCreateRequest'>, call: Call): Promise<void> {
@@ -105,13 +104,10 @@ export class WatchService {
     }
   }
 
-  #catchUp(): void {
-    const endMs = performance.now() + turnMsMax;
-    for (const stream of this.#scheduled) {
-      this.#scheduled.delete(stream);
-      stream.catchUp();
-      if (performance.now() >= endMs) break;
-    }
-    this.#turn = this.#scheduled.size > 0 ? setImmediate(() => this.#catchUp()) : undefined;
+  async #catchUp(): Promise<void> {
+    const streams = [...this.#scheduled];
+    this.#scheduled.clear();
+    await inSlices(WatchStream.catchUp(this.#backend.machine, streams));
+    this.#turn = this.#scheduled.size > 0 ? setImmediate(() => void this.#catchUp()) : undefined;
   }
 }

@@ -127,7 +127,7 @@ const compactionKeys = ['finishedCompactRev', 'scheduledCompactRev'];
 export function bucketsOf(machine: KvStateMachine): Buckets {
   const { compactRevision } = machine;
   const versions = machine.versions();
-  const { isEnabled, users, roles } = new Accounts(machine.metadata);
+  const { isEnabled, users, roles } = new Accounts(new Map(machine.metadata));
   const leaseIds = BigUint64Array.from(machine.leaseIds()).sort();
   const ttls = Array.from(leaseIds, (id) => machine.leaseTtl(BigInt.asIntN(64, id)));
   return {
@@ -188,11 +188,13 @@ function revisionKey(revision: number, position = 0, isTombstone = false): Buffe
 }
 
 function namedEntries<Value>(
-  values: ReadonlyMap<string, Value>,
+  values: { names(): string[]; get(name: string): Value | undefined },
   encodeValue: (name: Buffer, value: Value) => Buffer,
 ): Entry[] {
   return sortedByKey(
-    [...values].map(([name, value]) => [Buffer.from(name), encodeValue(Buffer.from(name), value)]),
+    values
+      .names()
+      .map((name) => [Buffer.from(name), encodeValue(Buffer.from(name), values.get(name) as Value)]),
   );
 }
 

@@ -1,34 +1,54 @@
-/** Notifies subscribers of changes to the keys that they watch, as the store applies these changes. */
-import { type Change, type KeyInterval, type KvStateMachine, keyText } from '@synod/kv';
+/**
+ * Notifies subscribers of changes to the keys that they watch. A revision is reported as the store applies it. If that
+ * takes more than one step, the rest is reported in slices, and the later revisions are then read from the history.
+ */
+import type { Steps } from '@synod/core';
+import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/internal';
+import { type Change, type KeyInterval, type KvStateMachine, keyText, type RevisionChanges } from '@synod/kv';
+import { startSteps } from '../slices.js';
 
 /** Receives the changes of an interval of keys. */
 export interface Subscriber {
   readonly interval: KeyInterval;
-  /** Called once per revision that changes keys of the interval. */
-  onChanges(revision: number, changes: readonly Change[]): void;
+  /** Called for each revision that changes keys of the interval. The feed waits for any steps that it returns. */
+  onChanges(revision: number, changes: readonly Change[]): Steps<void> | undefined;
   /**
-   * Called with the first revision whose changes the feed has skipped. The feed skips changes when a snapshot has
-   * replaced the state, or when reporting a revision to all subscribers at once would take too long.
+   * Called with the first revision whose changes the feed has skipped, because a snapshot has replaced the state or
+   * the history was compacted.
    */
   onGap(revision: number): void;
 }
 
-/** Upper bound for the encoded size of an event without its keys and values. */
-export const eventOverheadBytes = 128;
-/** Maximum total size of the changes reported for one revision. The remaining subscribers get `onGap` instead. */
-const reportedBytesMax = 16 * 2 ** 20;
+/** A changed key, and the position of its change in the revision. */
+interface ChangedKey {
+  readonly key: string;
+  readonly position: number;
+}
 
 /** The subscribers of one node. */
 export class ChangeFeed {
   readonly #machine: KvStateMachine;
+  readonly #start: (steps: Steps<void>) => void;
   readonly #subscribers = new Set<Subscriber>();
-  readonly #index = new IntervalIndex<Subscriber>();
+  readonly #index = new IntervalIndex();
   #unsubscribe: (() => void) | undefined;
+  /** The last revision that was reported to all subscribers. */
+  #reported = 0;
+  #isReporting = false;
+  #isRestored = false;
 
-  constructor(machine: KvStateMachine) {
+  /** @param start - Runs the steps of reporting. */
+  constructor(machine: KvStateMachine, start = startSteps) {
     this.#machine = machine;
+    this.#start = start;
   }
 
+  /** Whether all changes of the store have been reported. */
+  get isCurrent(): boolean {
+    return !this.#isReporting;
+  }
+
+  /** Adds a subscriber. It gets all later revisions, and some earlier ones if the feed is not current. */
   add(subscriber: Subscriber): void {
     this.#unsubscribe ??= this.#subscribe();
     this.#subscribers.add(subscriber);
@@ -36,7 +56,7 @@ export class ChangeFeed {
   }
 
   delete(subscriber: Subscriber): void {
-    this.#subscribers.delete(subscriber);
+    if (!this.#subscribers.delete(subscriber)) return;
     this.#index.delete(subscriber);
     if (this.#subscribers.size > 0) return;
     // Writes are faster when the store does not have to report their changes.
@@ -45,81 +65,70 @@ export class ChangeFeed {
   }
 
   #subscribe(): () => void {
-    let reported = this.#machine.revision;
+    if (!this.#isReporting) this.#reported = this.#machine.revision;
     return this.#machine.subscribe({
-      onChange: (revision, changes) => {
-        reported = revision;
-        let bytes = 0;
-        for (const [subscriber, select] of matchChanges(this.#index, changes)) {
-          if (bytes >= reportedBytesMax) subscriber.onGap(revision);
-          else {
-            const matching = select();
-            for (const change of matching) bytes += bytesOf(change);
-            subscriber.onChanges(revision, matching);
-          }
-        }
-      },
+      onChange: (revision, changes) => this.#report({ revision, changes }),
       onRestore: () => {
-        for (const subscriber of [...this.#subscribers]) subscriber.onGap(reported + 1);
-        reported = this.#machine.revision;
+        this.#isRestored = true;
+        this.#report(undefined);
       },
     });
   }
-}
 
-/**
- * Returns the items whose intervals contain changed keys. Each item comes with a function that returns the matching
- * changes in their original order. The lists are created on demand, because together they may not fit into memory.
- */
-export function matchChanges<Item extends Subscriber>(
-  index: IntervalIndex<Item>,
-  changes: readonly Change[],
-): [Item, () => readonly Change[]][] {
-  const sorted = changes
-    .map((change, position) => ({
-      change,
-      position,
-      key: keyText(change.type === 'put' ? change.kv.key : change.key),
-    }))
-    .sort((left, right) => (left.key < right.key ? -1 : 1));
-  const select = (start: number, end: number) =>
-    end - start === changes.length
-      ? changes
-      : sorted
-          .slice(start, end)
-          .sort((left, right) => left.position - right.position)
-          .map(({ change }) => change);
-  const matches: [Item, () => readonly Change[]][] = [];
-  index.search(
-    sorted.map(({ key }) => key),
-    (item, start, end) => matches.push([item, () => select(start, end)]),
-  );
-  return matches;
-}
+  #report(applied: RevisionChanges | undefined): void {
+    if (this.#isReporting) return;
+    this.#isReporting = true;
+    this.#start(this.#reportUntilCurrent(applied));
+  }
 
-function bytesOf(change: Change): number {
-  const bytes = change.type === 'put' ? change.kv.key.length + change.kv.value.length : change.key.length;
-  return eventOverheadBytes + bytes + (change.prevKv?.value.length ?? 0);
+  *#reportUntilCurrent(applied: RevisionChanges | undefined): Steps<void> {
+    const machine = this.#machine;
+    try {
+      if (applied !== undefined) {
+        yield* this.#index.report(applied);
+        this.#reported = applied.revision;
+      }
+      while (this.#isRestored || this.#reported < machine.revision) {
+        const next = this.#reported + 1;
+        if (!this.#isRestored && next >= machine.compactRevision) {
+          this.#reported = yield* this.#index.reportFromHistory(machine, next);
+          continue;
+        }
+        this.#isRestored = false;
+        this.#reported = machine.revision;
+        for (const subscriber of [...this.#subscribers]) {
+          if (this.#subscribers.has(subscriber)) subscriber.onGap(next);
+          if (isStepFull()) yield;
+        }
+      }
+    } finally {
+      this.#isReporting = false;
+    }
+  }
 }
 
 /** Longer prefixes are truncated, which limits the lookups per search. */
 const prefixLengthMax = 128;
 
 /**
- * Finds the intervals that contain a key. Each interval is stored under the prefix that all its keys share, so a search
+ * Finds the subscribers whose intervals contain a key. Each interval is stored under the prefix that all its keys share, so a search
  * needs one lookup per distinct prefix length. The number of watched keys and prefixes does not matter.
  */
-export class IntervalIndex<Item extends { readonly interval: KeyInterval }> {
-  readonly #byLength = new Map<number, Map<string, Set<Item>>>();
+export class IntervalIndex {
+  readonly #byLength = new Map<number, Map<string, Set<Subscriber>>>();
 
-  add(item: Item): void {
+  get isEmpty(): boolean {
+    return this.#byLength.size === 0;
+  }
+
+  add(item: Subscriber): void {
     const prefix = sharedPrefix(item.interval);
-    const prefixes = this.#byLength.get(prefix.length) ?? new Map<string, Set<Item>>();
-    prefixes.set(prefix, (prefixes.get(prefix) ?? new Set<Item>()).add(item));
+    const prefixes = this.#byLength.get(prefix.length) ?? new Map<string, Set<Subscriber>>();
+    prefixes.set(prefix, (prefixes.get(prefix) ?? new Set<Subscriber>()).add(item));
     this.#byLength.set(prefix.length, prefixes);
   }
 
-  delete(item: Item): void {
+  delete(item: Subscriber): void {
     const prefix = sharedPrefix(item.interval);
     const prefixes = this.#byLength.get(prefix.length);
     const items = prefixes?.get(prefix);
@@ -128,36 +137,83 @@ export class IntervalIndex<Item extends { readonly interval: KeyInterval }> {
     if (prefixes?.size === 0) this.#byLength.delete(prefix.length);
   }
 
-  /**
-   * Visits each item whose interval contains at least one of the keys. An item is visited once, at a cost that does not
-   * depend on the number of keys that match.
-   *
-   * @param keys - In ascending order.
-   * @param visit - Receives the item and the range of `keys` that it matches, from `start` up to but excluding `end`.
-   */
-  search(keys: readonly string[], visit: (item: Item, start: number, end: number) => void): void {
+  /** Reports the first revision from `first` on, which must not be compacted. Returns the last revision that was read. */
+  *reportFromHistory(machine: KvStateMachine, first: number): Steps<number> {
+    const [found] = machine.changesSince(first, (key) => this.#mayContain(key));
+    if (found === undefined) return machine.revision;
+    yield* this.report(found);
+    if (isStepFull()) yield;
+    return found.revision;
+  }
+
+  /** Passes to each subscriber the changes of its interval, in their original order. */
+  *report({ revision, changes }: RevisionChanges): Steps<void> {
+    let keys: ChangedKey[] = [];
+    let isSorted = true;
+    for (const change of changes) {
+      const key = keyText(change.type === 'put' ? change.kv.key : change.key);
+      isSorted &&= (keys.at(-1)?.key ?? '') < key;
+      keys.push({ key, position: keys.length });
+      if (isStepFull(key.length)) yield;
+    }
+    if (!isSorted) keys = yield* sortInSteps(keys, byKey, ({ key }) => key.length);
     for (const [length, prefixes] of this.#byLength) {
-      let previous: Set<Item> | undefined;
-      for (const key of keys) {
+      let previous: Set<Subscriber> | undefined;
+      for (const { key } of keys) {
+        if (isStepFull()) yield;
         const items = prefixes.get(key.slice(0, length));
         if (items === undefined || items === previous) continue;
         previous = items;
         for (const item of items) {
-          const start = countBelow(keys, item.interval.first);
-          const end = countBelow(keys, item.interval.end);
-          if (start < end) visit(item, start, end);
+          const [start, end] = [countBelow(keys, item.interval.first), countBelow(keys, item.interval.end)];
+          if (start < end) {
+            const matching =
+              end - start === keys.length
+                ? changes
+                : yield* select(changes, keys.slice(start, end), isSorted);
+            if (items.has(item)) yield* item.onChanges(revision, matching) ?? [];
+          }
+          if (isStepFull(item.interval.first.length)) yield;
         }
       }
     }
   }
+
+  #mayContain(key: Uint8Array): boolean {
+    const text = keyText(key.subarray(0, prefixLengthMax));
+    for (const [length, prefixes] of this.#byLength) {
+      addWork();
+      if (prefixes.has(text.slice(0, length))) return true;
+    }
+    return false;
+  }
 }
 
-function countBelow(keys: readonly string[], bound: string | undefined): number {
+function* select(
+  changes: readonly Change[],
+  keys: ChangedKey[],
+  isSorted: boolean,
+): Steps<readonly Change[]> {
+  const ordered = isSorted
+    ? keys
+    : yield* sortInSteps(
+        keys,
+        (left, right) => left.position - right.position,
+        () => 0,
+      );
+  return listOf(ordered.length, (index) => changes[ordered[index]?.position ?? 0] as Change);
+}
+
+function byKey(left: ChangedKey, right: ChangedKey): number {
+  return left.key < right.key ? -1 : 1;
+}
+
+function countBelow(keys: readonly ChangedKey[], bound: string | undefined): number {
   if (bound === undefined) return keys.length;
   let low = 0;
   for (let high = keys.length; low < high; ) {
     const middle = (low + high) >>> 1;
-    if ((keys[middle] ?? '') < bound) low = middle + 1;
+    if ((keys[middle]?.key ?? '') < bound) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -165,7 +221,7 @@ function countBelow(keys: readonly string[], bound: string | undefined): number 
 
 function sharedPrefix({ first, end = '' }: KeyInterval): string {
   let length = 0;
-  while (length < first.length && first[length] === end[length]) length++;
+  while (length < Math.min(first.length, prefixLengthMax) && first[length] === end[length]) length++;
   // The end of an interval is exclusive, so the prefix can be one character longer: all keys in ["ab", "ac") begin with
   // "ab".
   if (end.length === length + 1 && end.charCodeAt(length) === first.charCodeAt(length) + 1) length++;

@@ -1,3 +1,6 @@
+import { deepStrictEqual } from 'node:assert';
+import type { Steps } from '@synod/core';
+import { finishSteps, nextStep } from '@synod/core/internal';
 import type { Wire } from '@synod/etcd-client/wire';
 import {
   encodeCompact,
@@ -12,7 +15,7 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import { ChangeFeed } from './change-feed.js';
-import { WatchStream } from './watch-stream.js';
+import { type WatchContext, WatchStream } from './watch-stream.js';
 
 const key = fc.constantFrom('a', 'aa', 'ab', 'b', 'ba', 'c');
 const action = fc.constantFrom(
@@ -28,6 +31,7 @@ const action = fc.constantFrom(
   'fill',
   'drain',
   'catchUp',
+  'report',
   'progress',
 );
 const step = fc.record({ action, key, end: fc.oneof(key, fc.constantFrom('', '\0')), number: fc.nat(8) });
@@ -45,20 +49,27 @@ class Follower {
   isFull = false;
   isScheduled = false;
   #index = 0;
-  readonly stream = new WatchStream(
-    {
-      machine: this.machine,
-      feed: new ChangeFeed(this.machine),
-      queues: this.queues,
-      fragmentBytes: 200,
-      header: (revision = this.machine.revision) => ({ revision }),
-      schedule: () => {
-        this.isScheduled = true;
-      },
-      count: () => {},
+  /** The unfinished steps of the feed and of the pass over the history. */
+  reporting: Steps<void> | undefined;
+  pass: Steps<void> | undefined;
+  readonly context: WatchContext = {
+    machine: this.machine,
+    feed: new ChangeFeed(this.machine, (steps) => {
+      this.reporting = steps;
+      this.report();
+    }),
+    queues: this.queues,
+    fragmentBytes: 200,
+    header: (revision = this.machine.revision) => ({ revision }),
+    schedule: () => {
+      this.isScheduled = true;
     },
-    { write: (response) => this.responses.push(response) > 0 && !this.isFull, end: this.end },
-  );
+    count: () => {},
+  };
+  readonly stream = new WatchStream(this.context, {
+    write: (response) => this.responses.push(response) > 0 && !this.isFull,
+    end: this.end,
+  });
 
   constructor() {
     this.leader.subscribe({
@@ -102,10 +113,20 @@ class Follower {
     this.stream.drain();
   }
 
+  report(): void {
+    if (this.reporting && nextStep(this.reporting).done) this.reporting = undefined;
+  }
+
   catchUp(): void {
-    if (!this.isScheduled) return;
-    this.isScheduled = false;
-    this.stream.catchUp();
+    if (this.pass === undefined && this.isScheduled) {
+      this.isScheduled = false;
+      this.pass = WatchStream.catchUp(this.machine, [this.stream]);
+    }
+    if (this.pass && nextStep(this.pass).done) this.pass = undefined;
+  }
+
+  finish(): void {
+    for (this.drain(); this.isScheduled || this.pass || this.reporting; this.report()) this.catchUp();
   }
 }
 
@@ -127,11 +148,11 @@ test('every watch gets its events once and in order, and no header announces an 
         else if (action === 'restore') node.restoreAfter(encodePut({ key, value: 'x' }));
         else if (action === 'watch') node.watch(key, end, number);
         else if (action === 'fill') node.isFull = true;
-        else if (action === 'progress')
-          node.stream[number % 2 === 0 ? 'requestProgress' : 'notifyProgress']();
+        else if (action === 'progress' && number % 2 === 0) node.stream.requestProgress();
+        else if (action === 'progress') finishSteps(node.stream.notifyProgress());
         else node[action]();
       }
-      for (node.drain(); node.isScheduled; ) node.catchUp();
+      node.finish();
       for (const watch of node.watches) checkWatch(node, watch);
     }),
   );
@@ -148,9 +169,40 @@ test('a large revision reaches many watches in limited steps', () => {
   };
   expect(responsesOf(() => node.apply(encodeDeleteRange({ key: 'a', rangeEnd: 'c' })))).toBeLessThan(60);
   node.apply(encodePut({ key: 'a', value: 'x' }));
-  expect(responsesOf(() => node.catchUp())).toBeLessThan(5);
-  while (node.isScheduled) node.catchUp();
+  expect(responsesOf(() => node.report())).toBeLessThan(5);
+  node.finish();
   for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('streams that resume together read the history once, and decode only the changes of their keys', () => {
+  const node = new Follower();
+  for (const key of ['a', 'b', 'b', 'b']) node.apply(encodePut({ key, value: 'x' }));
+  const changesSince = vi.spyOn(node.machine, 'changesSince');
+  const write = vi.fn((_: Wire<'WatchResponse'>) => true);
+  const streams = Array.from({ length: 64 }, () => new WatchStream(node.context, { write, end: node.end }));
+  const range = { key: Buffer.from('a'), rangeEnd: Buffer.alloc(0) };
+  const options = { watchId: 0n, filters: [], prevKv: true, fragment: false, progressNotify: false };
+  for (const stream of streams) stream.create(intervalOf(range), { startRevision: 2, ...range, ...options });
+  finishSteps(WatchStream.catchUp(node.machine, streams));
+  expect(write.mock.calls.filter(([{ events }]) => events?.length === 1)).toHaveLength(64);
+  expect(changesSince.mock.calls.map(([, mayMatter]) => mayMatter?.(Buffer.from('b')))).toEqual(
+    Array(4).fill(false),
+  );
+});
+
+test('a revision with thousands of changes arrives whole, live and from the history', () => {
+  const node = new Follower();
+  node.watch('a', 'c', 0);
+  node.watch('a', 'b', 0);
+  for (let start = 0; start < 4200; start += 100) {
+    const put = (_: unknown, at: number) => ({ type: 'put', key: `a${start + at}`, value: '' }) as const;
+    node.apply(encodeTransaction({ success: Array.from({ length: 100 }, put) }));
+  }
+  node.apply(encodeDeleteRange({ key: 'a', rangeEnd: 'c' }));
+  node.watch('a', 'c', node.machine.revision);
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+  expect(node.responses.filter(({ events }) => events?.length === 4200)).toHaveLength(2);
 });
 
 test('a slow stream ends when the queues of all streams are full', () => {
@@ -159,6 +211,7 @@ test('a slow stream ends when the queues of all streams are full', () => {
   node.isFull = true;
   node.watch('a', '', 0);
   node.apply(encodePut({ key: 'a', value: large }));
+  node.report();
   expect(node.end.mock.calls).toMatchObject([[{ code: 14 }]]);
 });
 
@@ -175,7 +228,7 @@ function checkWatch({ events, responses }: Follower, watch: Wire<'WatchCreateReq
       return;
     }
     for (const { kv } of response.events ?? [])
-      expect({ revision: kv?.modRevision, key: keyText(kv?.key ?? large) }).toEqual(due.shift());
+      deepStrictEqual({ revision: kv?.modRevision, key: keyText(kv?.key ?? large) }, due.shift());
     if (!response.fragment) expect(response.header?.revision).toBeLessThan(due[0]?.revision ?? Infinity);
   }
   expect(due).toEqual([]);

@@ -1,21 +1,17 @@
 /**
  * The watches of one stream. A synced watch gets its events from the change feed. An unsynced watch reads them from the
- * store's history. A watch is unsynced if it starts at a past revision, if its client reads slowly, or if the feed
+ * store's history, in one pass with the unsynced watches of all other streams. A watch is unsynced if it starts at a past revision, if its client reads slowly, or if the feed
  * reported a gap. With this design, a slow client needs only a small buffer, and every watch either gets each event
  * once and in order, or is canceled because the history was compacted.
  */
 
+import type { Steps } from '@synod/core';
+import { finishSteps, isStepFull, listOf } from '@synod/core/internal';
 import type { Sink, Wire } from '@synod/etcd-client/wire';
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { etcdError } from '../errors.js';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
-import {
-  type ChangeFeed,
-  eventOverheadBytes,
-  IntervalIndex,
-  matchChanges,
-  type Subscriber,
-} from './change-feed.js';
+import { type ChangeFeed, IntervalIndex, type Subscriber } from './change-feed.js';
 
 /** What the streams of one node share. */
 export interface WatchContext {
@@ -26,7 +22,7 @@ export interface WatchContext {
   /** Size threshold for splitting a response into fragments, if its watch allows fragmentation. */
   readonly fragmentBytes: number;
   header(revision?: number): Wire<'ResponseHeader'>;
-  /** Arranges a later call of the stream's `catchUp`. */
+  /** Arranges that a later {@link WatchStream.catchUp} includes the stream. */
   schedule(stream: WatchStream): void;
   /** Reports that a watch was added (1) or removed (-1). */
   count(sign: 1 | -1, interval: KeyInterval): void;
@@ -41,15 +37,8 @@ interface Watch
   nextRevision: number;
   /** Whether the watch has had no event since the last progress interval. */
   isIdle: boolean;
-}
-
-/** The result of reading one batch of revisions from the history. */
-interface Step {
-  /** The last revision that was read. */
-  readonly through: number;
-  readonly events: ReadonlyMap<Watch, Wire<'Event'>[]>;
-  /** Watches whose events of revision `through` did not fit into this batch. */
-  readonly postponed: ReadonlySet<Watch>;
+  /** The watches of the pass over the history in which this one takes part. */
+  pass: IntervalIndex | undefined;
 }
 
 /** The watch id used in responses that do not belong to a particular watch. */
@@ -61,7 +50,9 @@ const deleteEvent = 1;
  * revision can exceed this limit.
  */
 const queueBytesMax = 512 * 1024;
-const changesPerStepMax = 5000;
+/** Upper bound for the encoded size of an event without its keys and values. */
+const eventOverheadBytes = 128;
+const batchEventsMax = queueBytesMax / eventOverheadBytes;
 
 /** One call of `Watch`. */
 export class WatchStream implements Holder {
@@ -74,13 +65,42 @@ export class WatchStream implements Holder {
   /** Responses that wait for the sink, and the bytes that were added since the queue was last empty. */
   #queue: Wire<'WatchResponse'>[] = [];
   #queuedBytes = 0;
+  /** Events from the history that are being collected into one response for each watch. */
+  readonly #batch = new Map<Watch, Wire<'Event'>[]>();
+  #batchBytes = 0;
   #isFull = false;
+  #isClosed = false;
   #isProgressRequested = false;
   #nextId = 0n;
 
   constructor(context: WatchContext, sink: Sink<Wire<'WatchResponse'>>) {
     this.#context = context;
     this.#sink = sink;
+  }
+
+  /** Sends the history to the unsynced watches of some streams, and reads it only once. Passes must not overlap. */
+  static *catchUp(machine: KvStateMachine, streams: readonly WatchStream[]): Steps<void> {
+    const pass = new IntervalIndex();
+    const members = new Map<WatchStream, Watch[]>();
+    let next = machine.revision + 1;
+    for (const stream of streams) {
+      const watches: Watch[] = [];
+      members.set(stream, watches);
+      for (const watch of stream.#unsynced) {
+        if (watch.nextRevision < machine.compactRevision) stream.cancel(watch.id, machine.compactRevision);
+        // More watches than this would only wait for the client.
+        else if (stream.#isFull || watches.push(watch) > batchEventsMax) break;
+        else {
+          watch.pass = pass;
+          pass.add(watch);
+          next = Math.min(next, watch.nextRevision);
+        }
+        if (isStepFull()) yield;
+      }
+    }
+    while (next <= machine.revision && next >= machine.compactRevision && !pass.isEmpty)
+      next = 1 + (yield* pass.reportFromHistory(machine, next));
+    for (const [stream, watches] of members) yield* stream.#endPass(watches, next);
   }
 
   create(interval: KeyInterval, request: Wire<'WatchCreateRequest'>): void {
@@ -101,11 +121,8 @@ export class WatchStream implements Holder {
       wants: { put: !filters.includes(filterTypes.noPut), delete: !filters.includes(filterTypes.noDelete) },
       nextRevision: request.startRevision === 0 ? machine.revision + 1 : request.startRevision,
       isIdle: true,
-      onChanges: (revision, changes) => {
-        if (revision < watch.nextRevision) return;
-        if (this.#queuedBytes >= queueBytesMax) this.#unsync(watch, revision);
-        else this.#sendEvents(watch, revision, eventsOf(watch, revision, changes));
-      },
+      pass: undefined,
+      onChanges: (revision, changes) => this.#receive(watch, revision, changes),
       onGap: (revision) => this.#unsync(watch, revision),
     };
     this.#watches.set(watch.id, watch);
@@ -136,7 +153,8 @@ export class WatchStream implements Holder {
 
   /** Sends the current revision, as soon as all events up to that revision have been sent. */
   requestProgress(): void {
-    this.#isProgressRequested = this.#unsynced.size > 0;
+    this.#isProgressRequested = this.#unsynced.size > 0 || !this.#context.feed.isCurrent;
+    if (this.#isProgressRequested && this.#unsynced.size === 0) this.#context.schedule(this);
     if (this.#isProgressRequested) return;
     // A client that reconnects resumes its watches after the reported revision. So report no progress while a watch
     // starts in the future, or that watch would resume too early.
@@ -148,51 +166,38 @@ export class WatchStream implements Holder {
   }
 
   /** Sends the current revision to the idle watches that asked for progress notifications. */
-  notifyProgress(): void {
+  *notifyProgress(): Steps<void> {
     if (this.#isFull) return;
     for (const watch of this.#watches.values()) {
-      if (watch.progressNotify && watch.isIdle && this.#isCurrent(watch))
+      if (watch.progressNotify && watch.isIdle && this.#isCurrent(watch) && this.#context.feed.isCurrent)
         this.#send({ header: this.#context.header(), watchId: watch.id });
       watch.isIdle = true;
+      if (isStepFull()) yield;
     }
-  }
-
-  /** Sends the next part of the history to the unsynced watches. */
-  catchUp(): void {
-    const { machine, feed, schedule } = this.#context;
-    for (const { id, nextRevision } of this.#unsynced)
-      if (nextRevision < machine.compactRevision) this.cancel(id, machine.compactRevision);
-    if (this.#isFull) return;
-    const step = this.#readHistory();
-    for (const watch of this.#unsynced) {
-      const through = step.postponed.has(watch) ? step.through - 1 : step.through;
-      watch.nextRevision = Math.max(watch.nextRevision, through + 1);
-      if (through === machine.revision) {
-        this.#unsynced.delete(watch);
-        feed.add(watch);
-      }
-      // Some clients resume after the header's revision, so the header contains the last revision read from the
-      // history, not the store's current revision.
-      this.#sendEvents(watch, through, step.events.get(watch) ?? []);
-    }
-    if (this.#unsynced.size > 0) schedule(this);
-    else if (this.#isProgressRequested) this.requestProgress();
   }
 
   /** Resumes sending when the sink has room again. */
   drain(): void {
-    const queue = this.#queue;
-    this.#queue = [];
     this.#isFull = false;
-    for (const response of queue) this.#send(response);
+    let sent = 0;
+    for (const response of this.#queue) {
+      if (this.#isFull) break;
+      this.#send(response);
+      sent++;
+    }
+    this.#queue.splice(0, sent);
     if (this.#queue.length > 0) return;
     this.#clearQueue();
     if (this.#unsynced.size > 0 || this.#isProgressRequested) this.#context.schedule(this);
   }
 
-  close(): void {
-    for (const watch of this.#watches.values()) this.#remove(watch);
+  *close(): Steps<void> {
+    this.#isClosed = true;
     this.#clearQueue();
+    for (const watch of this.#watches.values()) {
+      this.#remove(watch);
+      if (isStepFull()) yield;
+    }
   }
 
   /** Ends the stream to free its queue. The client resumes its watches on a new stream. */
@@ -222,7 +227,8 @@ export class WatchStream implements Holder {
   }
 
   #unsync(watch: Watch, revision: number): void {
-    if (!this.#watches.has(watch.id)) return;
+    if (this.#watches.get(watch.id) !== watch) return;
+    this.#leavePass(watch);
     watch.nextRevision = Math.max(watch.nextRevision, revision);
     this.#context.feed.delete(watch);
     this.#unsynced.add(watch);
@@ -230,6 +236,8 @@ export class WatchStream implements Holder {
   }
 
   #remove(watch: Watch): void {
+    this.#batch.delete(watch);
+    this.#leavePass(watch);
     this.#context.feed.delete(watch);
     this.#context.count(-1, watch.interval);
     this.#unsynced.delete(watch);
@@ -237,54 +245,84 @@ export class WatchStream implements Holder {
     this.#watches.delete(watch.id);
   }
 
-  /** Reads the next batch of revisions from the history, in a single pass for all unsynced watches. */
-  #readHistory(): Step {
-    const { machine } = this.#context;
-    const index = new IntervalIndex<Watch>();
-    const events = new Map<Watch, Wire<'Event'>[]>();
-    const postponed = new Set<Watch>();
-    let first = machine.revision;
-    for (const watch of this.#unsynced) {
-      index.add(watch);
-      events.set(watch, []);
-      first = Math.min(first, watch.nextRevision);
+  *#receive(watch: Watch, revision: number, changes: readonly Change[]): Steps<void> {
+    if (revision < watch.nextRevision) return;
+    if (this.#queuedBytes >= queueBytesMax) return this.#unsync(watch, revision);
+    const events = yield* eventsOf(watch, revision, changes);
+    if (watch.pass === undefined || events.length > batchEventsMax) {
+      this.#sendBatchOf(watch);
+      watch.nextRevision = revision + 1;
+      return yield* this.#sendEvents(watch, events);
     }
-    let bytes = 0;
-    let read = 0;
-    for (const { revision, changes } of machine.changesSince(first)) {
-      // The limit grows with the size of the revision, because postponing a watch means reading the revision again.
-      const bytesMax = bytes + queueBytesMax + 2 * eventOverheadBytes * changes.length;
-      for (const [watch, select] of matchChanges(index, changes)) {
-        if (revision < watch.nextRevision) continue;
-        if (bytes >= bytesMax) postponed.add(watch);
-        else bytes += addEvents(events.get(watch) ?? [], watch, revision, select());
-      }
-      read += changes.length;
-      if (bytes >= queueBytesMax || read >= changesPerStepMax)
-        return { through: revision, events, postponed };
+    watch.nextRevision = revision + 1;
+    const batch = this.#batch.get(watch) ?? [];
+    if (events.length > 0) this.#batch.set(watch, batch);
+    for (const event of events) {
+      batch.push(event);
+      this.#batchBytes += bytesOf(event);
     }
-    return { through: machine.revision, events, postponed };
+    if (this.#batchBytes < queueBytesMax) return;
+    this.#batchBytes = 0;
+    for (const each of this.#batch.keys()) {
+      this.#sendBatchOf(each);
+      if (isStepFull()) yield;
+    }
   }
 
-  #sendEvents(watch: Watch, revision: number, all: readonly Wire<'Event'>[]): void {
-    if (all.length === 0) return;
-    watch.isIdle = false;
-    const header = this.#context.header(revision);
-    let events: Wire<'Event'>[] = [];
-    let bytes = 0;
-    for (const event of all) {
-      if (watch.fragment && events.length > 0 && bytes + bytesOf(event) > this.#context.fragmentBytes) {
-        this.#send({ header, watchId: watch.id, events, fragment: true }, bytes);
-        events = [];
-        bytes = 0;
-      }
-      events.push(event);
-      bytes += bytesOf(event);
+  /** Records that a pass has read the history below the revision `next`. */
+  *#endPass(watches: readonly Watch[], next: number): Steps<void> {
+    const { machine, feed, schedule } = this.#context;
+    for (const watch of watches) {
+      if (watch.pass === undefined) continue;
+      watch.nextRevision = Math.max(watch.nextRevision, next);
+      this.#leavePass(watch);
+      if (watch.nextRevision > machine.revision && this.#unsynced.delete(watch)) feed.add(watch);
+      if (isStepFull()) yield;
     }
-    this.#send({ header, watchId: watch.id, events }, bytes);
+    this.#batchBytes = 0;
+    if (this.#unsynced.size > 0 && !this.#isFull) schedule(this);
+    else if (this.#isProgressRequested) this.requestProgress();
+  }
+
+  #leavePass(watch: Watch): void {
+    this.#sendBatchOf(watch);
+    watch.pass?.delete(watch);
+    watch.pass = undefined;
+  }
+
+  #sendBatchOf(watch: Watch): void {
+    const events = this.#batch.get(watch);
+    this.#batch.delete(watch);
+    if (events !== undefined) finishSteps(this.#sendEvents(watch, events));
+  }
+
+  /** Sends a watch its remaining events below its next revision, in fragments if it allows them. */
+  *#sendEvents(watch: Watch, all: readonly Wire<'Event'>[]): Steps<void> {
+    let last = { start: 0, length: 0, bytes: 0 };
+    const parts = [last];
+    for (const event of all) {
+      const bytes = bytesOf(event);
+      if (watch.fragment && last.length > 0 && last.bytes + bytes > this.#context.fragmentBytes) {
+        last = { start: last.start + last.length, length: 0, bytes: 0 };
+        parts.push(last);
+      }
+      last.length++;
+      last.bytes += bytes;
+      if (isStepFull(bytes)) yield;
+    }
+    if (all.length === 0 || this.#watches.get(watch.id) !== watch) return;
+    watch.isIdle = false;
+    // Some clients resume after the header's revision, so this is not the store's current revision.
+    const header = this.#context.header(watch.nextRevision - 1);
+    for (const { start, length, bytes } of parts) {
+      const at = (index: number) => all[start + index] as Wire<'Event'>;
+      const events = length === all.length ? all : listOf(length, at, all.length > batchEventsMax);
+      this.#send({ header, watchId: watch.id, events, fragment: start < last.start }, bytes);
+    }
   }
 
   #send(response: Wire<'WatchResponse'>, bytes = 0): void {
+    if (this.#isClosed) return;
     if (this.#isFull) {
       this.#queue.push(response);
       this.#queuedBytes += bytes;
@@ -293,36 +331,22 @@ export class WatchStream implements Holder {
   }
 }
 
-/**
- * Appends the events of a revision, and returns their size. Filtered changes count too, because filtering them takes
- * time.
- */
-function addEvents(
-  events: Wire<'Event'>[],
-  watch: Watch,
-  revision: number,
-  changes: readonly Change[],
-): number {
-  let bytes = changes.length;
-  for (const event of eventsOf(watch, revision, changes)) {
-    events.push(event);
-    bytes += bytesOf(event);
-  }
-  return bytes;
-}
-
-function eventsOf(
+function* eventsOf(
   { wants, prevKv: wantsPrevious }: Watch,
   revision: number,
   changes: readonly Change[],
-): Wire<'Event'>[] {
-  return changes
-    .filter(({ type }) => wants[type])
-    .map((change) => {
-      const prevKv = wantsPrevious ? change.prevKv : undefined;
-      if (change.type === 'put') return { kv: change.kv, prevKv };
-      return { type: deleteEvent, kv: { key: change.key, modRevision: revision }, prevKv };
-    });
+): Steps<readonly Wire<'Event'>[]> {
+  const wanted: number[] = [];
+  for (let position = 0; position < changes.length; position++) {
+    if ((wants.put && wants.delete) || wants[(changes[position] as Change).type]) wanted.push(position);
+    if (isStepFull()) yield;
+  }
+  return listOf(wanted.length, (index) => {
+    const change = changes[wanted[index] ?? 0] as Change;
+    const prevKv = wantsPrevious ? change.prevKv : undefined;
+    if (change.type === 'put') return { kv: change.kv, prevKv };
+    return { type: deleteEvent, kv: { key: change.key, modRevision: revision }, prevKv };
+  });
 }
 
 function bytesOf({ kv, prevKv }: Wire<'Event'>): number {

@@ -1,8 +1,10 @@
 /** A gRPC call on an HTTP/2 stream ("gRPC over HTTP2" in the gRPC repository). Codes and texts of errors are etcd's. */
 
+import type { Steps } from '@synod/core';
 import { decode, encodeFrame, prefixBytes, RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './http2-stream.js';
+import { encodeFrameInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 
 const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };
@@ -55,6 +57,10 @@ export class GrpcCall extends ServerCall {
 
   protected encode(response: object): Buffer {
     return encodeFrame(this.route.response, response);
+  }
+
+  protected encodeInSteps(response: object, pieces: Pieces): Steps<void> {
+    return encodeFrameInSteps(this.route.response, response, pieces);
   }
 
   protected sendHeaders(): void {

@@ -2,8 +2,10 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
+import type { Steps } from '@synod/core';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { decodeJson, encodeJson, JsonScanner } from './json.js';
+import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
 
@@ -244,6 +246,13 @@ class JsonCall extends ServerCall {
     return kind === 'unary' ? encodeJson(type, response) : encodeJson(type, response, '{"result":', '}\n');
   }
 
+  protected *encodeInSteps(response: object, pieces: Pieces): Steps<void> {
+    const { kind, response: type } = this.route;
+    if (kind !== 'unary') pieces.add('{"result":');
+    yield* encodeJsonInSteps(type, response, pieces);
+    if (kind !== 'unary') pieces.add('}\n');
+  }
+
   protected sendHeaders(): void {
     if (!this.#response.headersSent) this.#response.writeHead(200, { 'content-type': 'application/json' });
   }
@@ -283,6 +292,11 @@ class WebSocketCall extends JsonCall {
 
   protected override encode(response: object): string {
     return super.encode(response).toString().trimEnd();
+  }
+
+  protected override *encodeInSteps(response: object, pieces: Pieces): Steps<void> {
+    yield* super.encodeInSteps(response, pieces);
+    pieces.list.push(String(pieces.list.pop()).trimEnd());
   }
 
   protected override sendHeaders(): void {}

@@ -9,6 +9,7 @@ import {
   type MessageType,
   saturate,
   setField,
+  tooManyOperations,
 } from '@synod/etcd-client/wire';
 
 /**
@@ -77,8 +78,8 @@ export function decodeJson(type: MessageType, text: string): Message {
 
 /** Clients send lease ids as JSON numbers, which `JSON.parse` would round. The text must be valid JSON. */
 function quoteLongIntegers(text: string): string {
-  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-\d][-+.\deE]*/g, (token) =>
-    /^-?\d{16,}$/.test(token) ? `"${token}"` : token,
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|(?<![-+.\deE])-?\d{16,}(?![.\deE])/g, (token) =>
+    token.startsWith('"') ? token : `"${token}"`,
   );
 }
 
@@ -142,17 +143,22 @@ function mismatch(name: string, expected: string): Error {
   return new Error(`json: cannot unmarshal ${name}: it must be ${expected}`);
 }
 
-const [quote, backslash, openingBrace, closingBrace] = Buffer.from('"\\{}');
+const [quote, backslash, openingBrace, closingBrace, openingBracket, comma] = Buffer.from('"\\{}[,');
+/** Maximum number of values in a request. `JSON.parse` cannot be interrupted, and its time depends on this number. */
+const valuesMax = 120_000;
 
 /** Finds the ends of the objects in a stream of JSON, reading each byte once. */
 export class JsonScanner {
   #offset = 0;
   #depth = 0;
+  #values = 0;
   #isInString = false;
 
   /**
    * Returns the length of the first object, or 0 if it is incomplete. After a result of 0, call this method again with
    * the new bytes appended to the old ones.
+   *
+   * @throws RpcError when the object has too many values.
    */
   objectLength(bytes: Uint8Array): number {
     let offset = this.#offset;
@@ -161,9 +167,12 @@ export class JsonScanner {
       const byte = bytes[offset++];
       if (byte === quote) isInString = !isInString;
       else if (isInString) offset += byte === backslash ? 1 : 0;
-      else if (byte === openingBrace) this.#depth += 1;
-      else if (byte === closingBrace && --this.#depth <= 0) {
+      else if (byte === openingBrace || byte === openingBracket || byte === comma) {
+        if (byte === openingBrace) this.#depth += 1;
+        if (++this.#values > valuesMax) throw tooManyOperations();
+      } else if (byte === closingBrace && --this.#depth <= 0) {
         this.#offset = 0;
+        this.#values = 0;
         this.#isInString = false;
         return offset;
       }

@@ -1,5 +1,6 @@
 /** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
 import type { EventEmitter } from 'node:events';
+import type { Steps } from '@synod/core';
 import {
   ByteQueue,
   type Call,
@@ -14,7 +15,9 @@ import {
   type Unary,
 } from '@synod/etcd-client/wire';
 import { runLater, turnHasTime } from '@synod/transport-ws';
+import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
+import { Pieces, stepWeight, weightOf } from './large-messages.js';
 
 /** A method and its implementation. */
 export interface Route extends Method {
@@ -50,6 +53,8 @@ const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too 
  * Limit on the queued request bytes of one stream. A stream may exceed this limit by the maximum size of one message.
  */
 const backlogBytesMax = 16 * 1024 * 1024;
+/** A response of at most this weight is encoded even if the turn has no time left. */
+const smallBytes = 32 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
@@ -73,6 +78,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Whether the requests of a stream wait for a later turn of the event loop. */
   #isWaiting = false;
   #isFull = false;
+  /** The response that is being encoded in steps, and those behind it. */
+  readonly #unencoded: object[] = [];
+  /** Whether to end the call after these responses. */
+  #isEnding = false;
   #isEnded = false;
   #error: RpcError | undefined;
   #controller: AbortController | undefined;
@@ -93,6 +102,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Decodes the bytes that remain after the last complete message; `undefined` if they contain no request. */
   protected abstract decodeRest(rest: Buffer): object | undefined;
   protected abstract encode(response: object): Buffer | string;
+  protected abstract encodeInSteps(response: object, pieces: Pieces): Steps<void>;
   /** Sends the headers of a stream, unless they have been sent. */
   protected abstract sendHeaders(): void;
   /** Completes the response: with an error, with the message of a unary call, or with neither. */
@@ -131,22 +141,21 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   }
 
   write(response: object): boolean {
-    if (this.#isEnded || this.isDisconnected) return false;
-    const body = this.encode(response);
-    const bytes = this.#output.writableLength + body.length;
-    if (!this.host.responses.hold(this, bytes)) {
-      this.end(tooManyResponses);
-      return false;
+    if (this.#isEnded || this.#isEnding || this.isDisconnected) return false;
+    if (this.#unencoded.length === 0 && this.#isShort(response)) {
+      const body = this.encode(response);
+      if (!this.#send([body], body.length)) this.#isFull = true;
+      return !this.#isFull;
     }
-    this.sendHeaders();
-    this.host.traffic.sentBytes += body.length;
-    const onWritten = bytes <= freeBytes ? undefined : () => this.#updateUnread();
-    if (!this.#output.write(body, onWritten)) this.#isFull = true;
-    return !this.#isFull;
+    this.#isFull = true;
+    if (this.#unencoded.push(response) === 1)
+      this.#sendUnencoded().catch((error) => this.end(rpcErrorOf(error)));
+    return false;
   }
 
   end(error?: RpcError, body?: Buffer | string): void {
-    if (this.#isEnded) return;
+    this.#isEnding = error === undefined && this.#unencoded.length > 0;
+    if (this.#isEnded || this.#isEnding) return;
     this.#isEnded = true;
     this.#error = this.isDisconnected ? canceled : error;
     this.#endInput();
@@ -186,15 +195,60 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     if (this.host.isDraining) throw serverStopped;
     this.host.streams.add(this);
     this.#startDeadline();
-    this.#output.on('drain', () => {
-      if (this.#isEnded) return;
-      this.#isFull = false;
-      // Deliver waiting requests before calling `onDrain`. Otherwise a handler that always refills the sink would never
-      // receive those requests.
-      this.#process();
-      if (!this.#isFull && !this.#isEnded) this.#guarded(() => this.#listener?.onDrain?.());
-    });
+    this.#output.on('drain', () => this.#drained());
     this.#listener = (this.route.handler as Streaming<object, object>)(this, this);
+  }
+
+  #drained(): void {
+    if (this.#isEnded || this.#unencoded.length > 0) return;
+    this.#isFull = false;
+    // Deliver waiting requests before calling `onDrain`. Otherwise a handler that always refills the sink would never
+    // receive those requests.
+    this.#process();
+    if (!this.#isFull && !this.#isEnded) this.#guarded(() => this.#listener?.onDrain?.());
+  }
+
+  /** Returns whether a response may be encoded at once. */
+  #isShort(response: object): boolean {
+    const weight = weightOf(this.route.response, response, stepWeight);
+    return weight <= smallBytes || (weight <= stepWeight && turnHasTime());
+  }
+
+  async #sendUnencoded(): Promise<void> {
+    let hasRoom = false;
+    for (let next = this.#unencoded[0]; next !== undefined; next = this.#unencoded[0]) {
+      const pieces = new Pieces();
+      await inSlices(this.#encodeHeld(next, pieces), { builds: 'response' });
+      if (this.#isEnded || this.isDisconnected) return;
+      hasRoom = this.#send(pieces.list, pieces.bytes);
+      this.#unencoded.shift();
+    }
+    if (this.#isEnding) this.end();
+    else if (hasRoom) this.#drained();
+  }
+
+  /** Encodes a response while the call lasts, and counts its pieces towards the memory budget. */
+  *#encodeHeld(response: object, pieces: Pieces): Steps<void> {
+    for (const _ of this.encodeInSteps(response, pieces)) {
+      if (this.#isEnded) return;
+      if (!this.host.responses.hold(this, this.#output.writableLength + pieces.bytes)) throw tooManyResponses;
+      yield;
+    }
+  }
+
+  /** Sends the pieces of one message. Returns whether the output has room for more. */
+  #send(pieces: readonly (Buffer | string)[], length: number): boolean {
+    const bytes = this.#output.writableLength + length;
+    if (!this.host.responses.hold(this, bytes)) {
+      this.end(tooManyResponses);
+      return false;
+    }
+    this.sendHeaders();
+    this.host.traffic.sentBytes += length;
+    const onWritten = bytes <= freeBytes ? undefined : () => this.#updateUnread();
+    let hasRoom = true;
+    for (const piece of pieces) hasRoom = this.#output.write(piece, onWritten);
+    return hasRoom;
   }
 
   /**
@@ -270,6 +324,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     if (this.#isEnded || this.route.kind === 'bidirectional') return;
     try {
       if (this.#listener !== undefined) return this.#listener.onHalfClose?.();
+      if (!this.#isShort(response as object)) {
+        this.write(response as object);
+        return this.end();
+      }
       const body = this.encode(response as object);
       if (!this.host.responses.hold(this, body.length)) throw tooManyResponses;
       this.host.traffic.sentBytes += body.length;

@@ -26,7 +26,7 @@ export function isCrossOrigin({ headers: { origin, host } }: IncomingMessage): b
  * Takes a connection over from the HTTP server. The event `upgrade` is not used, because it would bypass the server's
  * access checks, and would also divert the clients that offer an upgrade to HTTP/2.
  *
- * @param onOpen - Gets a stream on which each write is one message. Not called if the handshake is invalid.
+ * @param onOpen - Gets a stream on which a string ends a message, and bytes are an earlier fragment of it. Not called if the handshake is invalid.
  */
 export function acceptWebSocket(
   request: IncomingMessage,
@@ -58,6 +58,9 @@ export function acceptWebSocket(
       bytes = Math.max(0, bytes - data.length - controlHeaderBytes);
       if (webSocket.bufferedAmount < unreadBytesMax) webSocket.pong(data);
     });
-    onOpen(createWebSocketStream(webSocket, { decodeStrings: false }).on('error', holder.reset));
+    const stream = createWebSocketStream(webSocket, { decodeStrings: false }).on('error', holder.reset);
+    stream._write = (chunk: Buffer | string, _, onWritten) =>
+      webSocket.send(chunk, { binary: false, fin: typeof chunk === 'string' }, onWritten);
+    onOpen(stream);
   });
 }

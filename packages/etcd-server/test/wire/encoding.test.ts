@@ -1,10 +1,12 @@
 /** The encodings of all messages, compared with the message classes of protobuf.js. */
 import { deepStrictEqual } from 'node:assert';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
+import { finishSteps } from '@synod/core/internal';
 import {
   decode,
   encode,
   encodedSize,
+  encodeFrame,
   files,
   type Message,
   MessageFactory,
@@ -13,7 +15,8 @@ import {
   setField,
 } from '@synod/etcd-client/wire';
 import { expect, test } from 'vitest';
-import { decodeJson, encodeJson } from '../../src/wire/json.js';
+import { decodeJson, encodeJson, JsonScanner } from '../../src/wire/json.js';
+import { encodeFrameInSteps, encodeJsonInSteps, Pieces } from '../../src/wire/large-messages.js';
 import { definitions } from './stub-server.js';
 
 const samples = {
@@ -45,6 +48,41 @@ function sample(type: MessageType, round: number, depth = 0): Message {
   return message;
 }
 
+function whole(type: MessageType, message: object): string[] {
+  return [encodeFrame(type, message), Buffer.from(encodeJson(type, message))].map((bytes) =>
+    bytes.toString('latin1'),
+  );
+}
+
+function inPieces(type: MessageType, message: object) {
+  const lists = [encodeFrameInSteps, encodeJsonInSteps].map((encodeInSteps) => {
+    const pieces = new Pieces();
+    finishSteps(encodeInSteps(type, message, pieces));
+    return pieces.list as Buffer[];
+  });
+  const longest = Math.max(...lists.flat().map(({ length }) => length));
+  return { longest, joined: lists.map((list) => Buffer.concat(list).toString('latin1')) };
+}
+
+test('a large nested message has the same encoding in small pieces', () => {
+  const kvs = Array.from({ length: 2500 }, (_, at) => ({ key: Buffer.from(`key${at}`), modRevision: at }));
+  const responses = [{ responsePut: {} }, { responseRange: { kvs, count: 7 } }, { responsePut: {} }];
+  const [type, message] = [
+    messageType('TxnResponse'),
+    { succeeded: true, responses: [{ responseTxn: { responses } }] },
+  ];
+  const { longest, joined } = inPieces(type, message);
+  expect(joined).toEqual(whole(type, message));
+  expect(longest).toBeLessThan(30_000);
+});
+
+test('a request whose fields repeat without end is refused', () => {
+  expect(() => decode('PutRequest', Buffer.from('\x20\x01'.repeat(250_000)))).toThrow('too many operations');
+  expect(() => new JsonScanner().objectLength(Buffer.from(`{"a":${'['.repeat(250_000)}`))).toThrow(
+    'too many operations',
+  );
+});
+
 test('every message survives both encodings and another implementation', () => {
   for (const type of files.flatMap((file) => Object.keys(file.messages)).map(messageType)) {
     const other = definitions[type.fullName.slice(1)] as MessageTypeDefinition<object, object>;
@@ -54,6 +92,7 @@ test('every message survives both encodings and another implementation', () => {
       expect(encodedSize(type.name, message)).toBe(bytes.length);
       deepStrictEqual(decode(type.name, other.serialize(other.deserialize(bytes))), message);
       deepStrictEqual(decodeJson(type, encodeJson(type, message).toString()), message);
+      expect(inPieces(type, message).joined).toEqual(whole(type, message));
     }
   }
 });

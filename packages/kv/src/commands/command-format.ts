@@ -99,12 +99,18 @@ export interface CommandTag {
    * Use it, for example, when permissions were checked against that version.
    */
   readonly ifMetadataVersion?: number | undefined;
+  /**
+   * Weakens `ifMetadataVersion`, so that unrelated changes do not matter: the command is refused only if one of these
+   * metadata entries holds a decimal number above that version. A change that must stop earlier commands sets such an
+   * entry to the version that it creates. Ignored for a command that sets metadata.
+   */
+  readonly fences?: readonly string[] | undefined;
   /** The store refuses the command with `NO_SPACE` if {@link KvStats.totalBytes} is already above this quota. */
   readonly quotaBytes?: number | undefined;
 }
 
 /** Bits that say which optional fields follow. */
-const tagFlags = { ifMetadataVersion: 1, quotaBytes: 2 };
+const tagFlags = { ifMetadataVersion: 1, quotaBytes: 2, fences: 4 };
 const shared = new ByteWriter(1024);
 
 /**
@@ -112,13 +118,13 @@ const shared = new ByteWriter(1024);
  * that it has forwarded.
  *
  * @param command - Any command without a tag.
- * @param tag - The tag. It takes at most 35 bytes, which do not count towards `requestBytesMax`.
+ * @param tag - The tag. It takes at most 35 bytes plus its fences, which do not count towards `requestBytesMax`.
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeTagged(command: Uint8Array, tag: CommandTag): Bytes {
   parseBytes(command, 'command');
   parseObject(tag, 'tag');
-  const { origin, request, ifMetadataVersion, quotaBytes } = tag;
+  const { origin, request, ifMetadataVersion, quotaBytes, fences } = tag;
   shared.clear();
   shared.u8(commandFormat);
   shared.u8(commandKinds.tagged);
@@ -126,10 +132,13 @@ export function encodeTagged(command: Uint8Array, tag: CommandTag): Bytes {
   shared.varint(parseInteger(request, 'request', 0));
   shared.u8(
     (ifMetadataVersion === undefined ? 0 : tagFlags.ifMetadataVersion) |
-      (quotaBytes === undefined ? 0 : tagFlags.quotaBytes),
+      (quotaBytes === undefined ? 0 : tagFlags.quotaBytes) |
+      (fences === undefined ? 0 : tagFlags.fences),
   );
   if (ifMetadataVersion !== undefined) shared.varint(parseInteger(ifMetadataVersion, 'ifMetadataVersion', 0));
   if (quotaBytes !== undefined) shared.varint(parseInteger(quotaBytes, 'quotaBytes', 0));
+  if (fences !== undefined) shared.varint(fences.length);
+  for (const name of fences ?? []) shared.string(name);
   shared.raw(command);
   return shared.copy();
 }
@@ -143,13 +152,20 @@ export function splitTag(bytes: Uint8Array): { tag: CommandTag | undefined; body
   const origin = reader.varint();
   const request = reader.varint();
   const bits = reader.u8();
-  if (bits > tagFlags.ifMetadataVersion + tagFlags.quotaBytes)
+  if (bits > tagFlags.ifMetadataVersion + tagFlags.quotaBytes + tagFlags.fences)
     throw new DecodeError(`flag byte ${bits} of a tag has unknown bits`);
   const tag = {
     origin,
     request,
     ifMetadataVersion: bits & tagFlags.ifMetadataVersion ? reader.varint() : undefined,
     quotaBytes: bits & tagFlags.quotaBytes ? reader.varint() : undefined,
+    fences: bits & tagFlags.fences ? readFences(reader) : undefined,
   };
   return { tag, body: reader.raw(reader.remaining) };
+}
+
+function readFences(reader: ByteReader): string[] {
+  const fences: string[] = [];
+  for (let left = reader.count(reader.remaining, 'fences'); left > 0; left--) fences.push(reader.string());
+  return fences;
 }

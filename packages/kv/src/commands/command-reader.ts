@@ -2,8 +2,8 @@
  * Decodes commands. A command comes from a client, so every limit is checked before anything is allocated. The state
  * machine converts each decoding error to a refusal code, so an invalid command has the same result on every node.
  */
-import { ByteReader, DecodeError } from '@synod/core';
-import { contains, intervalOf, type KeyInterval, type KeyText, textOf } from '../key-range.js';
+import { ByteReader, DecodeError, type Steps } from '@synod/core';
+import { finishSteps } from '@synod/core/internal';
 import { readLease } from '../key-value.js';
 import type { KvLimits } from '../limits.js';
 import {
@@ -22,6 +22,7 @@ import {
   sortTargets,
 } from './command-format.js';
 import { type ControlCommand, readControlCommand } from './control-command.js';
+import { hasDuplicateKey, isSingleOperation } from './duplicate-keys.js';
 import { type RefusalCode, refusalReason } from './refusal.js';
 import type {
   CloseSessionCommand,
@@ -56,13 +57,17 @@ export class CommandRefusal extends DecodeError {
  * @throws CommandRefusal when a limit or rule is violated; DecodeError when the bytes are malformed.
  */
 export function readCommand(bytes: Uint8Array, limits: KvLimits): Command {
+  return finishSteps(readCommandInSteps(bytes, limits));
+}
+
+/** Like {@link readCommand}, in steps. */
+export function* readCommandInSteps(bytes: Uint8Array, limits: KvLimits): Steps<Command> {
   if (bytes.length > limits.requestBytesMax) throw new CommandRefusal('REQUEST_TOO_LARGE', limits);
   const reader = new CommandReader(bytes, limits);
   const command = reader.command();
   reader.end();
-  if (command.type === 'transaction' && hasDuplicateKey(command.transaction)) {
-    throw new CommandRefusal('DUPLICATE_KEY', limits);
-  }
+  if (command.type !== 'transaction' || isSingleOperation(command.transaction)) return command;
+  if (yield* hasDuplicateKey(command.transaction)) throw new CommandRefusal('DUPLICATE_KEY', limits);
   return command;
 }
 
@@ -264,73 +269,4 @@ class CommandReader extends ByteReader {
     if (name === undefined) throw new DecodeError(`${subject} ${number} is unknown`);
     return name;
   }
-}
-
-type Operations = readonly Operation<Uint8Array>[];
-
-/** Keys that a list of operations can change, including nested transactions. */
-interface Changes {
-  readonly puts: Set<KeyText>;
-  readonly deletions: KeyInterval[];
-}
-
-/**
- * Checks that a transaction changes each key at most once (etcd: "duplicate key given in txn request"). The `success`
- * and `failure` operations of the same transaction may change the same key, because only one of the lists is executed.
- * Deletions may overlap.
- */
-function hasDuplicateKey(transaction: Required<Transaction<Uint8Array>>): boolean {
-  return listHasDuplicateKey(transaction.success) || listHasDuplicateKey(transaction.failure);
-}
-
-function listHasDuplicateKey(operations: Operations): boolean {
-  if (operations.length <= 1 && operations[0]?.type !== 'transaction') return false;
-  return changesOf(operations) === undefined;
-}
-
-// Returns `undefined` when a duplicate was found.
-function changesOf(operations: Operations): Changes | undefined {
-  const changes: Changes = { puts: new Set(), deletions: [] };
-  for (const operation of operations) {
-    if (operation.type === 'put') {
-      const key = textOf(operation.key);
-      if (!isFree(changes, key)) return undefined;
-      changes.puts.add(key);
-    } else if (operation.type === 'deleteRange') {
-      const deletion = intervalOf(operation);
-      if (deletesPut(deletion, changes)) return undefined;
-      changes.deletions.push(deletion);
-    } else if (operation.type === 'transaction') {
-      const success = changesOf(operation.success ?? []);
-      const failure = changesOf(operation.failure ?? []);
-      if (success === undefined || failure === undefined) return undefined;
-      if (overlaps(changes, success) || overlaps(changes, failure)) return undefined;
-      include(changes, success);
-      include(changes, failure);
-    }
-  }
-  return changes;
-}
-
-function isFree(changes: Changes, key: KeyText): boolean {
-  return !changes.puts.has(key) && !changes.deletions.some((deletion) => contains(deletion, key));
-}
-
-function deletesPut(deletion: KeyInterval, changes: Changes): boolean {
-  for (const key of changes.puts) {
-    if (contains(deletion, key)) return true;
-  }
-  return false;
-}
-
-function overlaps(changes: Changes, more: Changes): boolean {
-  for (const key of more.puts) {
-    if (!isFree(changes, key)) return true;
-  }
-  return more.deletions.some((deletion) => deletesPut(deletion, changes));
-}
-
-function include(changes: Changes, more: Changes): void {
-  for (const key of more.puts) changes.puts.add(key);
-  for (const deletion of more.deletions) changes.deletions.push(deletion);
 }

@@ -1,6 +1,7 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
 import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
 import type { KeyText } from '../key-range.js';
+import { KeyTree } from '../versions/key-tree.js';
 import { hashOfText } from './state-digest.js';
 
 /** A lease, the log index at which it was granted, and its last checkpoint. */
@@ -10,7 +11,7 @@ export interface GrantedLease extends Lease, LeaseCheckpoint {}
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  readonly #leases = new Map<bigint, GrantedLease & { keys: Set<KeyText> | undefined }>();
+  readonly #leases = new Map<bigint, GrantedLease & { keys: KeyTree | undefined }>();
 
   /** The leases by id. */
   get granted(): ReadonlyMap<bigint, GrantedLease> {
@@ -49,18 +50,14 @@ export class LeaseTable {
     this.#leases.get(from)?.keys?.delete(key);
     const lease = this.#leases.get(to);
     if (lease === undefined) return;
-    lease.keys ??= new Set();
-    lease.keys.add(key);
+    lease.keys ??= new KeyTree();
+    lease.keys.set(key, 0);
   }
 
-  /** Returns the keys of a lease in ascending order, or an arbitrary subset if there are more than `countMax`. */
-  keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY): KeyText[] {
-    const keys: KeyText[] = [];
-    for (const key of this.#leases.get(id)?.keys ?? []) {
-      if (keys.length >= countMax) break;
-      keys.push(key);
-    }
-    return keys.sort();
+  /** Returns the first `countMax` keys of a lease that are not below `first`, in ascending order. */
+  keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY, first: KeyText = ''): KeyText[] {
+    const keys = countMax > 0 ? this.#leases.get(id)?.keys : undefined;
+    return keys?.keysIn({ first, end: undefined }, countMax) ?? [];
   }
 }
 

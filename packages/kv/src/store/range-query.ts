@@ -1,37 +1,58 @@
 /** Executes range requests like etcd (RangeRequest): selects the range, then filters, sorts and applies the limit. */
-import { compareBytes, InvalidArgumentError } from '@synod/core';
-import { unreachable } from '@synod/core/internal';
+import { compareBytes, InvalidArgumentError, type Steps } from '@synod/core';
+import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/internal';
 import { sortTargets } from '../commands/command-format.js';
 import type { RangeResponse } from '../commands/result.js';
-import type { RangeRequest, RangeSort, SortTarget } from '../commands/transaction.js';
-import { intervalOf, isOneKey, textOf } from '../key-range.js';
+import type { RangeRequest, RangeSort } from '../commands/transaction.js';
+import { intervalOf, isOneKey, successorOf, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
-import type { KeyView } from '../versions/versioned-keys.js';
+import type { Position } from '../versions/version-log.js';
+import { isLarge, sizeAt, type VersionedKeys, versionAt } from '../versions/versioned-keys.js';
+
+/** A version with the field by which it is sorted. */
+interface Ranked extends Position {
+  readonly rank: number | Uint8Array;
+}
 
 const emptyValue = new Uint8Array(0);
 
-/** Reads a range from a view. */
-export function executeRange(
-  keys: KeyView,
+/**
+ * Reads a range at the revision that it names, or else at `revision`, which is the one that the response reports.
+ *
+ * @param listed - Number of keys in earlier responses that are kept together with this one.
+ */
+export function* executeRange(
+  keys: VersionedKeys,
   request: RangeRequest<Uint8Array>,
   revision: number,
-): RangeResponse {
-  const found = isOneKey(request) ? keys.get(textOf(request.key)) : undefined;
-  const count = isOneKey(request) ? (found === undefined ? 0 : 1) : keys.count(intervalOf(request));
+  listed = 0,
+): Steps<RangeResponse> {
+  const at = request.revision || revision;
+  const decode = request.keysOnly === true ? withoutValue : versionAt;
+  if (isOneKey(request)) {
+    const found = keys.find(textOf(request.key), at);
+    const kv = found === undefined || request.countOnly === true ? undefined : decode(found);
+    const kvs = kv !== undefined && matchesFilter(kv, request) ? [kv] : [];
+    return { type: 'range', revision, kvs, more: false, count: found === undefined ? 0 : 1 };
+  }
+  const count = yield* keys.count(intervalOf(request), at);
   if (request.countOnly === true) return { type: 'range', revision, kvs: [], more: false, count };
-  const limit = request.limit ?? 0;
+  const limit = request.limit || Number.POSITIVE_INFINITY;
   // Read one key more than the limit, to know whether the limit excluded any.
-  const countMax = limit === 0 ? Number.POSITIVE_INFINITY : limit + 1;
-  const all = isOneKey(request) ? oneOrNone(found, request) : collect(keys, request, countMax);
-  const more = limit > 0 && all.length > limit;
-  if (more) all.length = limit;
-  return {
-    type: 'range',
-    revision,
-    kvs: request.keysOnly === true ? all.map(withoutValue) : all,
-    more,
-    count,
-  };
+  const found = yield* collect(keys, request, at, limit + 1);
+  const more = found.length > limit;
+  if (more) found.length = limit;
+  let bytes = 0;
+  const isLazy = found.some((position) => {
+    bytes += sizeAt(position);
+    return isLarge(listed + found.length, bytes);
+  });
+  for (const { segment } of isLazy ? found : []) {
+    segment.isShared = true;
+    if (isStepFull()) yield;
+  }
+  const kvs = listOf(found.length, (index) => decode(found[index] as Position), isLazy);
+  return { type: 'range', revision, kvs, more, count };
 }
 
 /** Returns whether a request may need to read more keys than its limit, because it sorts or filters. */
@@ -54,27 +75,54 @@ export function resolveSort({ target = 'key', order = 'ascending' }: RangeSort):
   return { target, order };
 }
 
-function oneOrNone(kv: KeyValue | undefined, request: RangeRequest<Uint8Array>): KeyValue[] {
-  return kv !== undefined && matchesFilter(kv, request) ? [kv] : [];
+// Returns at least the first `countMax` versions that match, in the requested order.
+function* collect(
+  keys: VersionedKeys,
+  request: RangeRequest<Uint8Array>,
+  revision: number,
+  countMax: number,
+): Steps<Position[]> {
+  const interval = intervalOf(request);
+  const filtered = isFiltered(request);
+  if (!isKeyOrder(request.sort ?? {})) return yield* collectSorted(keys, request, revision, countMax);
+  const found: Position[] = [];
+  yield* keys.scan(interval, revision, (position) => {
+    if (filtered) addWork(sizeAt(position));
+    if (!filtered || matchesFilter(versionAt(position), request)) found.push(position);
+    return found.length < countMax;
+  });
+  return found;
 }
 
-function collect(keys: KeyView, request: RangeRequest<Uint8Array>, countMax: number): KeyValue[] {
-  const kvs: KeyValue[] = [];
-  const filtered = isFiltered(request);
-  const order = resolveSort(request.sort ?? {});
-  const isSorted = isKeyOrder(order);
-  keys.visit(intervalOf(request), (kv) => {
-    if (!filtered || matchesFilter(kv, request)) kvs.push(kv);
-    if (isSorted) return kvs.length < countMax;
-    // Keep only the keys that sort first, so that memory use depends on the limit and not on the size of the range.
-    if (kvs.length >= 2 * countMax + 64) {
-      sort(kvs, order);
-      kvs.length = countMax;
-    }
-    return true;
-  });
-  if (!isSorted) sort(kvs, order);
-  return kvs;
+function* collectSorted(
+  keys: VersionedKeys,
+  request: RangeRequest<Uint8Array>,
+  revision: number,
+  countMax: number,
+): Steps<Position[]> {
+  const { target, order } = resolveSort(request.sort ?? {});
+  const sign = order === 'ascending' ? 1 : -1;
+  const compare = (left: Ranked, right: Ranked) => sign * compareRanks(left.rank, right.rank);
+  const { end, first: start } = intervalOf(request);
+  let found: Ranked[] = [];
+  let scanned = 0;
+  // Scan in parts, and keep only the keys that sort first, so that memory use depends on the limit and not on the size
+  // of the range.
+  for (let first: string | undefined = start; first !== undefined; ) {
+    const interval = { first, end };
+    first = undefined;
+    yield* keys.scan(interval, revision, (position) => {
+      const kv = versionAt(position);
+      addWork(sizeAt(position));
+      const rank = target === 'key' ? scanned++ : kv[target];
+      if (matchesFilter(kv, request)) found.push({ segment: position.segment, row: position.row, rank });
+      if (found.length >= 2 * countMax + 64) first = successorOf(textOf(kv.key));
+      return first === undefined;
+    });
+    found = yield* sortInSteps(found, compare, ({ rank }) => (typeof rank === 'number' ? 0 : rank.length));
+    found.length = Math.min(found.length, countMax);
+  }
+  return found;
 }
 
 function isKeyOrder({ target = 'key', order = 'ascending' }: RangeSort): boolean {
@@ -96,28 +144,13 @@ function matchesFilter(kv: KeyValue, request: RangeRequest<Uint8Array>): boolean
   );
 }
 
-function sort(kvs: KeyValue[], { target, order }: Required<RangeSort>): void {
-  const sign = order === 'ascending' ? 1 : -1;
-  kvs.sort((left, right) => sign * compareBy(target, left, right));
+function compareRanks(left: Ranked['rank'], right: Ranked['rank']): number {
+  return typeof left === 'object' && typeof right === 'object'
+    ? compareBytes(left, right)
+    : Number(left) - Number(right);
 }
 
-function compareBy(target: SortTarget, left: KeyValue, right: KeyValue): number {
-  switch (target) {
-    case 'key':
-      return compareBytes(left.key, right.key);
-    case 'value':
-      return compareBytes(left.value, right.value);
-    case 'version':
-      return left.version - right.version;
-    case 'createRevision':
-      return left.createRevision - right.createRevision;
-    case 'modRevision':
-      return left.modRevision - right.modRevision;
-    default:
-      return unreachable(target);
-  }
-}
-
-function withoutValue(kv: KeyValue): KeyValue {
-  return { ...kv, value: emptyValue };
+function withoutValue(position: Position): KeyValue {
+  const { key, createRevision, modRevision, version, lease } = versionAt(position);
+  return { key, value: emptyValue, createRevision, modRevision, version, lease };
 }

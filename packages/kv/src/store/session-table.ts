@@ -119,7 +119,7 @@ const keyOverheadBytes = 48;
 /** Returns the result as a session stores it: without its responses if they exceed the limit. */
 export function resultToStore(result: StoredResult, bytesMax: number): StoredResult {
   if (result.type === 'refused' || result.responses.length === 0) return result;
-  if (sizeOf(result.responses) <= bytesMax)
+  if (sizeOf(result.responses, bytesMax) <= bytesMax)
     return { ...result, responses: result.responses.map(copyResponse) };
   const { type, succeeded, revision } = result;
   return { type, succeeded, revision, responses: [], responsesOmitted: true };
@@ -257,12 +257,16 @@ function copyResponse(response: OperationResponse): OperationResponse {
   }
 }
 
-function sizeOf(responses: readonly OperationResponse[]): number {
+// Stops counting once the size exceeds `sizeMax`.
+function sizeOf(responses: readonly OperationResponse[], sizeMax: number): number {
   let size = 0;
   for (const response of responses) {
     size += responseOverheadBytes;
-    if (response.type === 'transaction') size += sizeOf(response.responses);
-    else for (const kv of keysOf(response)) size += keyOverheadBytes + kv.key.length + kv.value.length;
+    if (response.type === 'transaction') size += sizeOf(response.responses, sizeMax - size);
+    for (const kv of response.type === 'transaction' ? [] : keysOf(response)) {
+      if (size > sizeMax) return size;
+      size += keyOverheadBytes + kv.key.length + kv.value.length;
+    }
   }
   return size;
 }

@@ -14,7 +14,9 @@ import {
   DecodeError,
   encodeUtf8,
   type Fingerprint,
+  type Steps,
 } from '@synod/core';
+import { isStepFull } from '@synod/core/internal';
 import { copyKeyValue, type KeyValue, readKeyValue } from '../key-value.js';
 import { type KvLimits, LimitsDifferError, limitNumbers } from '../limits.js';
 import type { KeyValueStore } from './key-value-store.js';
@@ -85,11 +87,16 @@ class StateDigestBuilder {
 }
 
 /** Returns the digest of a state: equal for equal states on any node. Reads the whole state. */
-export function digestOf(state: State): Fingerprint {
+export function* digestOf(state: State): Steps<Fingerprint> {
   const builder = new StateDigestBuilder();
   builder.header([...limitNumbers(state.limits), ...headerNumbers(state)]);
   for (const session of state.sessions) builder.session(session);
-  for (const [kind, bodies] of encodedRecords(state)) for (const body of bodies) builder.record(kind, body);
+  for (const [kind, bodies] of encodedRecords(state)) {
+    for (const body of bodies) {
+      builder.record(kind, body);
+      if (isStepFull(body.length)) yield;
+    }
+  }
   return builder.digest();
 }
 

@@ -1,5 +1,6 @@
 /** Builds a store from existing versions, for snapshots and migrations. The input is not trusted. */
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { finishSteps } from '@synod/core/internal';
 import { readCommand } from '../commands/command-reader.js';
 import {
   type Alarm,
@@ -83,7 +84,7 @@ export class StoreBuilder {
       type === 'setMetadata' ||
       type === 'setAlarm';
     if (!isSetup || this.#lastRevision > firstRevision) throw new DecodeError(`${type} is not expected here`);
-    const refusal = this.#store.control(index, command);
+    const refusal = finishSteps(this.#store.control(index, command));
     if (refusal !== undefined) throw new DecodeError(`${type} is refused with ${refusal}`);
   }
 

@@ -3,8 +3,8 @@
  * refused. All of this uses the state before the first change, as in etcd, so a refused transaction needs no rollback.
  */
 
-import { compareBytes } from '@synod/core';
-import { unreachable } from '@synod/core/internal';
+import { compareBytes, type Steps } from '@synod/core';
+import { addWork, isStepFull, unreachable } from '@synod/core/internal';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {
   Compare,
@@ -16,10 +16,10 @@ import type {
   RangeOperation,
   Transaction,
 } from '../commands/transaction.js';
-import { intervalOf, isOneKey, type KeyText, textOf } from '../key-range.js';
+import { intervalOf, isOneKey, type KeyInterval, type KeyText, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
 import { repeatedBytesMax } from '../limits.js';
-import type { KeyView, VersionedKeys } from '../versions/versioned-keys.js';
+import { sizeAt, type VersionedKeys, versionAt } from '../versions/versioned-keys.js';
 import type { LeaseTable } from './lease-table.js';
 import { sortsOrFilters } from './range-query.js';
 
@@ -30,20 +30,10 @@ import { sortsOrFilters } from './range-query.js';
 export type Choices = readonly boolean[];
 
 /** The parts of a store that a plan depends on. */
-interface PlannedStore {
+export interface PlannedStore {
   readonly keys: VersionedKeys;
   readonly leases: LeaseTable;
   refusalOfRead(revision: number): RefusalCode | undefined;
-}
-
-/** Plans a transaction, or returns the reason to refuse it. */
-export function planTransaction(
-  store: PlannedStore,
-  transaction: Transaction<Uint8Array>,
-  scannedKeysMax: number,
-): Choices | RefusalCode {
-  const planner = new Planner(store, scannedKeysMax);
-  return planner.plan(transaction) ?? planner.choices;
 }
 
 /** Returns the list of operations that a compare result selects. */
@@ -61,45 +51,49 @@ export function hasOperation(transaction: Transaction<Uint8Array>, type: 'put' |
   );
 }
 
-class Planner {
+/** Plans one transaction on the keys of a revision. */
+export class Planner {
+  /** The plan; complete when {@link plan} has returned no refusal. */
   readonly choices: boolean[] = [];
   readonly #store: PlannedStore;
+  readonly #revision: number;
   readonly #budget: ReadBudget;
 
-  constructor(store: PlannedStore, scannedKeysMax: number) {
+  constructor(store: PlannedStore, revision: number, scannedKeysMax: number) {
     this.#store = store;
-    this.#budget = new ReadBudget(store.keys, scannedKeysMax);
+    this.#revision = revision;
+    this.#budget = new ReadBudget(store.keys, revision, scannedKeysMax);
   }
 
-  plan(transaction: Transaction<Uint8Array>): RefusalCode | undefined {
+  /** Returns the reason to refuse the transaction, if there is one. */
+  *plan(transaction: Transaction<Uint8Array>): Steps<RefusalCode | undefined> {
     const compares = transaction.compares ?? [];
-    for (const compare of compares) this.#budget.scan(compare);
+    for (const compare of compares) yield* this.#budget.scan(compare);
     if (this.#budget.isExceeded) return 'TOO_MANY_KEYS';
-    const succeeded = this.#areAllTrue(compares);
+    let succeeded = true;
+    for (const compare of compares) succeeded &&= yield* isTrue(this.#store.keys, this.#revision, compare);
     this.choices.push(succeeded);
     for (const operation of chosen(transaction, succeeded)) {
-      const refusal = this.#refusalOf(operation);
-      if (refusal !== undefined) return refusal;
+      let refusal: RefusalCode | undefined;
+      if (operation.type === 'transaction') refusal = yield* this.plan(operation);
+      else if (operation.type === 'range') refusal = yield* this.#refusalOfRange(operation);
+      else {
+        this.#budget.write(operation);
+        if (operation.type === 'put') refusal = this.#refusalOfPut(operation);
+        else if (operation.prevKv === true) yield* this.#budget.scan(operation);
+      }
+      if (refusal !== undefined || this.#budget.isExceeded) return refusal ?? 'TOO_MANY_KEYS';
+      if (isStepFull()) yield;
     }
     return undefined;
   }
 
-  #areAllTrue(compares: readonly Compare<Uint8Array>[]): boolean {
-    for (const compare of compares) {
-      if (!isTrue(this.#store.keys, compare)) return false;
-    }
-    return true;
-  }
-
-  #refusalOf(operation: Operation<Uint8Array>): RefusalCode | undefined {
-    if (operation.type === 'transaction') return this.plan(operation);
-    if (operation.type === 'range') {
-      const refusal = this.#store.refusalOfRead(operation.revision ?? 0);
-      if (refusal !== undefined) return refusal;
-      this.#budget.read(operation);
-    } else this.#budget.write(operation);
-    if (this.#budget.isExceeded) return 'TOO_MANY_KEYS';
-    return operation.type === 'put' ? this.#refusalOfPut(operation) : undefined;
+  *#refusalOfRange(range: RangeOperation<Uint8Array>): Steps<RefusalCode | undefined> {
+    // The store of a query may have advanced since the query began.
+    if ((range.revision ?? 0) > this.#revision) return 'FUTURE_REVISION';
+    const refusal = this.#store.refusalOfRead(range.revision ?? 0);
+    if (refusal === undefined) yield* this.#budget.read(range);
+    return refusal;
   }
 
   // No other operation of the transaction may change the same key, so the put will see the current state.
@@ -107,7 +101,7 @@ class Planner {
     const { lease = 0n } = put;
     if (lease !== 0n && !this.#store.leases.granted.has(lease)) return 'LEASE_NOT_FOUND';
     if (put.ignoreValue !== true && put.ignoreLease !== true) return undefined;
-    return this.#store.keys.get(textOf(put.key)) === undefined ? 'KEY_NOT_FOUND' : undefined;
+    return this.#store.keys.find(textOf(put.key), this.#revision) === undefined ? 'KEY_NOT_FOUND' : undefined;
   }
 }
 
@@ -115,17 +109,17 @@ class Planner {
  * Evaluates compares like etcd (Compare in rpc.proto): with a range, the condition must be true for all keys. The
  * version, revisions and lease of an absent key count as 0.
  */
-function isTrue(keys: KeyView, compare: Compare<Uint8Array>): boolean {
-  if (isOneKey(compare)) return isTrueFor(keys.get(textOf(compare.key)), compare);
-  const interval = intervalOf(compare);
-  // If the range contains no keys, compare an absent key instead, like etcd.
-  if (keys.count(interval) === 0) return isTrueFor(undefined, compare);
-  let all = true;
-  keys.visit(interval, (kv) => {
-    all = isTrueFor(kv, compare);
+function* isTrue(keys: VersionedKeys, revision: number, compare: Compare<Uint8Array>): Steps<boolean> {
+  if (isStepFull(compare.key.length)) yield;
+  if (isOneKey(compare)) return isTrueFor(keys.get(textOf(compare.key), revision), compare);
+  let all: boolean | undefined;
+  yield* keys.scan(intervalOf(compare), revision, (position) => {
+    addWork(sizeAt(position));
+    all = isTrueFor(versionAt(position), compare);
     return all;
   });
-  return all;
+  // If the range contains no keys, compare an absent key instead, like etcd.
+  return all ?? isTrueFor(undefined, compare);
 }
 
 function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
@@ -163,6 +157,7 @@ const lookupsPerKey = 4;
  */
 class ReadBudget {
   readonly #keys: VersionedKeys;
+  readonly #revision: number;
   #keysLeft: number;
   #lookupsLeft: number;
   #bytesLeft: number;
@@ -175,8 +170,9 @@ class ReadBudget {
   #putBytes = 0;
   #deletedKeys = 0;
 
-  constructor(keys: VersionedKeys, scannedKeysMax: number) {
+  constructor(keys: VersionedKeys, revision: number, scannedKeysMax: number) {
     this.#keys = keys;
+    this.#revision = revision;
     this.#keysLeft = scannedKeysMax;
     this.#lookupsLeft = lookupsPerKey * scannedKeysMax;
     this.#bytesLeft = keys.log.bytes + repeatedBytesMax;
@@ -187,49 +183,69 @@ class ReadBudget {
   }
 
   /** Counts all keys of a range as they were before the transaction. */
-  scan(range: KeyRange<Uint8Array>, view: KeyView = this.#keys): void {
+  *scan(range: KeyRange<Uint8Array>, revision = this.#revision): Steps<void> {
     if (this.isExceeded) return;
-    const interval = intervalOf(range);
-    if (!isOneKey(range)) this.#keysLeft -= view.count(interval);
-    if (!this.isExceeded) this.#bytesLeft -= view.bytesIn(interval, Number.POSITIVE_INFINITY);
+    if (isOneKey(range)) this.#bytesLeft -= this.#bytesOf(textOf(range.key), revision);
+    else {
+      this.#keysLeft -= yield* this.#keys.count(intervalOf(range), revision);
+      yield* this.#countBytes(intervalOf(range), revision, Number.POSITIVE_INFINITY);
+    }
+    if (isStepFull()) yield;
   }
 
   /** Counts a write, because later range operations can read the written data. */
   write(operation: PutOperation<Uint8Array> | DeleteRangeOperation<Uint8Array>): void {
     this.#writes.push(operation);
-    if (operation.type === 'deleteRange' && operation.prevKv === true) this.scan(operation);
   }
 
   /** Counts a range operation, whose revision must be readable. */
-  read(range: RangeOperation<Uint8Array>): void {
+  *read(range: RangeOperation<Uint8Array>): Steps<void> {
     const { revision = 0, limit = 0 } = range;
     const interval = intervalOf(range);
-    const putSizes = this.#measureWrites();
+    const putSizes = yield* this.#measureWrites();
     if (revision > 0) {
       // At a past revision, even a request for only the count has to visit every key, including those that were created
       // later.
-      if (!isOneKey(range)) this.#lookupsLeft -= this.#keys.countWithDeleted(interval) + putSizes.size;
-      this.scan(range, this.#keys.at(revision));
+      const lookups = isOneKey(range) ? 0 : (yield* this.#keys.countWithDeleted(interval)) + putSizes.size;
+      this.#lookupsLeft -= lookups;
+      yield* this.scan(range, revision);
     } else if (isOneKey(range)) {
-      this.#bytesLeft -= putSizes.get(interval.first) ?? this.#keys.bytesIn(interval, 1);
+      this.#bytesLeft -= putSizes.get(interval.first) ?? this.#bytesOf(interval.first, this.#revision);
     } else if (range.countOnly !== true) {
       const keysMax =
         limit > 0 && !sortsOrFilters(range) ? limit + this.#deletedKeys : Number.POSITIVE_INFINITY;
-      this.#keysLeft -= Math.min(keysMax, this.#keys.count(interval) + putSizes.size);
-      if (!this.isExceeded) this.#bytesLeft -= this.#keys.bytesIn(interval, keysMax + 1) + this.#putBytes;
+      this.#keysLeft -= Math.min(keysMax, this.#keys.existing.count(interval) + putSizes.size);
+      this.#bytesLeft -= this.#putBytes;
+      yield* this.#countBytes(interval, this.#revision, keysMax + 1);
     }
   }
 
-  #measureWrites(): ReadonlyMap<KeyText, number> {
+  *#measureWrites(): Steps<ReadonlyMap<KeyText, number>> {
     this.#putSizes ??= new Map();
     for (const write of this.#writes.splice(0)) {
-      if (write.type === 'deleteRange') this.#deletedKeys += this.#keys.count(intervalOf(write));
+      if (write.type === 'deleteRange') this.#deletedKeys += this.#keys.existing.count(intervalOf(write));
       else {
-        const bytes = write.key.length + (write.value?.length ?? this.#keys.bytesIn(intervalOf(write), 1));
-        this.#putSizes.set(textOf(write.key), bytes);
+        const key = textOf(write.key);
+        const bytes = key.length + (write.value?.length ?? this.#bytesOf(key, this.#revision));
+        this.#putSizes.set(key, bytes);
         this.#putBytes += bytes;
       }
+      if (isStepFull()) yield;
     }
     return this.#putSizes;
+  }
+
+  #bytesOf(key: KeyText, revision: number): number {
+    const position = this.#keys.find(key, revision);
+    return position === undefined ? 0 : sizeAt(position);
+  }
+
+  // Counts the stored size of the first `countMax` keys of an interval.
+  #countBytes(interval: KeyInterval, revision: number, countMax: number): Steps<void> {
+    let count = 0;
+    return this.#keys.scan(interval, revision, (position) => {
+      this.#bytesLeft -= sizeAt(position);
+      return ++count < countMax && !this.isExceeded;
+    });
   }
 }

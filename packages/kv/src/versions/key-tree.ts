@@ -73,6 +73,13 @@ export class KeyTree {
     visitFrom(this.#root, interval, visitor);
   }
 
+  /** Returns the first `countMax` keys of an interval, in ascending order. `countMax` is at least 1. */
+  keysIn(interval: KeyInterval, countMax: number): KeyText[] {
+    const keys: KeyText[] = [];
+    this.visit(interval, (key) => keys.push(key) < countMax);
+    return keys;
+  }
+
   /** Returns the number of keys in an interval, in O(log n). */
   count(interval: KeyInterval): number {
     const below = rank(this.#root, interval.first);

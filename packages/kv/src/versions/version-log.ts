@@ -4,13 +4,17 @@
  * (Rosenblum and Ousterhout, "The Design and Implementation of a Log-Structured File System", 1992). Nodes reclaim
  * space at different times, so no result may depend on how much has been reclaimed.
  */
+import type { Steps } from '@synod/core';
 import { type BlockStore, type Column, columns, Segment, segmentBytes } from './segment.js';
 
-/** Position of a version. Valid until space is reclaimed. */
+/** Position of a version. Valid until space is reclaimed, or for as long as the log is pinned. */
 export interface Position {
   readonly segment: Segment;
   readonly row: number;
 }
+
+/** Replacing a segment takes about as long as reading this many bytes. */
+const rewriteBytes = 4096;
 
 /** The versions of a store. */
 export class VersionLog {
@@ -27,6 +31,8 @@ export class VersionLog {
   readonly #segments: Segment[] = [];
   /** Index of the first segment that was not examined since the last compaction. */
   #reclaimFrom = Number.POSITIVE_INFINITY;
+  /** The compact revision at the start of each piece of work that has pinned the log, oldest first. */
+  readonly #pins: number[] = [];
 
   constructor(blocks: BlockStore) {
     this.#blocks = blocks;
@@ -55,9 +61,14 @@ export class VersionLog {
 
   /** Finds a version, unless it was discarded. */
   find(id: number): Position | undefined {
+    const found = this.locate(id);
+    return found && found.segment.get(found.row, columns.expiry) > this.compactRevision ? found : undefined;
+  }
+
+  /** Finds a version, even a discarded one, unless its space was reclaimed. */
+  locate(id: number): Position | undefined {
     const found = this.lastAtMost(columns.id, id);
-    if (found === undefined || found.segment.get(found.row, columns.id) !== id) return undefined;
-    return found.segment.get(found.row, columns.expiry) > this.compactRevision ? found : undefined;
+    return found?.segment.get(found.row, columns.id) === id ? found : undefined;
   }
 
   /**
@@ -69,14 +80,39 @@ export class VersionLog {
     return segment === undefined ? undefined : { segment, row: segment.search(column, value) };
   }
 
-  /** Iterates over the kept versions after a revision. The log must not change meanwhile. */
-  *after(revision: number): Generator<Position> {
-    for (let index = Math.max(0, this.#search(columns.revision, revision)); ; index++) {
-      const segment = this.#segments[index];
-      if (segment === undefined) return;
-      for (let row = segment.search(columns.revision, revision) + 1; row < segment.length; row++) {
-        if (segment.get(row, columns.expiry) > this.compactRevision) yield { segment, row };
-      }
+  /** Returns the id of the first version after a revision; if there is none, the id that the next version will get. */
+  idAfter(revision: number): number {
+    const last = this.#segments.at(-1);
+    if (last === undefined || last.get(last.length - 1, columns.revision) <= revision) return this.lastId + 1;
+    const index = this.#search(columns.revision, revision);
+    const segment = this.#segments[index];
+    const row = (segment?.search(columns.revision, revision) ?? 0) + 1;
+    if (segment !== undefined && row < segment.length) return segment.get(row, columns.id);
+    return (this.#segments[index + 1] ?? last).get(0, columns.id);
+  }
+
+  /**
+   * Returns the versions with the ids from `first` (included) to `end` (excluded), as a log that reclaiming does not
+   * change.
+   */
+  part(first: number, end: number): Pick<VersionLog, 'locate'> {
+    const part = new VersionLog(this.#blocks);
+    const [from, to] = [this.#search(columns.id, first), this.#search(columns.id, end - 1)];
+    for (const segment of this.#segments.slice(from, to + 1)) {
+      segment.isShared = true;
+      part.#segments.push(segment);
+    }
+    return part;
+  }
+
+  /** Runs work that can read, until its end, all revisions that are readable at its start. */
+  *pinned<Value>(steps: Steps<Value>): Steps<Value> {
+    const { compactRevision } = this;
+    this.#pins.push(compactRevision);
+    try {
+      return yield* steps;
+    } finally {
+      this.#pins.splice(this.#pins.indexOf(compactRevision), 1);
     }
   }
 
@@ -116,6 +152,7 @@ export class VersionLog {
    * @returns Whether there is more to reclaim.
    */
   reclaim(bytesMax: number, onRemove: (position: Position) => void): boolean {
+    if ((this.#pins[0] ?? this.compactRevision) < this.compactRevision) return true;
     for (let bytes = 0; bytes < bytesMax; ) {
       const segment = this.#sealed(this.#reclaimFrom);
       if (segment === undefined) return false;
@@ -137,14 +174,14 @@ export class VersionLog {
       }
     }
     const merged = new Segment(keptBytes(...sources));
-    let bytes = 0;
+    let bytes = rewriteBytes;
     for (const segment of sources) {
       for (let row = 0; row < segment.length; row++) {
         if (segment.get(row, columns.expiry) > this.compactRevision) merged.copy(segment, row);
         else if (segment.hasTombstones) onRemove({ segment, row });
       }
       bytes += segment.hasTombstones ? segment.bytes : keptBytes(segment);
-      segment.release();
+      if (this.#pins.length === 0) segment.release();
     }
     if (merged.length > 0) merged.seal(this.#blocks);
     this.#segments.splice(this.#reclaimFrom, sources.length, ...(merged.length > 0 ? [merged] : []));

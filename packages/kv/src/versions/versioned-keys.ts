@@ -2,8 +2,8 @@
  * Keys with their history. Two trees map each key to its last version in the log, and each version refers to the one
  * before it. Deleted keys have their own tree, so that they do not slow down reads of the current revision.
  */
-import { ByteReader, ByteWriter } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { ByteReader, ByteWriter, type Steps } from '@synod/core';
+import { addWork, invariant, isStepFull, listOf } from '@synod/core/internal';
 import { type KeyInterval, type KeyText, keyOfText, textOf } from '../key-range.js';
 import {
   type Change,
@@ -17,23 +17,20 @@ import { KeyTree } from './key-tree.js';
 import { type BlockStore, columns } from './segment.js';
 import { type Position, VersionLog } from './version-log.js';
 
-/** The keys that exist at one revision. */
-export interface KeyView {
-  get(key: KeyText): KeyValue | undefined;
-  count(interval: KeyInterval): number;
-  /** Returns the stored size of the first `countMax` keys of an interval. */
-  bytesIn(interval: KeyInterval, countMax: number): number;
-  /** Visits the keys of an interval in ascending order, until the visitor returns `false`. */
-  visit(interval: KeyInterval, visitor: (kv: KeyValue) => boolean): void;
-}
-
 // Ids are divided into spans of this length. A version's `skip` is the key's last version in an earlier span.
 const skipSpan = 1024;
+/** Maximum number of keys that a scan takes from each tree at once. */
+const pageKeysMax = 512;
+/** The versions of a list that exceeds one of these limits are decoded on demand. */
+const eagerMax = { versions: 4096, bytes: 16 * 2 ** 20 };
 const emptyValue = new Uint8Array(0);
 const scratch = new ByteWriter();
 
-/** All versions of all keys. As a {@link KeyView}, it shows the latest versions. */
-export class VersionedKeys implements KeyView {
+/**
+ * All versions of all keys. A read names its revision, so the keys may change between its steps. If they can also be
+ * compacted meanwhile, the read must pin the log.
+ */
+export class VersionedKeys {
   readonly log: VersionLog;
   /** Total size of the existing keys and their values in bytes. */
   bytes = 0;
@@ -42,7 +39,8 @@ export class VersionedKeys implements KeyView {
   /** Number of tombstones that were added. */
   deletions = 0;
   #hashAtCompaction = 0;
-  readonly #existing = new KeyTree();
+  /** The keys whose latest version is not a tombstone. Only this class changes the tree. */
+  readonly existing = new KeyTree();
   readonly #deleted = new KeyTree();
 
   constructor(blocks: BlockStore) {
@@ -51,43 +49,62 @@ export class VersionedKeys implements KeyView {
 
   /** Number of existing keys. */
   get size(): number {
-    return this.#existing.size;
+    return this.existing.size;
   }
 
-  get(key: KeyText): KeyValue | undefined {
-    const id = this.#existing.get(key);
-    return id === undefined ? undefined : versionAt(this.#kept(id));
+  /** Finds the version that a key had at a revision. */
+  find(key: KeyText, revision: number): Position | undefined {
+    const end = this.log.idAfter(revision);
+    const id = this.existing.get(key);
+    if (id !== undefined && id < end) return this.#kept(id);
+    return end > this.log.lastId ? undefined : this.#putBefore(id ?? this.#deleted.get(key) ?? 0, end);
   }
 
-  count(interval: KeyInterval): number {
-    return this.#existing.count(interval);
+  /** Returns a key as it was at a revision. */
+  get(key: KeyText, revision: number): KeyValue | undefined {
+    const position = this.find(key, revision);
+    return position && versionAt(position);
   }
 
-  visit(interval: KeyInterval, visitor: (kv: KeyValue) => boolean): void {
-    this.#existing.visit(interval, (_, id) => visitor(versionAt(this.#kept(id))));
+  /** Counts the keys of an interval at a revision. Takes O(log n) unless a key has changed since. */
+  *count(interval: KeyInterval, revision: number): Steps<number> {
+    const end = this.log.idAfter(revision);
+    if (end > this.log.lastId) return this.existing.count(interval);
+    let count = 0;
+    for (const ids of this.#pages(interval, end)) {
+      for (const id of ids) {
+        if (id < end || this.#putBefore(id, end) !== undefined) count++;
+        if (id >= end && isStepFull()) yield;
+      }
+      if (isStepFull(32 * ids.length)) yield;
+    }
+    return count;
   }
 
-  bytesIn(interval: KeyInterval, countMax: number): number {
-    return this.#bytesOf((visitor) => this.#existing.visit(interval, (_, id) => visitor(id)), countMax);
+  /** Visits the versions that the keys of an interval had at a revision, in key order, until `visit` returns `false`. */
+  *scan(interval: KeyInterval, revision: number, visit: (position: Position) => boolean): Steps<void> {
+    const end = this.log.idAfter(revision);
+    for (const ids of this.#pages(interval, end)) {
+      for (const id of ids) {
+        const position = id < end ? this.#kept(id) : this.#putBefore(id, end);
+        if (position !== undefined && !visit(position)) return;
+        if (isStepFull()) yield;
+      }
+      if (isStepFull()) yield;
+    }
   }
 
   /**
    * Counts the existing keys in an interval, plus those that were deleted after the compact revision. The same on every
    * node.
    */
-  countWithDeleted(interval: KeyInterval): number {
-    const [oldest] = this.log.after(this.log.compactRevision);
-    const oldestId = oldest?.segment.get(oldest.row, columns.id) ?? Number.POSITIVE_INFINITY;
-    let count = this.count(interval);
-    this.#deleted.visit(interval, (_, id) => id < oldestId || ++count > 0);
+  *countWithDeleted(interval: KeyInterval): Steps<number> {
+    let count = 0;
+    for (const ids of this.#pages(interval, this.log.idAfter(this.log.compactRevision))) {
+      count += ids.length;
+      if (isStepFull(32 * ids.length)) yield;
+    }
     return count;
-  }
-
-  /** Returns the names of the existing keys of an interval, in ascending order. */
-  keysIn(interval: KeyInterval): KeyText[] {
-    const keys: KeyText[] = [];
-    this.#existing.visit(interval, (key) => keys.push(key) > 0);
-    return keys;
   }
 
   /**
@@ -95,7 +112,7 @@ export class VersionedKeys implements KeyView {
    * bytes are copied.
    */
   put(key: KeyText, next: (before: KeyValue | undefined) => KeyValue): KeyValue | undefined {
-    const id = this.#existing.set(key, this.log.lastId + 1);
+    const id = this.existing.set(key, this.log.lastId + 1);
     return this.#append(id ?? this.#deleted.delete(key), next);
   }
 
@@ -103,7 +120,7 @@ export class VersionedKeys implements KeyView {
   delete(key: KeyText, revision: number): KeyValue | undefined {
     this.deletions++;
     const tombstone = this.#deleted.set(key, this.log.lastId + 1);
-    return this.#append(this.#existing.delete(key) ?? tombstone, (before) => ({
+    return this.#append(this.existing.delete(key) ?? tombstone, (before) => ({
       key: before?.key ?? keyOfText(key),
       value: emptyValue,
       createRevision: 0,
@@ -111,26 +128,6 @@ export class VersionedKeys implements KeyView {
       version: 0,
       lease: 0n,
     }));
-  }
-
-  /** Returns the keys at a revision that is not compacted; 0 for the latest. Valid until the next change. */
-  at(revision: number): KeyView {
-    if (revision === 0) return this;
-    const [next] = this.log.after(revision);
-    if (next === undefined) return this;
-    const end = next.segment.get(next.row, columns.id);
-    return {
-      get: (key) => putAt(this.log.find(this.#idBefore(this.#lastIdOf(key), end))),
-      count: (interval) => {
-        let count = 0;
-        this.#visitBefore(end, interval, () => ++count > 0);
-        return count;
-      },
-      bytesIn: (interval, countMax) =>
-        this.#bytesOf((visitor) => this.#visitBefore(end, interval, visitor), countMax),
-      visit: (interval, visitor) =>
-        this.#visitBefore(end, interval, (id) => visitor(versionAt(this.#kept(id)))),
-    };
   }
 
   /** Returns {@link hash} as it was at a revision that is not compacted. */
@@ -142,23 +139,33 @@ export class VersionedKeys implements KeyView {
     return last.segment.get(last.row, columns.hash);
   }
 
-  /** Iterates over the changes of revision `first` and all later revisions. */
-  *changesSince(first: number): Generator<RevisionChanges> {
-    let revision = first;
-    let changes: Change[] = [];
-    for (const position of this.log.after(first - 1)) {
-      const kv = versionAt(position);
-      if (kv.modRevision !== revision && changes.length > 0) {
-        yield { revision, changes };
-        changes = [];
+  /**
+   * Iterates over the changes of the revisions from `first` to `last`. None of them may be compacted, so their versions
+   * have consecutive ids.
+   */
+  *changesBetween(
+    first: number,
+    last: number,
+    mayMatter?: (key: Uint8Array) => boolean,
+  ): Generator<RevisionChanges> {
+    for (let id = this.log.idAfter(first - 1); id <= this.log.lastId; ) {
+      const start = id;
+      const { segment, row } = this.#kept(start);
+      const revision = segment.get(row, columns.revision);
+      if (revision > last) return;
+      id = this.log.idAfter(revision);
+      const changes: Change[] = [];
+      let bytes = 0;
+      for (let each = start; each < id && !isLarge(id - start, bytes); each++) {
+        const position = this.#kept(each);
+        bytes += sizeAt(position);
+        if (mayMatter?.(new ByteReader(position.segment.read(position.row)).bytes()) === false) continue;
+        changes.push(this.#changeAt(position));
       }
-      revision = kv.modRevision;
-      const prevKv = kv.version === 1 ? undefined : putAt(this.#previous(position));
-      changes.push(
-        kv.version === 0 ? { type: 'delete', key: (prevKv ?? kv).key, prevKv } : { type: 'put', kv, prevKv },
-      );
+      const part = isLarge(id - start, bytes) ? this.log.part(start, id) : undefined;
+      const at = (index: number) => this.#changeAt(this.#kept(start + index, part));
+      yield { revision, changes: part === undefined ? changes : listOf(id - start, at, true) };
     }
-    if (changes.length > 0) yield { revision, changes };
   }
 
   /** Iterates over the kept versions and tombstones of a key, newest first. */
@@ -191,7 +198,7 @@ export class VersionedKeys implements KeyView {
     previousId: number | undefined,
     next: (before: KeyValue | undefined) => KeyValue,
   ): KeyValue | undefined {
-    const previous = previousId === undefined ? undefined : this.log.find(previousId);
+    const previous = previousId === undefined ? undefined : this.log.locate(previousId);
     const before = putAt(previous);
     const kv = next(before);
     scratch.clear();
@@ -214,44 +221,57 @@ export class VersionedKeys implements KeyView {
   }
 
   #account(kv: KeyValue, encoded: Uint8Array, sign: 1 | -1): void {
+    addWork(encoded.length);
     this.bytes += sign * (kv.key.length + kv.value.length);
     this.hash = (this.hash + sign * hashOf(encoded)) >>> 0;
   }
 
-  #bytesOf(visitIds: (visitor: (id: number) => boolean) => void, countMax: number): number {
-    let bytes = 0;
-    let count = 0;
-    visitIds((id) => {
-      const { segment, row } = this.#kept(id);
-      bytes += segment.sizeOf(row);
-      return ++count < countMax;
-    });
-    return bytes;
+  #changeAt(position: Position): Change {
+    const kv = versionAt(position);
+    const prevKv = kv.version === 1 ? undefined : putAt(this.#previous(position));
+    return kv.version === 0
+      ? { type: 'delete', key: (prevKv ?? kv).key, prevKv }
+      : { type: 'put', kv, prevKv };
   }
 
-  // Visits, in key order, the keys that existed just before the version with the id `end`. The visitor receives each
-  // key's version id.
-  #visitBefore(end: number, interval: KeyInterval, visitor: (id: number) => boolean): void {
-    let continues = true;
-    const visitKey = (_: KeyText, lastId: number) => {
-      const id = this.#idBefore(lastId, end);
-      if (id === lastId || putAt(this.log.find(id)) !== undefined) continues = visitor(id);
-      return continues;
-    };
-    let { first } = interval;
-    this.#deleted.visit(interval, (key, tombstone) => {
-      if (tombstone < end) return true;
-      this.#existing.visit({ first, end: key }, visitKey);
-      first = key;
-      return continues && visitKey(key, tombstone);
-    });
-    if (continues) this.#existing.visit({ first, end: interval.end }, visitKey);
+  // Iterates in key order over the ids of the latest versions of an interval, without the tombstones below the id `end`.
+  // The trees may change between pages. The first pages are short, because many scans end early.
+  *#pages(interval: KeyInterval, end: number): Generator<number[]> {
+    let first: KeyText | undefined = interval.first;
+    for (let size = 8; first !== undefined; size = Math.min(4 * size, pageKeysMax)) {
+      const ids: number[] = [];
+      const add = (_: KeyText, id: number) => ids.push(id) > 0;
+      const hasChanged = end <= this.log.lastId;
+      let next: KeyText | undefined;
+      for (const tree of hasChanged ? [this.existing, this.#deleted] : [this.existing])
+        next = tree.keysIn({ first, end: next ?? interval.end }, size + 1)[size] ?? next;
+      let rest: KeyInterval = { first, end: next ?? interval.end };
+      if (hasChanged) {
+        this.#deleted.visit(rest, (key, tombstone) => {
+          addWork();
+          if (tombstone < end) return true;
+          this.existing.visit({ first: rest.first, end: key }, add);
+          rest = { first: key, end: rest.end };
+          return add(key, tombstone);
+        });
+      }
+      this.existing.visit(rest, add);
+      yield ids;
+      first = next;
+    }
+  }
+
+  // Finds a key's last version with an id below `end`, unless that is a tombstone.
+  #putBefore(lastId: number, end: number): Position | undefined {
+    const position = this.log.locate(this.#idBefore(lastId, end));
+    return position?.segment.hasTombstones === true && putAt(position) === undefined ? undefined : position;
   }
 
   // Follows a key's history back to its last version with an id below `end`; 0 if there is none.
   #idBefore(lastId: number, end: number): number {
     let id = lastId;
     while (id >= end) {
+      addWork();
       const { segment, row } = this.#kept(id);
       const skip = segment.get(row, columns.skip);
       id = skip >= end ? skip : segment.get(row, columns.previous);
@@ -260,15 +280,15 @@ export class VersionedKeys implements KeyView {
   }
 
   #lastIdOf(key: KeyText): number {
-    return this.#existing.get(key) ?? this.#deleted.get(key) ?? 0;
+    return this.existing.get(key) ?? this.#deleted.get(key) ?? 0;
   }
 
   #previous({ segment, row }: Position): Position | undefined {
     return this.log.find(segment.get(row, columns.previous));
   }
 
-  #kept(id: number): Position {
-    const position = this.log.find(id);
+  #kept(id: number, log: Pick<VersionLog, 'locate'> = this.log): Position {
+    const position = log.locate(id);
     invariant(position !== undefined, 'the versions of readable revisions must be kept');
     return position;
   }
@@ -281,8 +301,19 @@ function link({ segment, row }: Position, previous: Position): void {
   segment.set(row, columns.skip, isSameSpan ? previous.segment.get(previous.row, columns.skip) : id);
 }
 
-function versionAt({ segment, row }: Position): KeyValue {
+/** Decodes a version. */
+export function versionAt({ segment, row }: Position): KeyValue {
   return readKeyValue(new ByteReader(segment.read(row)));
+}
+
+/** Returns the stored size of a version. */
+export function sizeAt({ segment, row }: Position): number {
+  return segment.sizeOf(row);
+}
+
+/** Returns whether a list of versions is too large to be decoded at once. */
+export function isLarge(versions: number, bytes: number): boolean {
+  return versions > eagerMax.versions || bytes > eagerMax.bytes;
 }
 
 // Returns a version unless it is a tombstone.

@@ -1,6 +1,6 @@
 /**
  * Applies committed entries to the state machine, in order and exactly once. It regularly yields to the event loop, so
- * that a long backlog does not delay heartbeats.
+ * that neither a long backlog nor a long command delays heartbeats.
  */
 
 import {
@@ -12,9 +12,10 @@ import {
   type Membership,
   readMembership,
   type SnapshotMeta,
+  type Steps,
   type Term,
 } from '@synod/core';
-import { type CheckedStateMachine, invariant } from '@synod/core/internal';
+import { type CheckedStateMachine, invariant, nextStep } from '@synod/core/internal';
 import { copyMembership, type Proposals } from '../calls/proposals.js';
 import type { ReplicaSettings } from '../limits.js';
 import type { ReplicaStatus } from './replica.js';
@@ -63,6 +64,8 @@ export class ApplyLoop<Result> {
    * Whether a command is being applied. Functions that the state machine calls at this time must not read the state.
    */
   #isApplying = false;
+  /** The remaining steps of the command that is being applied, if the state machine applies it in steps. */
+  #steps: Steps<Result> | undefined;
   #isStopped = false;
   /** Last index in the queue. */
   #queuedIndex: LogIndex = 0;
@@ -181,9 +184,11 @@ export class ApplyLoop<Result> {
       for (let entry = entries[item.next]; entry !== undefined; entry = entries[item.next]) {
         if (left === 0) return true;
         if (this.#mustWaitToSkip(entry)) return this.#preferSnapshot();
+        // End the slice after a command that began in an earlier one. Reads and snapshots could otherwise wait for as
+        // long as such commands follow each other.
+        left = this.#steps === undefined ? left - 1 : 0;
+        if (!this.#apply(entry, endMs)) return !this.#isStopped;
         item.next++;
-        left--;
-        this.#apply(entry);
         // The state machine has closed the replica during the call.
         if (this.#isStopped) return false;
         // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
@@ -195,31 +200,44 @@ export class ApplyLoop<Result> {
     return false;
   }
 
-  #apply(entry: Entry): void {
-    this.entries++;
+  /** Returns `false` if the time slice has ended before the last step of a command. */
+  #apply(entry: Entry, endMs: number): boolean {
     if (entry.index <= this.#index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
+      this.entries++;
       this.#proposals.coveredBySnapshot(entry);
-      return;
+      return true;
     }
-    this.total.entries++;
-    this.total.bytes += entry.data.length;
     if (this.#skip?.index === entry.index) {
       this.#skip = undefined;
       this.#proposals.commandSkipped(entry);
       this.#hooks.skipped(entry);
     } else if (entry.kind === 'command') {
-      this.#hooks.beforeCommand(entry.index, entry.data);
-      this.#isApplying = true;
-      const result = this.#machine.apply(entry);
-      this.#isApplying = false;
-      this.#proposals.commandApplied(entry, result);
+      if (!this.#applyCommand(entry, endMs)) return false;
     } else if (entry.kind === 'membership') {
       this.#membership = readMembership(new ByteReader(entry.data));
       this.#proposals.changeApplied(entry);
     }
+    this.entries++;
+    this.total.entries++;
+    this.total.bytes += entry.data.length;
     this.#index = entry.index;
     this.#term = entry.term;
+    return true;
+  }
+
+  #applyCommand(entry: Entry, endMs: number): boolean {
+    if (this.#steps === undefined) this.#hooks.beforeCommand(entry.index, entry.data);
+    this.#isApplying = true;
+    this.#steps ??= this.#machine.applyInSteps(entry);
+    let step = this.#steps && nextStep(this.#steps);
+    for (; this.#steps !== undefined && step?.done !== true; step = nextStep(this.#steps))
+      if (this.#isStopped || this.#clock.now() >= endMs) return false;
+    const result = step?.done === true ? step.value : this.#machine.apply(entry);
+    this.#steps = undefined;
+    this.#isApplying = false;
+    this.#proposals.commandApplied(entry, result);
+    return true;
   }
 
   /** Returns whether a command is to be skipped but the other nodes have not agreed yet. */

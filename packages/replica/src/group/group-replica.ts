@@ -21,7 +21,7 @@ import {
   type Transport,
   votersOf,
 } from '@synod/core';
-import { type CheckedStateMachine, deferred, describeValue } from '@synod/core/internal';
+import { type CheckedStateMachine, deferred, describeValue, sleep } from '@synod/core/internal';
 import { LeaderWatch } from '../calls/leader-watch.js';
 import { copyMembership, Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';
@@ -172,6 +172,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       id,
       tickMs,
       digest: parts.digest,
+      isReadable: () => this.#applyLoop.isReadable,
       members: () => this.#currentMembership.membership.members,
       leader: () => this.#leader.leader,
       lastIndex: () => engine.status().lastIndex,
@@ -289,6 +290,8 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   async takeSnapshot(): Promise<void> {
     // A snapshot that is in progress may lack the latest commands.
     await this.#taker.idle();
+    while (this.#state === 'running' && !this.#applyLoop.isReadable && !this.#applyLoop.isRestoring)
+      await sleep(this.#parts.clock, this.#parts.tickMs);
     this.shortenLog();
     await this.#taker.idle();
   }
@@ -467,7 +470,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       report: (effects) => this.#report(effects),
       advance: () => {
         const hasMore = this.#applyLoop.advance();
-        if (!this.#applyLoop.isRestoring) this.#reads.answer(this.#applyLoop.index);
+        if (this.#applyLoop.isReadable) this.#reads.answer(this.#applyLoop.index);
         return hasMore;
       },
       failed: (what, cause) => this.#fail(what, cause),

@@ -49,6 +49,8 @@ export interface StateCheckParts {
    * compared instead.
    */
   readonly digest: (() => string | undefined) | undefined;
+  /** Returns `false` between the steps of a command. */
+  readonly isReadable: () => boolean;
   /** Returns the current members. Only voters count towards the majority. */
   readonly members: () => readonly { readonly id: NodeId; readonly role: 'voter' | 'learner' }[];
   readonly leader: () => NodeId | undefined;
@@ -178,6 +180,7 @@ export class StateCheck {
   #begin(index: LogIndex): void {
     // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
     if (index < this.#applied || this.#round?.index === index) return;
+    if (index === this.#applied && !this.#parts.isReadable()) return;
     this.#round = {
       index,
       digests: new Map(),

@@ -103,22 +103,22 @@ const bugs: readonly PlantedBug[] = [
   ),
   inEtcd('renewal-not-recorded', 'confirms a renewal without moving the deadline', {
     file: 'etcd-server/replication/lease-expiry.ts',
-    from: '      this.#start(id, 0);\n      return',
-    to: '      return',
+    from: '      this.#start(id);\n      return { ms',
+    to: '      return { ms',
   }),
   inEtcd('leases-forgotten-at-takeover', 'starts no timers for the leases that a new leader inherits', {
     file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'for (const id of machine.leaseIds()) this.#start(id, this.#graceMs);',
-    to: '',
+    from: 'this.#start(id, true);',
+    to: 'void id;',
   }),
   inEtcd('renewal-without-barrier', 'confirms a renewal on a leader that may have been replaced', {
     file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'return this.#kv.replica.read(() => {',
-    to: 'return Promise.resolve().then(() => {',
+    from: 'this.#kv.replica.read(() => {',
+    to: 'Promise.resolve().then(() => {',
   }),
   inEtcd('expired-lease-renewed', 'renews a lease whose revocation is already in flight', {
     file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'if (remainingMs <= 0) return 0;',
+    from: ' || (remainingMs <= 0 && !isInTime)',
     to: '',
   }),
 ];

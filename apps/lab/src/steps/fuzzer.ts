@@ -1,0 +1,158 @@
+/**
+ * Searches for the request that keeps a node's event loop from turning for the longest time. The node runs in this
+ * process, and the client only sends prepared bytes and discards the responses.
+ */
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { request as httpRequest } from 'node:http';
+import { connect } from 'node:http2';
+import type { Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@synod/core';
+import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
+import { type Etcd, startEtcd } from '@synod/etcd-server';
+import { type Chooser, keyAt, kinds, putsFrom, type Request, sharedLease } from './requests.js';
+
+/** Options of {@link fuzzSteps}. */
+export interface FuzzOptions {
+  readonly keys: number;
+  /** Requests of each kind. After the first, every second one is a variation of the longest so far. */
+  readonly rounds: number;
+  readonly random: Random;
+  /** Selects the kinds whose name it matches. */
+  readonly only?: RegExp | undefined;
+}
+
+/** One request and its longest turn of the event loop. */
+export interface Finding {
+  readonly kind: string;
+  /** The protocol and the start of the first message. */
+  readonly request: string;
+  /** The gRPC or HTTP status, or `open` for a watch. */
+  readonly status: string;
+  /** CPU time of the thread; the elapsed time on systems other than Linux. */
+  readonly longestMs: number;
+}
+
+const threadStatistics = '/proc/thread-self/schedstat';
+const threadMs = existsSync(threadStatistics)
+  ? () => Number.parseInt(readFileSync(threadStatistics, 'latin1'), 10) / 1e6
+  : () => performance.now();
+
+/** Yields a finding for each request. The last watch stays open, so that it receives the later changes. */
+export async function* fuzzSteps({ keys, rounds, random, only }: FuzzOptions): AsyncGenerator<Finding> {
+  const etcd = await startEtcd();
+  const longest = new Map<string, { readonly choices: readonly number[]; readonly ms: number }>();
+  let watch: Writable | undefined;
+  try {
+    for (let round = 0; round < rounds; round++) {
+      for (const [kind, create] of Object.entries(kinds).filter(([name]) => only?.test(name) ?? true)) {
+        const revision = await refill(etcd, keys, kind === 'compact' || kind === 'defragment');
+        const earlier = round % 2 === 1 ? (longest.get(kind)?.choices ?? []) : [];
+        const choices: number[] = [];
+        const pick: Chooser['pick'] = (...values) => {
+          const choice = (random.float() < 0.7 ? earlier[choices.length] : undefined) ?? random.float();
+          choices.push(choice);
+          return values[Math.floor(choice * values.length)] as (typeof values)[number];
+        };
+        const [protocol, request] = [pick('gRPC', 'JSON'), create({ pick, keys, revision })];
+        const send = prepare(etcd, protocol, request);
+        const { result, longestMs } = await measure(async () => {
+          if (kind !== 'watch') return await send().status;
+          watch?.destroy();
+          watch = send().stream;
+          return 'open';
+        });
+        if (longestMs > (longest.get(kind)?.ms ?? 0)) longest.set(kind, { choices, ms: longestMs });
+        const first = Buffer.isBuffer(request.messages)
+          ? request.messages.toString('latin1', 0, 30)
+          : request.messages[0];
+        yield { kind, request: `${protocol} ${jsonOf(first).slice(0, 200)}`, status: result, longestMs };
+      }
+    }
+  } finally {
+    watch?.destroy();
+    await etcd.close();
+  }
+}
+
+/** Writes the keys again if they were deleted, and returns the revision. */
+async function refill(etcd: Etcd, keys: number, isSkipped: boolean): Promise<number> {
+  const post = async (path: string, body: object) =>
+    (await fetch(`${etcd.endpoint}/v3/${path}`, { method: 'POST', body: jsonOf(body) })).json() as Promise<{
+      header?: { revision: string };
+      count?: string;
+    }>;
+  const { header, count } = await post('kv/range', { key: keyAt(keys - 1) });
+  if (header === undefined) return await refill(etcd, keys, isSkipped);
+  if (count === '1' || isSkipped) return Number(header.revision);
+  await post('lease/grant', { ID: sharedLease, TTL: 1_000_000 });
+  for (let first = 0; first < keys; first += 8192)
+    await prepare(etcd, 'gRPC', { method: 'KV/Txn', path: '', messages: [putsFrom(first, keys)] })().status;
+  return await refill(etcd, keys, true);
+}
+
+/** Encodes a request, and returns a function that sends it. */
+function prepare({ endpoint }: Etcd, protocol: string, { method: name, path, messages }: Request) {
+  const method = methods.find((each) => `${each.group}/${each.method}` === name);
+  if (method === undefined) throw new Error(`there is no method ${name}`);
+  const encode = (message: object) =>
+    protocol === 'JSON' ? Buffer.from(jsonOf(message)) : encodeFrame(method.request, message);
+  const prefix = Buffer.alloc(protocol === 'JSON' ? 0 : prefixBytes);
+  if (protocol !== 'JSON') prefix.writeUInt32BE(messages.length, 1);
+  const body = Buffer.concat(Buffer.isBuffer(messages) ? [prefix, messages] : messages.map(encode));
+  return (): { readonly stream: Writable; readonly status: Promise<string> } => {
+    let status = 'reset';
+    const session = protocol === 'JSON' ? undefined : connect(endpoint).on('error', () => {});
+    const headers = {
+      ':method': 'POST',
+      ':path': `/${method.service}/${method.method}`,
+      'content-type': 'application/grpc',
+    };
+    const record = (received: Record<string, unknown>) => {
+      status = String(received['grpc-status'] ?? status);
+    };
+    const stream: Writable =
+      session?.request(headers).on('response', record).on('trailers', record).resume() ??
+      httpRequest(`${endpoint}/v3/${path}`, { method: 'POST', agent: false }, (response) => {
+        status = String(response.on('error', () => {}).resume().statusCode);
+      });
+    stream.on('error', () => {}).on('close', () => session?.destroy());
+    stream.end(body);
+    return {
+      stream,
+      status: once(stream, 'close').then(
+        () => status,
+        () => status,
+      ),
+    };
+  };
+}
+
+/** Runs an action and the background work that follows it, and returns the longest time between two timers. */
+async function measure<Result>(
+  action: () => Promise<Result>,
+): Promise<{ result: Result; longestMs: number }> {
+  let [longestMs, lastMs] = [0, threadMs()];
+  const timer = setInterval(() => {
+    const nowMs = threadMs();
+    [longestMs, lastMs] = [Math.max(longestMs, nowMs - lastMs), nowMs];
+  }, 1);
+  const result = await action();
+  // The thread is idle when it spends most of an interval waiting for events.
+  for (let isBusy = true; isBusy; ) {
+    const before = performance.eventLoopUtilization();
+    await sleep(20);
+    isBusy = performance.eventLoopUtilization(before).utilization > 0.5;
+  }
+  clearInterval(timer);
+  return { result, longestMs };
+}
+
+function jsonOf(message: unknown): string {
+  return JSON.stringify(message, function (this: Record<string, unknown>, name, value) {
+    const original = this[name];
+    if (Buffer.isBuffer(original)) return original.toString('base64');
+    return typeof value === 'bigint' ? String(value) : value;
+  });
+}

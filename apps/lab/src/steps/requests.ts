@@ -1,0 +1,115 @@
+/** The kinds of requests that the fuzzer sends. Each derives its size and its options from a list of random numbers. */
+import type { Wire } from '@synod/etcd-client/wire';
+
+/** A request for gRPC or the JSON gateway. */
+export interface Request {
+  /** Such as `KV/Range`. */
+  readonly method: string;
+  /** Path in the JSON gateway, below `/v3/`. */
+  readonly path: string;
+  /** The messages of the call, or bytes that are sent as the only message. */
+  readonly messages: readonly object[] | Buffer;
+}
+
+/** Makes the choices of one request. */
+export interface Chooser {
+  /** Returns one of the values. */
+  pick<Value>(...values: [Value, ...Value[]]): Value;
+  /** Number of keys with which the store is filled, and its current revision. */
+  readonly keys: number;
+  readonly revision: number;
+}
+
+/** The lease of all keys with which the store is filled. */
+export const sharedLease = 1n;
+const value = Buffer.alloc(100, 'v');
+
+/** Returns one of the keys with which the store is filled. */
+export function keyAt(index: number): Buffer {
+  return Buffer.from(`big/${String(index).padStart(8, '0')}`);
+}
+
+/** Returns a transaction that puts up to 8,192 keys within the default limits. */
+export function putsFrom(first: number, end: number): object {
+  let next = first;
+  const put = () => (next < end ? [{ requestPut: { key: keyAt(next++), value, lease: sharedLease } }] : []);
+  return nested([16, 16, 32], put);
+}
+
+/** The kinds, those that delete keys last. */
+export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
+  range: (chooser) => call('KV/Range', 'kv/range', rangeOf(chooser)),
+  'ranges in a transaction': (chooser) => {
+    const put = chooser.pick([], [{ requestPut: { key: keyAt(0), value } }]);
+    const parts = chooser.pick(1, 100);
+    const ranges = Array(parts).fill({ requestRange: rangeOf({ ...chooser, keys: chooser.keys / parts }) });
+    const compare = chooser.pick([], [{ ...spanOf(chooser), target: 0, result: 1 }]);
+    return call('KV/Txn', 'kv/txn', { compare, success: [...put, ...ranges] });
+  },
+  'nested transaction': ({ pick, keys }) => {
+    const [prefix, stride] = [pick('', 'p'.repeat(70)), pick(1, 7919)];
+    const types = pick(['requestPut', 'requestDeleteRange'], ['requestPut'], ['requestRange', 'requestPut']);
+    const shape = keys < 100_000 ? [4, 4, 30] : pick([16, 16, 60], [2, 2, 2, 2, 2, 2, 2, 100]);
+    let next = 0;
+    const leaf = () => [
+      {
+        [types[next++ % types.length] ?? '']: { key: Buffer.from(`${prefix}/${(next * stride) % 100_003}`) },
+      },
+    ];
+    return call('KV/Txn', 'kv/txn', nested(shape, leaf));
+  },
+  'repeated bytes': ({ pick, keys }) => {
+    const unit = pick('\n\0', '\x12\0', '\x08\x01', '[', '{},', '"a":1,', '1234567890123456,');
+    const body = unit.repeat(Math.min(keys, 1_900_000 / unit.length) / pick(1, 10, 20));
+    const messages = Buffer.from(unit > ' ' ? `{"success":[${body}{}]}` : body);
+    return { method: pick('KV/Txn', 'KV/Put'), path: 'kv/txn', messages };
+  },
+  watch: (chooser) => {
+    const { pick, revision, keys } = chooser;
+    const watches = pick(1, Math.ceil(keys / 40));
+    const range = watches === 1 ? spanOf(chooser) : { key: keyAt(0) };
+    const options = {
+      startRevision: pick(0, revision, 1),
+      prevKv: pick(false, true),
+      fragment: pick(false, true),
+    };
+    const messages = Array(watches).fill({ createRequest: { ...range, ...options, filters: pick([], [0]) } });
+    return { method: 'Watch/Watch', path: 'watch', messages };
+  },
+  'keys of a lease': () => call('Lease/LeaseTimeToLive', 'lease/timetolive', { ID: sharedLease, keys: true }),
+  leases: () => call('Lease/LeaseLeases', 'lease/leases', {}),
+  election: () => call('Election/Leader', 'election/leader', { name: Buffer.from('big') }),
+  hash: ({ pick, revision }) =>
+    call('Maintenance/HashKV', 'maintenance/hashkv', { revision: pick(0, revision) }),
+  snapshot: () => call('Maintenance/Snapshot', 'maintenance/snapshot', {}),
+  delete: (chooser) =>
+    call('KV/DeleteRange', 'kv/deleterange', { ...spanOf(chooser), prevKv: chooser.pick(true, false) }),
+  revoke: () => call('Lease/LeaseRevoke', 'lease/revoke', { ID: sharedLease }),
+  compact: ({ revision }) => call('KV/Compact', 'kv/compaction', { revision }),
+  defragment: () => call('Maintenance/Defragment', 'maintenance/defragment', {}),
+};
+
+function call(method: string, path: string, message: object): Request {
+  return { method, path, messages: [message] };
+}
+
+function spanOf({ pick, keys }: Chooser): { readonly key: Buffer; readonly rangeEnd: Buffer } {
+  return { key: keyAt(0), rangeEnd: keyAt(Math.ceil(keys / pick(1, 1, 500))) };
+}
+
+function rangeOf(chooser: Chooser): Partial<Wire<'RangeRequest'>> {
+  const { pick, revision } = chooser;
+  return {
+    ...spanOf(chooser),
+    ...pick({}, { sortOrder: 2, sortTarget: pick(0, 1, 3, 4) }),
+    ...pick({}, { keysOnly: true }, { countOnly: true }, { minModRevision: revision }),
+    limit: pick(0, 500),
+    revision: pick(0, revision - 1),
+  };
+}
+
+/** Returns nested transactions with lists of the given lengths. */
+function nested([length = 0, ...rest]: readonly number[], leaf: () => readonly object[]): object {
+  const operations = () => (rest.length > 0 ? [{ requestTxn: nested(rest, leaf) }] : leaf());
+  return { success: Array.from({ length }, operations).flat() };
+}

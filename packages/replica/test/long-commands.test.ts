@@ -1,0 +1,50 @@
+/** Commands that the state machine applies in steps. */
+import type { Steps } from '@synod/core';
+import { expect, it, vi } from 'vitest';
+import { add, type Count, Counter } from './counter.js';
+import { openSolo, stateOf } from './single-node.js';
+
+/** Holds a wrong total while it applies the command 7, until it is released. Each step takes 10 ms. */
+async function openWithLongCommand(finish: () => void = () => {}) {
+  const control = { isHeld: true, steps: 0 };
+  class SlowCounter extends Counter {
+    applyInSteps(index: number, command: Uint8Array): Steps<Count> | undefined {
+      return command[0] === 7 ? this.#steps(index, command) : undefined;
+    }
+
+    *#steps(index: number, command: Uint8Array): Steps<Count> {
+      this.total += 100;
+      for (; control.isHeld; control.steps++) yield;
+      this.total -= 100;
+      finish();
+      return this.apply(index, command);
+    }
+  }
+  const solo = await openSolo({ counter: new SlowCounter() });
+  const now = solo.clock.now.bind(solo.clock);
+  vi.spyOn(solo.clock, 'now').mockImplementation(() => now() + 10 * control.steps);
+  await solo.replica.propose(add(1));
+  return { control, ...solo };
+}
+
+it('reads, snapshots and later commands wait for the last step, while the event loop turns', async () => {
+  const { replica, counter, control } = await openWithLongCommand();
+  const snapshot = vi.spyOn(counter, 'snapshot');
+  const [long, next] = [replica.propose(add(7)), replica.propose(add(2))];
+  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  const read = replica.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
+  replica.requestSnapshot();
+  expect(await stateOf(Promise.race([long, next, read]))).toBe('pending');
+  expect([replica.status().applied, snapshot.mock.calls]).toEqual([undefined, []]);
+  control.isHeld = false;
+  expect([(await long).result.total, (await next).result.total]).toEqual([8, 10]);
+  expect([8, 10]).toContain((await read).value);
+});
+
+it('an exception in a step stops the replica, and names the entry', async () => {
+  const { replica, control } = await openWithLongCommand(() => {
+    throw new Error('division by zero');
+  });
+  control.isHeld = false;
+  await expect(replica.propose(add(7))).rejects.toThrow(/at index 2 .*division by zero/);
+});
