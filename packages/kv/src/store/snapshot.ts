@@ -103,9 +103,40 @@ export function* digestOf(state: State): Steps<Fingerprint> {
 /** Encodes a state as a snapshot, in chunks of 64 KiB (the last may be smaller). The caller may keep the chunks. */
 export function* snapshotOf(state: State): Generator<Bytes> {
   const writer = new ByteWriter();
-  for (const _ of recordsOf(state, writer)) {
+  const digest = new StateDigestBuilder();
+  writer.raw(snapshotName);
+  writer.u8(snapshotFormat);
+
+  let start = begin(writer, recordKinds.header);
+  const limits = limitNumbers(state.limits);
+  writer.varint(limits.length);
+  const numbers = [...limits, ...headerNumbers(state)];
+  for (const number of numbers) writer.varint(number);
+  digest.header(numbers);
+  finish(writer, start);
+
+  for (const session of state.sessions) {
+    start = begin(writer, recordKinds.session);
+    writer.varint(session.id);
+    writer.varint(session.sequence);
+    writeStoredResult(writer, session.result);
+    digest.session(session);
+    finish(writer, start);
     if (writer.length >= chunkBytesMax) yield* wholeChunks(writer);
   }
+  for (const [kind, bodies] of encodedRecords(state)) {
+    for (const body of bodies) {
+      start = begin(writer, kind);
+      writer.raw(body);
+      digest.record(kind, body);
+      finish(writer, start);
+      if (writer.length >= chunkBytesMax) yield* wholeChunks(writer);
+    }
+  }
+  start = begin(writer, recordKinds.end);
+  writer.string(digest.digest());
+  finish(writer, start);
+  yield* wholeChunks(writer);
   if (writer.length > 0) yield writer.copy();
 }
 
@@ -118,45 +149,6 @@ function* wholeChunks(writer: ByteWriter): Generator<Bytes> {
   }
   writer.clear();
   writer.raw(written.subarray(start));
-}
-
-// Writes the records one by one and yields after each, so that the caller can empty the writer.
-function* recordsOf(state: State, writer: ByteWriter): Generator<void> {
-  const digest = new StateDigestBuilder();
-  writer.raw(snapshotName);
-  writer.u8(snapshotFormat);
-
-  let start = begin(writer, recordKinds.header);
-  const limits = limitNumbers(state.limits);
-  writer.varint(limits.length);
-  const numbers = [...limits, ...headerNumbers(state)];
-  for (const number of numbers) writer.varint(number);
-  digest.header(numbers);
-  finish(writer, start);
-  yield;
-
-  for (const session of state.sessions) {
-    start = begin(writer, recordKinds.session);
-    writer.varint(session.id);
-    writer.varint(session.sequence);
-    writeStoredResult(writer, session.result);
-    digest.session(session);
-    finish(writer, start);
-    yield;
-  }
-  for (const [kind, bodies] of encodedRecords(state)) {
-    for (const body of bodies) {
-      start = begin(writer, kind);
-      writer.raw(body);
-      digest.record(kind, body);
-      finish(writer, start);
-      yield;
-    }
-  }
-  start = begin(writer, recordKinds.end);
-  writer.string(digest.digest());
-  finish(writer, start);
-  yield;
 }
 
 function headerNumbers(state: State): readonly number[] {

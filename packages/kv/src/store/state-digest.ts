@@ -23,10 +23,11 @@ export class StateDigest {
   bytes(bytes: Uint8Array): void {
     this.number(bytes.length);
     const wholeWords = bytes.length & ~3;
+    const words = viewOf(bytes);
     let left = this.#left;
     let right = this.#right;
     for (let position = 0; position < wholeWords; position += 4) {
-      const word = wordAt(bytes, position);
+      const word = words.getInt32(position, true);
       left = mixLeft(left, word);
       right = mixRight(right, word);
     }
@@ -49,8 +50,10 @@ export class StateDigest {
 /** Returns an unsigned 32-bit hash of bytes. */
 export function hashOf(bytes: Uint8Array): number {
   const wholeWords = bytes.length & ~3;
+  const words = viewOf(bytes);
   let lane = bytes.length;
-  for (let position = 0; position < wholeWords; position += 4) lane = mixLeft(lane, wordAt(bytes, position));
+  for (let position = 0; position < wholeWords; position += 4)
+    lane = mixLeft(lane, words.getInt32(position, true));
   return finish(mixLeft(lane, lastWord(bytes, wholeWords)));
 }
 
@@ -59,8 +62,7 @@ export function hashOfText(text: string): number {
   return hashOf(encodeUtf8(text));
 }
 
-// Reads the last zero to three bytes. This is separate from `wordAt`, because V8 deoptimizes a function that reads past
-// the end of an array.
+// Reads the last zero to three bytes as a little-endian word.
 function lastWord(bytes: Uint8Array, start: number): number {
   let word = 0;
   for (let position = bytes.length - 1; position >= start; position--)
@@ -68,14 +70,15 @@ function lastWord(bytes: Uint8Array, start: number): number {
   return word;
 }
 
-// Reads four bytes as a little-endian word.
-function wordAt(bytes: Uint8Array, position: number): number {
-  return (
-    (bytes[position] ?? 0) |
-    ((bytes[position + 1] ?? 0) << 8) |
-    ((bytes[position + 2] ?? 0) << 16) |
-    ((bytes[position + 3] ?? 0) << 24)
-  );
+const scratch = new Uint8Array(16 * 1024);
+const scratchView = new DataView(scratch.buffer);
+
+// Returns a view that begins with the bytes, and is valid until the next call. A DataView reads a word several times
+// faster than four accesses to an array, but creating one costs more than copying a short array.
+function viewOf(bytes: Uint8Array): DataView {
+  if (bytes.length > scratch.length) return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  scratch.set(bytes);
+  return scratchView;
 }
 
 function mixLeft(lane: number, word: number): number {

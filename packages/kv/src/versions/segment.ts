@@ -2,7 +2,7 @@
  * A part of the version log: encoded versions in one block of bytes, and a table with one row of numbers per version.
  * There is no object per version, so the garbage collector has little to do.
  */
-import { ByteWriter } from '@synod/core';
+import { ByteReader, ByteWriter } from '@synod/core';
 
 /**
  * Keeps immutable blocks of about 64 KiB. It need not be durable: after a restart, the store is rebuilt from the
@@ -130,6 +130,23 @@ export class Segment {
     const start = this.#startOf(row);
     const end = this.get(row, columns.end);
     return this.#block?.read(start, end) ?? this.#writer.view().subarray(start, end);
+  }
+
+  /**
+   * Returns the encoded versions up to a row that a compaction at a revision keeps. Reads the block only once, and
+   * only if it has such a version.
+   */
+  readKept(lastRow: number, compactRevision: number): Uint8Array[] {
+    const versions: Uint8Array[] = [];
+    let reader: ByteReader | undefined;
+    for (let row = 0; row <= lastRow; row++) {
+      if (this.get(row, columns.expiry) <= compactRevision) continue;
+      reader ??= new ByteReader(this.#block?.read(0, this.get(lastRow, columns.end)) ?? this.#writer.view());
+      const start = this.#startOf(row);
+      if (reader.position < start) reader.raw(start - reader.position);
+      versions.push(reader.raw(this.get(row, columns.end) - start));
+    }
+    return versions;
   }
 
   /** Returns the size of a version, including its row. The same on every node. */

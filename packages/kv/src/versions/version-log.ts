@@ -125,10 +125,8 @@ export class VersionLog {
       *[Symbol.iterator]() {
         for (const segment of segments) {
           const lastRow = segment.search(columns.id, lastId);
-          for (let row = 0; row <= lastRow; row++) {
-            // Later writes do not change this test: any expiry that they set is above `compactRevision`.
-            if (segment.get(row, columns.expiry) > compactRevision) yield segment.read(row);
-          }
+          // Later writes do not change which versions are kept: any expiry that they set is above `compactRevision`.
+          yield* segment.readKept(lastRow, compactRevision);
         }
       },
     };
