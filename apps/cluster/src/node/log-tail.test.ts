@@ -66,6 +66,20 @@ describe('the tail of the log', () => {
     ]);
   });
 
+  it('summarizes entries only on request, unless they are large', () => {
+    const summarizedBefore = (bytes: number) => {
+      const entries = Array.from({ length: 30 }, (_, at) => command(at + 1, new Uint8Array(bytes)));
+      let count = 0;
+      const tail = new LogTail(() => `command ${++count}`, 10);
+      const engine = tail.watch(engineCommitting(...entries.map((entry) => [entry])));
+      while (engine.takeEffects() !== undefined);
+      const before = count;
+      expect(tail.last(10).map(({ index }) => index)).toEqual([21, 22, 23, 24, 25, 26, 27, 28, 29, 30]);
+      return before;
+    };
+    expect([summarizedBefore(3000), summarizedBefore(2 ** 20)]).toEqual([0, 26]);
+  });
+
   it('keeps at most about entriesMax entries', () => {
     const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, encodeOpenSession()));
     for (const batches of [[entries], entries.map((entry) => [entry])]) {

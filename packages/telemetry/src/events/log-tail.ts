@@ -6,31 +6,31 @@ import {
   type ConsensusEngine,
   type EngineMessage,
   type Entry,
-  type LogIndex,
   type SnapshotWork,
-  type Term,
   wrapEngine,
 } from '@synod/core';
-import { BytePool } from '@synod/core/internal';
 import type { LogEntryDocument } from '../documents/status-documents.js';
 
-interface StoredEntry {
-  readonly index: LogIndex;
-  readonly term: Term;
-  readonly kind: LogEntryDocument['kind'];
+/** Entries that were committed together. */
+interface Batch {
+  readonly entries: readonly Entry[];
   readonly timeMs: number;
-  /** The command, or a summary when the command is too long to keep. */
-  readonly command: Uint8Array | string;
+  readonly bytes: number;
 }
 
-const commandBytesMax = 512;
+/** Limit on the data of the entries that are kept as they are. Older entries are replaced by their summaries. */
+const keptBytesMax = 4 * 1024 * 1024;
 
 /** Keeps the newest committed entries. */
 export class LogTail {
   readonly #describeCommand: (command: Uint8Array) => string;
   readonly #entriesMax: number;
-  readonly #entries: StoredEntry[] = [];
-  readonly #pool = new BytePool();
+  /** The entries before those of the batches. */
+  #summaries: LogEntryDocument[] = [];
+  readonly #batches: Batch[] = [];
+  /** Number and size of the entries in the batches. */
+  #count = 0;
+  #bytes = 0;
 
   /**
    * @param describeCommand - Describes a command in a few words. Must not throw.
@@ -54,11 +54,12 @@ export class LogTail {
 
   /** Returns the newest entries, oldest first. */
   last(count: number): readonly LogEntryDocument[] {
-    return this.#entries.slice(-count).map(({ index, term, kind, timeMs, command }) => {
-      const summary =
-        typeof command === 'string' ? command : describeEntry(kind, command, this.#describeCommand);
-      return { index, term, kind, summary, timeMs };
-    });
+    const newest = this.#batches.flatMap(({ entries, timeMs }) =>
+      entries.map((entry) => ({ entry, timeMs })),
+    );
+    const wanted = Math.min(count, this.#entriesMax);
+    const described = newest.slice(-wanted).map(({ entry, timeMs }) => this.#describe(entry, timeMs));
+    return [...this.#summaries, ...described].slice(-wanted);
   }
 
   #add<Message extends EngineMessage>(
@@ -69,24 +70,31 @@ export class LogTail {
     const timeMs = Date.now();
     for (const { type, meta } of snapshots) {
       if (type !== 'install') continue;
-      const command = `snapshot through index ${meta.index} installed`;
-      this.#entries.push({ index: meta.index, term: meta.term, kind: 'snapshot', timeMs, command });
+      while (this.#batches.length > 0) this.#removeOldest();
+      const summary = `snapshot through index ${meta.index} installed`;
+      this.#summaries.push({ index: meta.index, term: meta.term, kind: 'snapshot', summary, timeMs });
     }
-    for (let at = Math.max(0, committed.length - this.#entriesMax); at < committed.length; at++) {
-      const entry = committed[at];
-      if (entry !== undefined) this.#entries.push(this.#store(entry, timeMs));
-    }
-    if (this.#entries.length >= this.#entriesMax * 2)
-      this.#entries.splice(0, this.#entries.length - this.#entriesMax);
+    const bytes = committed.reduce((sum, { data }) => sum + data.length, 0);
+    this.#batches.push({ entries: committed, timeMs, bytes });
+    this.#count += committed.length;
+    this.#bytes += bytes;
+    while (this.#bytes > keptBytesMax || this.#count >= 2 * this.#entriesMax) this.#removeOldest();
   }
 
-  /** Copies short commands, because an entry's bytes may be a view of a much larger buffer. */
-  #store({ index, term, kind, data }: Entry, timeMs: number): StoredEntry {
-    const command =
-      data.length > commandBytesMax
-        ? describeEntry(kind, data, this.#describeCommand)
-        : this.#pool.copy(data);
-    return { index, term, kind, timeMs, command };
+  /** Removes the oldest batch, and summarizes those of its entries that are still among the newest. */
+  #removeOldest(): void {
+    const { entries = [], timeMs = 0, bytes = 0 } = this.#batches.shift() ?? {};
+    this.#count -= entries.length;
+    this.#bytes -= bytes;
+    const wanted = this.#entriesMax - this.#count;
+    if (wanted <= 0) return;
+    for (const entry of entries.slice(-wanted)) this.#summaries.push(this.#describe(entry, timeMs));
+    if (this.#summaries.length >= 2 * this.#entriesMax)
+      this.#summaries = this.#summaries.slice(-this.#entriesMax);
+  }
+
+  #describe({ index, term, kind, data }: Entry, timeMs: number): LogEntryDocument {
+    return { index, term, kind, summary: describeEntry(kind, data, this.#describeCommand), timeMs };
   }
 }
 
