@@ -8,6 +8,7 @@ import {
   type NodeId,
   type SynodError,
 } from '@synod/core';
+import { BytePool } from '@synod/core/internal';
 import {
   type CallOptions,
   ClosedError,
@@ -78,6 +79,7 @@ const transferMs = 1500;
 const drainMs = 500;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
 const indexWriter = new ByteWriter(16);
+const delayedCommands = new BytePool();
 
 /** One node of a cluster. Created by {@link openNode}. */
 export class ClusterNode<Result> {
@@ -329,7 +331,7 @@ export class ClusterNode<Result> {
   }
 
   #inWindow(command: Uint8Array, start: (command: Uint8Array) => Promise<LogIndex>): Promise<LogIndex> {
-    const bytes = this.#writes.isDelaying ? new Uint8Array(command) : command;
+    const bytes = this.#writes.isDelaying ? delayedCommands.copy(command) : command;
     return this.#writes.run(() => start(bytes));
   }
 

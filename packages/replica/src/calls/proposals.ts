@@ -36,8 +36,8 @@ import { hasSpaceFor } from '../host/disk-space-watch.js';
 import type { ReplicaSettings } from '../limits.js';
 import { type CallEnd, CallTable } from './call-table.js';
 
-/** Once a batch has this many commands, further commands are copied into a shared buffer. */
-const pooledCommandsMin = 16;
+/** Once a batch has had this many commands, the group is busy enough to copy commands into shared buffers. */
+const pooledCommandsMin = 4;
 
 interface CallBase {
   /** Bytes that count towards `pendingBytesMax`. */
@@ -204,10 +204,10 @@ export class Proposals<Result> {
 
   /**
    * Copies a command, because the caller may reuse its bytes. If they changed before every node has them, the logs would
-   * differ. The commands of a large batch share memory, because the log also discards them at about the same time.
+   * differ. Consecutive commands share memory, because the log also discards them at about the same time.
    */
   #copy(command: Uint8Array): Uint8Array {
-    this.#pool = this.#queued.length < pooledCommandsMin ? undefined : (this.#pool ?? new BytePool());
+    if (this.#queued.length >= pooledCommandsMin) this.#pool ??= new BytePool();
     // Not slice(), which for a Buffer returns a view of the same memory.
     return this.#pool?.copy(command) ?? new Uint8Array(command);
   }
