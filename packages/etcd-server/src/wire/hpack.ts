@@ -1,7 +1,8 @@
 /** Header compression of HTTP/2 (RFC 7541): a complete decoder, and an encoder that uses no tables. */
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 
-type Field = readonly [name: string, value?: string];
+/** A field. Its kind is determined at its first use, because clients refer to the same fields in every request. */
+type Field = [name: string, value?: string, kind?: 'pseudo' | 'regular' | 'forbidden'];
 
 /** The headers of a request, and their size as RFC 9113 §6.5.2 defines it. */
 export interface HeaderList {
@@ -126,10 +127,11 @@ export class HeaderDecoder {
       if (field === undefined) continue;
       bytes += sizeOf(field);
       if (bytes > headerBytesMax) continue;
-      const [name, value = ''] = field;
-      allowsPseudo &&= pseudoHeaders.includes(name);
-      isMalformed ||= allowsPseudo ? headers.has(name) : !isAllowed(name, value, headers);
-      isMalformed ||= /[\0\r\n]|^[ \t]|[ \t]$/.test(value);
+      field[2] ??= kindOf(field);
+      const [name, value = '', kind] = field;
+      allowsPseudo &&= kind === 'pseudo';
+      isMalformed ||= allowsPseudo ? headers.has(name) : kind !== 'regular';
+      isMalformed ||= name === 'content-length' && (headers.get(name) ?? value) !== value;
       headers.set(name, value);
     }
     return { headers, bytes, isMalformed };
@@ -183,10 +185,16 @@ export function encodeHeaders(headers: Readonly<Record<string, string>>): Uint8A
   return writer.copy();
 }
 
+function kindOf([name, value = '']: Field): NonNullable<Field[2]> {
+  if (/[\0\r\n]|^[ \t]|[ \t]$/.test(value)) return 'forbidden';
+  if (pseudoHeaders.includes(name)) return 'pseudo';
+  return isAllowed(name, value) ? 'regular' : 'forbidden';
+}
+
 /** Returns whether a request may have a field that is not a pseudo-header. */
-function isAllowed(name: string, value: string, earlier: ReadonlyMap<string, string>): boolean {
+function isAllowed(name: string, value: string): boolean {
   if (name === 'te') return value.toLowerCase() === 'trailers';
-  if (name === 'content-length') return /^\d+$/.test(value) && (earlier.get(name) ?? value) === value;
+  if (name === 'content-length') return /^\d+$/.test(value);
   return /^[!-9;-@[-~]+$/.test(name) && !connectionHeaders.includes(name);
 }
 
