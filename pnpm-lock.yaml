@@ -258,6 +258,9 @@ importers:
       socket.io-client:
         specifier: 4.8.4
         version: 4.8.4(bufferutil@4.3.0)
+      synod:
+        specifier: workspace:*
+        version: link:../../packages/synod
       ws:
         specifier: 8.23.0
         version: 8.23.0(bufferutil@4.3.0)

@@ -14,16 +14,14 @@ const putsPerTransaction = 100
 
 func put() result {
 	client := connect()
-	return result{"seconds": repeat(*count, func(number int) {
-		must(client.Put(ctx, key(number), value))
-	})}
+	return timed(func(number int) { must(client.Put(ctx, key(number), value)) })
 }
 
 func get() result {
 	client := connect()
-	return result{"seconds": repeat(*count, func(number int) {
+	return timed(func(number int) {
 		require(len(must(client.Get(ctx, key(number))).Kvs) == 1, "a key is missing")
-	})}
+	})
 }
 
 // fill writes every key once.

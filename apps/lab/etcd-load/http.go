@@ -46,7 +46,7 @@ func sendAll(request func(key string) (route, body string)) result {
 		check(socket.SetDeadline(deadline))
 		idle <- connection{socket, host, bufio.NewReader(socket)}
 	}
-	return result{"seconds": repeat(*count, func(number int) {
+	return timed(func(number int) {
 		server := <-idle
 		route, body := request(key(number))
 		must(fmt.Fprintf(server, "%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", route, server.host, len(body), body))
@@ -55,7 +55,7 @@ func sendAll(request func(key string) (route, body string)) result {
 			log.Fatalf("%s: %s %s", route, response.Status, text)
 		}
 		idle <- server
-	})}
+	})
 }
 
 func encode(text string) string {

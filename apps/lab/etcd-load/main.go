@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"sort"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ var (
 	count     = flag.Int("count", 1, "number of requests, or of leases")
 	inFlight  = flag.Int("inFlight", 1, "number of concurrent requests")
 	keys      = flag.Int("keys", 1000, "number of different keys, or of watches")
+	first     = flag.Int("first", 0, "number of the first request, which selects its key")
 	pid       = flag.Int("pid", 0, "process id of the leader, for the failover workloads")
 
 	value = strings.Repeat("v", 256)
@@ -45,6 +47,18 @@ func main() {
 	run, known := workloads[*workload]
 	require(known, "unknown workload "+*workload)
 	check(json.NewEncoder(os.Stdout).Encode(run()))
+}
+
+// timed is like repeat for -count requests, and also reports the 99th percentile of their durations.
+func timed(request func(number int)) result {
+	durations := make([]float64, *count)
+	seconds := repeat(*count, func(number int) {
+		start := time.Now()
+		request(number)
+		durations[number] = time.Since(start).Seconds()
+	})
+	sort.Float64s(durations)
+	return result{"seconds": seconds, "p99Ms": 1000 * durations[*count*99/100]}
 }
 
 // repeat calls request with each number below total, from inFlight goroutines, and returns the time in seconds.
@@ -79,7 +93,7 @@ func connect() *clientv3.Client {
 // key maps a request number to a key. Multiplying by a prime makes successive numbers visit all keys in a scrambled
 // order.
 func key(number int) string {
-	return fmt.Sprintf("key-%012d", number*15485863%*keys)
+	return fmt.Sprintf("key-%012d", (*first+number)*15485863%*keys)
 }
 
 func must[T any](value T, err error) T {

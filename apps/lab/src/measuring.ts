@@ -56,7 +56,8 @@ function pad(cell: string, width: number): string {
   return cell === '---' ? '-'.repeat(width) : cell.padEnd(width);
 }
 
-function show(value: string | number | undefined): string {
+/** Formats a cell of a table. Numbers get about three significant digits. */
+export function show(value: string | number | undefined): string {
   if (typeof value !== 'number') return value ?? '';
   if (value >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString('en-US');
   return value.toFixed(value >= 10 ? 1 : 2);

@@ -8,6 +8,7 @@ import { alignedTable, type Row } from '../measuring.js';
 import { measureCluster, measureFailover } from './cluster.js';
 import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
+import { measureBesideEtcd, measureLargeStore } from './etcd.js';
 import type { BenchOptions } from './harness.js';
 import { balancer } from './packages/balancer.js';
 import { core, integrity } from './packages/bytes.js';
@@ -19,7 +20,9 @@ interface Flags {
   readonly seconds: number;
   readonly only: readonly string[];
   readonly data: string;
+  readonly etcd?: string;
   readonly json?: string;
+  readonly out?: string;
 }
 
 interface Part {
@@ -29,6 +32,15 @@ interface Part {
 }
 
 const parts: Readonly<Record<string, Part>> = {
+  etcd: {
+    title:
+      'Beside etcd: `synod etcd` (raft, paxos) and the package `synod` (Raft), three processes each, 256 B values',
+    measure: measureBesideEtcd,
+  },
+  growth: {
+    title: 'Large store: `synod etcd`, three processes, 256 puts in flight',
+    measure: measureLargeStore,
+  },
   engine: {
     title: 'Engine only: three nodes in one thread, no disk, all messages encoded and decoded, 64 B commands',
     measure: async (options) => [await measureEngines(options)],
@@ -56,34 +68,47 @@ const parts: Readonly<Record<string, Part>> = {
   balancer: withPeers('balancer', balancer),
 };
 const names = Object.keys(parts);
+/** `growth` takes minutes and several gigabytes of memory. */
+const defaultNames = names.filter((name) => name !== 'growth');
 
 /** The subcommand `bench`. */
 export const command = new Command('bench')
   .description(
     'Measures Synod on this machine. All results come from the same run, so that they are comparable.',
   )
-  .option('--seconds <n>', 'duration of each measurement', parseSeconds, 3)
-  .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), names)
+  .option('--seconds <n>', 'duration of each measurement, except in etcd and growth', parseSeconds, 3)
+  .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
+  .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
+  .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')
   .action(run);
 
-async function run({ seconds, only, data, json }: Flags): Promise<void> {
+async function run({ seconds, only, data, etcd, json, out }: Flags): Promise<void> {
   const directory = await mkdtemp(path.join(data, 'synod-bench-'));
   const results: Record<string, unknown> = { machine: machine(), seconds };
-  print(`${results.machine}\n`);
+  let markdown = '';
+  const print = (text: string): void => {
+    markdown += `${text}\n`;
+    process.stdout.write(`${text}\n`);
+  };
+  const day = new Date().toISOString().slice(0, 10);
+  print(
+    `Measured on ${day} by \`npm run bench\` with ${results.machine}. Servers and clients share these cores.\n`,
+  );
   try {
     for (const [name, { title, measure }] of Object.entries(parts)) {
       if (!only.includes(name)) continue;
-      print(`## ${title}\n`);
-      const tables = await measure({ directory, durationMs: seconds * 1000 });
+      print(`### ${title}\n`);
+      const tables = await measure({ directory, durationMs: seconds * 1000, etcd });
       for (const rows of tables) print(`${alignedTable(rows)}\n`);
       results[name] = tables.flat();
     }
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+  if (out !== undefined) await writeFile(out, markdown);
   if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`);
 }
 
@@ -98,8 +123,4 @@ function machine(): string {
   const [cpu] = os.cpus();
   const memory = Math.round(os.totalmem() / 2 ** 30);
   return `${os.cpus().length} x ${cpu?.model ?? 'unknown processor'}, ${memory} GiB, Node ${process.versions.node}`;
-}
-
-function print(text: string): void {
-  process.stdout.write(`${text}\n`);
 }

@@ -11,6 +11,8 @@ export interface BenchOptions {
   readonly directory: string;
   /** Total duration of all rounds of one case. */
   readonly durationMs: number;
+  /** The program `etcd`, if the user has named one. */
+  readonly etcd?: string | undefined;
 }
 
 /** The rounds of one candidate. */

@@ -1,14 +1,15 @@
 /** `npm run lab -- etcd`: compares `synod etcd` with etcd, through etcd's own client. */
 import { writeFile } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { describeThrown } from '@synod/core/internal';
 import { runCommand } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
 import { serverKinds } from './etcd-cluster.js';
+import { buildLoadProgram } from './load.js';
 import {
-  buildLoadProgram,
   Comparison,
+  measureGrowth,
   measureKeys,
   measureLeases,
   measureSpeed,
@@ -31,28 +32,31 @@ export const command: Command = new Command('etcd')
   )
   .option(
     '--only <list>',
-    'measurements; "keys" and "leases" also exist and take minutes',
-    someOf([...speedParts, 'keys', 'leases']),
+    'measurements; "growth", "keys" and "leases" also exist and take minutes',
+    someOf([...speedParts, 'growth', 'keys', 'leases']),
     speedParts,
   )
   .option('--servers <list>', 'servers to measure', someOf(serverKinds), serverKinds)
-  .option('--rounds <count>', 'number of rounds, of which the median is shown', parseCount, 3)
+  .option('--etcd <program>', 'the etcd to compare with', 'etcd')
+  .option('--data <dir>', 'directory for durable data, on the disk to measure', tmpdir())
+  .option('--rounds <count>', 'number of rounds, of which the median is shown', parseCount, 5)
   .option('--leader-only', 'sends requests only to the leader instead of to all nodes')
-  .option('--keys <count>', 'number of keys in the measurement "keys"', parseCount, 2_000_000)
+  .option('--keys <count>', 'number of keys in the measurements "growth" and "keys"', parseCount, 2_000_000)
   .option('--out <file>', 'also writes the table to a file')
   .addHelpText('after', `\n${requirements}\n\nExample:\n  $ npm run lab -- etcd --only put-64,get`)
   .action(run);
 
 async function run(flags: Flags): Promise<void> {
-  const { servers, only, keys, out } = flags;
-  const [version] = await Promise.all([runCommand('etcd', '--version'), buildLoadProgram()]).catch(
+  const { servers, only, etcd, out } = flags;
+  const [version] = await Promise.all([runCommand(etcd, '--version'), buildLoadProgram()]).catch(
     (error: unknown) => command.error(`${describeThrown(error)}\n${requirements}`, { exitCode: 2 }),
   );
-  const results = new Comparison(servers);
+  const results = new Comparison();
   try {
     if (speedParts.some((part) => only.includes(part))) await measureSpeed(flags, results);
-    if (only.includes('keys')) for (const kind of servers) await measureKeys(kind, keys, results);
-    if (only.includes('leases')) for (const kind of servers) await measureLeases(kind, results);
+    if (only.includes('growth')) for (const kind of servers) await measureGrowth(kind, flags, results);
+    if (only.includes('keys')) for (const kind of servers) await measureKeys(kind, flags, results);
+    if (only.includes('leases')) for (const kind of servers) await measureLeases(kind, flags, results);
   } finally {
     process.stdout.write(`${results}\n`);
   }

@@ -5,7 +5,7 @@ import * as path from 'node:path';
 import { reserveAddress, Subprocess, waitFor } from '@synod/testing/processes';
 import { HttpClient, programFile } from '../synod-program.js';
 
-/** The program `etcd` from the PATH, and `synod etcd` with each engine. */
+/** The program `etcd`, and `synod etcd` with each engine. */
 export const serverKinds = ['etcd', 'raft', 'paxos'] as const;
 /** One of {@link serverKinds}. */
 export type ServerKind = (typeof serverKinds)[number];
@@ -30,6 +30,10 @@ export interface Member extends MemberPlace {
 interface ClusterOptions {
   /** Number of members. Default 3. */
   readonly size?: number;
+  /** The program `etcd`. Default: the one in the PATH. */
+  readonly etcd?: string;
+  /** Directory in which the cluster creates its own. Default: the system's temporary directory. */
+  readonly data?: string;
   /** Additional flags of all members. */
   readonly flags?: readonly string[];
   /** Prepares or changes the addresses and files of a member before its first start. */
@@ -65,8 +69,8 @@ export class EtcdCluster {
 
   /** Starts an empty cluster on free ports, and waits until all members serve clients. */
   static async start(kind: ServerKind, options: ClusterOptions = {}): Promise<EtcdCluster> {
-    const { size = 3, flags = [], prepare = async (place) => place } = options;
-    const cluster = new EtcdCluster(kind, await fs.mkdtemp(path.join(tmpdir(), `synod-${kind}-`)), options);
+    const { size = 3, flags = [], data = tmpdir(), prepare = async (place) => place } = options;
+    const cluster = new EtcdCluster(kind, await fs.mkdtemp(path.join(data, `synod-${kind}-`)), options);
     try {
       const places: MemberPlace[] = [];
       for (const name of nodeIds(size)) places.push(await prepare(await cluster.newPlace(name)));
@@ -97,7 +101,7 @@ export class EtcdCluster {
   /** Starts the process of a member, with `initial` as its `--initial-cluster`. */
   launch(place: MemberPlace, initial: readonly MemberPlace[], flags: readonly string[] = []): Member {
     const command = [
-      ...(this.kind === 'etcd' ? ['etcd'] : [process.execPath, programFile(), 'etcd']),
+      ...(this.kind === 'etcd' ? [this.#options.etcd ?? 'etcd'] : [process.execPath, programFile(), 'etcd']),
       ...['--name', place.name, '--data-dir', place.directory],
       ...['--listen-client-urls', place.clientUrl, '--advertise-client-urls', place.clientUrl],
       ...['--listen-peer-urls', place.peerListenUrl ?? place.peerUrl],

@@ -1,15 +1,15 @@
 /**
  * The measurements that compare Synod with etcd: throughput, memory and failover of three-node clusters, a node with
- * millions of keys, and a cluster with many watches and leases. The load comes from the program in `apps/lab/etcd-load`,
- * which uses etcd's Go client.
+ * millions of keys, and a cluster with many watches and leases.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { reserveAddress, residentBytes, runCommand, Subprocess } from '@synod/testing/processes';
-import { alignedTable, median, type Row } from '../measuring.js';
+import { readFileSync } from 'node:fs';
+import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/processes';
+import { alignedTable, median, type Row, show } from '../measuring.js';
 import { programFile } from '../synod-program.js';
 import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
+import { libraryUrl, runLibraryLoad, startLibraryNodes } from './library-cluster.js';
+import { type Load, type LoadRunner, runLoad } from './load.js';
 
 /** Names of the measurements. */
 export const speedParts = [
@@ -31,15 +31,14 @@ export interface SpeedOptions {
   readonly rounds: number;
   /** Whether clients use only the leader, instead of all members in turn. */
   readonly leaderOnly?: boolean;
-}
-
-/** The flags of the load generator, which are described in its `main.go`. */
-interface Load {
-  readonly workload: string;
-  readonly count?: number;
-  readonly inFlight?: number;
-  readonly keys?: number;
-  readonly pid?: number;
+  /** The program `etcd`. */
+  readonly etcd: string;
+  /** Directory for the data of the nodes. */
+  readonly data: string;
+  /** Whether the package `synod` is measured too, with Raft. Only for puts and `get`. */
+  readonly withLibrary?: boolean;
+  /** Default: etcd's Go client. */
+  readonly runner?: LoadRunner;
 }
 
 interface Throughput extends Load {
@@ -49,17 +48,22 @@ interface Throughput extends Load {
 
 /** Where requests are sent, and the processes that serve them. */
 interface Target {
-  readonly kind: ServerKind;
+  /** Name of its column. */
+  readonly kind: string;
+  readonly runner: LoadRunner;
   readonly urls: readonly string[];
   readonly processes: readonly Subprocess[];
   readonly label?: string;
 }
 
+/** Number of keys that the requests use, and that the store has unless a measurement says otherwise. */
+const keyCount = 10_000;
+
 const throughputs: Partial<Record<(typeof speedParts)[number], Throughput>> = {
+  'put-1': { title: 'puts', workload: 'put', inFlight: 1, count: 750 },
   'put-64': { title: 'puts', workload: 'put', inFlight: 64, count: 10_000 },
   'put-256': { title: 'puts', workload: 'put', inFlight: 256, count: 10_000 },
-  'put-1000': { title: 'puts', workload: 'put', inFlight: 1000, count: 15_000 },
-  'put-1': { title: 'puts', workload: 'put', inFlight: 1, count: 1000 },
+  'put-1000': { title: 'puts', workload: 'put', inFlight: 1000, count: 12_000 },
   get: { title: 'linearizable reads', workload: 'get', inFlight: 64, count: 12_000 },
   'json-put': { title: 'JSON puts', workload: 'json-put', inFlight: 64, count: 8000 },
   'json-get': { title: 'JSON reads', workload: 'json-get', inFlight: 64, count: 8000 },
@@ -71,37 +75,50 @@ const throughputs: Partial<Record<(typeof speedParts)[number], Throughput>> = {
  * comparable.
  */
 export async function measureSpeed(options: SpeedOptions, results: Comparison): Promise<void> {
-  const { servers, only, rounds, leaderOnly } = options;
+  const { servers, only, rounds, leaderOnly, runner } = options;
   const clusters: EtcdCluster[] = [];
+  const targets: Target[] = [];
   try {
-    const targets: Target[] = [];
     for (const kind of servers) {
-      const cluster = await EtcdCluster.start(kind);
+      const cluster = await EtcdCluster.start(kind, options);
       clusters.push(cluster);
-      await runLoad(cluster.urls, { workload: 'fill' });
-      targets.push(targetOf(cluster, leaderOnly ? [(await cluster.leader()).clientUrl] : cluster.urls));
+      targets.push(
+        targetOf(cluster, leaderOnly ? [(await cluster.leader()).clientUrl] : cluster.urls, runner),
+      );
+      if (kind !== 'raft' || !options.withLibrary) continue;
+      const processes = await startLibraryNodes(kind, cluster.directory);
+      const urls: string[] = [];
+      targets.push({ kind: 'package synod', runner: runLibraryLoad, urls, processes });
+      for (const node of processes) urls.push(await libraryUrl(node));
     }
-    for (const cluster of clusters) addMemory('at the start', cluster, results);
+    for (const target of targets)
+      await target.runner(target.urls, { workload: 'fill', keys: keyCount, inFlight: 64 });
+    for (const target of targets) addMemory('at the start', target, results);
     const loads = Object.entries(throughputs).flatMap(([name, load]) => (only.includes(name) ? [load] : []));
     await alternate(targets, loads, rounds, results);
-    if (loads.length > 0) for (const cluster of clusters) addMemory('after these requests', cluster, results);
+    if (loads.length > 0) for (const target of targets) addMemory('after these requests', target, results);
     // The client protocols that are compared here do not depend on the engine, so one engine is enough.
     const synod = clusters.find(({ kind }) => kind !== 'etcd');
     if (only.includes('rest') && synod !== undefined) await measureRest(synod, rounds, results);
     for (let round = 0; only.includes('failover') && round < rounds; round++)
       for (const cluster of clusters) await measureFailover(cluster, results);
   } finally {
+    await Promise.all(targets.flatMap(({ processes }) => processes.map((each) => each.stop())));
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   }
 }
 
-function targetOf({ kind, members }: EtcdCluster, urls: readonly string[]): Target {
-  return { kind, urls, processes: members.map((member) => member.process) };
+function targetOf(
+  { kind, members }: EtcdCluster,
+  urls: readonly string[],
+  runner: LoadRunner = runLoad,
+): Target {
+  return { kind, runner, urls, processes: members.map((member) => member.process) };
 }
 
 /** Adds the highest resident memory of any member to the results. */
-function addMemory(when: string, { kind, members }: EtcdCluster, results: Comparison): void {
-  const bytes = Math.max(...members.map((member) => residentBytes(member.process.pid)));
+function addMemory(when: string, { kind, processes }: Target, results: Comparison): void {
+  const bytes = Math.max(...processes.map(({ pid }) => residentBytes(pid)));
   results.add(`resident memory of the largest node ${when}, MiB`, kind, bytes / 2 ** 20);
 }
 
@@ -114,24 +131,28 @@ async function alternate(
   // The first round is a warm-up for the JIT compiler and is not counted.
   for (let round = 0; round <= rounds; round++)
     for (const load of loads)
-      for (const target of targets) await measureThroughput(target, load, round === 0 ? undefined : results);
+      for (const target of round % 2 === 0 ? targets : [...targets].reverse())
+        await measureThroughput(target, load, round === 0 ? undefined : results);
 }
 
 async function measureThroughput(
-  { kind, urls, processes, label = '' }: Target,
+  { kind, runner, urls, processes, label = '' }: Target,
   { title, ...load }: Throughput,
   results?: Comparison,
 ): Promise<void> {
   const cpuSeconds = () => processes.reduce((sum, each) => sum + cpuSecondsOf(each), 0);
   const before = cpuSeconds();
-  const { seconds } = await runLoad(urls, load);
+  const { seconds, p99Ms } = await runner(urls, { keys: keyCount, ...load });
   const name = `${title}${label}, ${load.inFlight} in flight`;
   results?.add(`${name}: per second`, kind, load.count / seconds);
-  results?.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
+  if (load.inFlight === 64) results?.add(`${name}: p99, ms`, kind, p99Ms);
+  if (before > 0)
+    results?.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
 }
 
-/** Returns the CPU time of all threads of a process. Linux only; proc(5) gives it in ticks of 10 ms. */
+/** Returns the CPU time of all threads of a process. 0 except on Linux, where proc(5) gives it in ticks of 10 ms. */
 function cpuSecondsOf({ pid }: Subprocess): number {
+  if (process.platform !== 'linux') return 0;
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /, '')
     .split(' ');
@@ -193,9 +214,41 @@ async function measureFailover(cluster: EtcdCluster, results: Comparison): Promi
   }
 }
 
+/** Compares puts to a cluster that has many keys with puts to one that has few. Each put to the first has another key. */
+export async function measureGrowth(
+  kind: ServerKind,
+  options: SpeedOptions & { readonly keys: number },
+  results: Comparison,
+): Promise<void> {
+  const clusters: EtcdCluster[] = [];
+  const [few, many] = [keyCount, options.keys].map((keys) => keys.toLocaleString('en-US'));
+  try {
+    for (const keys of [keyCount, options.keys]) {
+      clusters.push(await EtcdCluster.start(kind, options));
+      await runLoad(clusters.at(-1)?.urls ?? [], { workload: 'fill', keys, inFlight: 16 });
+    }
+    for (let round = 0, count = 10_000; round <= options.rounds; round++) {
+      const seconds = [];
+      for (const [position, keys] of [keyCount, options.keys].entries()) {
+        const load = { workload: 'put', inFlight: 256, first: round * count, count, keys };
+        seconds.push((await runLoad(clusters[position]?.urls ?? [], load)).seconds);
+      }
+      const [small = 0, large = 0] = seconds;
+      if (round > 0) results.add(`puts per second with ${many} keys / with ${few}`, kind, small / large);
+    }
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
 /** Writes keys to one node in transactions, kills and restarts the node, and checks that no key is missing. */
-export async function measureKeys(kind: ServerKind, keys: number, results: Comparison): Promise<void> {
-  const cluster = await EtcdCluster.start(kind, { size: 1 });
+export async function measureKeys(
+  kind: ServerKind,
+  options: SpeedOptions & { readonly keys: number },
+  results: Comparison,
+): Promise<void> {
+  const { keys } = options;
+  const cluster = await EtcdCluster.start(kind, { ...options, size: 1 });
   try {
     const member = await cluster.leader();
     const add = (name: string, value: number) =>
@@ -217,8 +270,12 @@ export async function measureKeys(kind: ServerKind, keys: number, results: Compa
 }
 
 /** Holds 10,000 watches and 100,000 leases on three nodes at once, and checks that the watches report every change. */
-export async function measureLeases(kind: ServerKind, results: Comparison): Promise<void> {
-  const cluster = await EtcdCluster.start(kind);
+export async function measureLeases(
+  kind: ServerKind,
+  options: SpeedOptions,
+  results: Comparison,
+): Promise<void> {
+  const cluster = await EtcdCluster.start(kind, options);
   try {
     const load = { workload: 'leases', keys: 10_000, count: 100_000, inFlight: 500 };
     const seconds = await runLoad<'watch' | 'grant' | 'renew' | 'revoke'>(cluster.urls, load);
@@ -226,60 +283,49 @@ export async function measureLeases(kind: ServerKind, results: Comparison): Prom
     results.add('grant 100,000 leases, each with a watched key, s', kind, seconds.grant);
     results.add('renew all leases, s', kind, seconds.renew);
     results.add('revoke all leases, s', kind, seconds.revoke);
-    addMemory('after watches and leases', cluster, results);
+    addMemory('after watches and leases', targetOf(cluster, cluster.urls), results);
   } finally {
     await cluster.stop();
   }
 }
 
-/** Where Debian installs the sources of Go libraries. */
-const goPath = '/usr/share/gocode';
-// Both paths are relative to `dist`.
-const sources = fileURLToPath(new URL('../etcd-load', import.meta.url));
-const program = fileURLToPath(new URL('../node_modules/.cache/etcd-load', import.meta.url));
-
-/** Builds the load generator if it has changed. Rejects if Go or etcd's sources are missing. */
-export async function buildLoadProgram(): Promise<void> {
-  if (!existsSync(`${goPath}/src/go.etcd.io/etcd`)) throw new Error(`etcd's Go client is not in ${goPath}.`);
-  const env = { GOPATH: goPath, GO111MODULE: 'off' };
-  await new Subprocess(['go', 'build', '-buildvcs=false', '-o', program], { cwd: sources, env }).result();
-}
-
-/** Runs a workload and returns its times in seconds, by name. Rejects if any request fails. */
-async function runLoad<Name extends string = 'seconds'>(
-  endpoints: readonly string[],
-  load: Load,
-): Promise<Record<Name, number>> {
-  const flags = Object.entries({ endpoints, ...load }).map(([name, value]) => `-${name}=${value}`);
-  return JSON.parse(await runCommand(program, ...flags));
-}
-
 /** A table with one row per measurement and one column per server. */
 export class Comparison {
-  readonly #kinds: readonly ServerKind[];
-  readonly #rows = new Map<string, Partial<Record<ServerKind, number[]>>>();
-
-  constructor(kinds: readonly ServerKind[]) {
-    this.#kinds = kinds;
-  }
+  readonly #kinds = new Set<string>();
+  readonly #rows = new Map<string, Partial<Record<string, number[]>>>();
 
   /** Adds the value of one round. */
-  add(measurement: string, kind: ServerKind, value: number): void {
+  add(measurement: string, kind: string, value: number): void {
     const row = this.#rows.get(measurement) ?? {};
+    this.#kinds.add(kind);
     this.#rows.set(measurement, { ...row, [kind]: [...(row[kind] ?? []), value] });
   }
 
-  /** Returns the table in Markdown, with the ratios to etcd if it was measured. */
-  toString(): string {
-    const compared = this.#kinds.includes('etcd') ? this.#kinds.filter((kind) => kind !== 'etcd') : [];
-    const rows = [...this.#rows].map(([measurement, values]): Row => {
-      const medianOf = (kind: ServerKind) => median(values[kind] ?? []);
-      return Object.fromEntries([
-        ['measurement', measurement],
-        ...this.#kinds.map((kind) => [kind, values[kind] && medianOf(kind)]),
-        ...compared.map((kind) => [`${kind} / etcd`, values.etcd && medianOf(kind) / medianOf('etcd')]),
+  /** Returns the medians with their ranges, and if etcd was measured, a table of the ratios to it within each round. */
+  tables(): Row[][] {
+    const [rows, kinds] = [[...this.#rows], [...this.#kinds]];
+    const figures = rows.map(([measurement, values]) => ({
+      measurement,
+      ...Object.fromEntries(kinds.map((kind) => [kind, summarize(values[kind])])),
+    }));
+    const ratios = rows.flatMap(([measurement, { etcd, ...others }]) => {
+      if (etcd === undefined) return [];
+      const cells = Object.entries(others).map(([kind, values]) => [
+        kind,
+        summarize(values?.map((value, round) => value / (etcd[round] ?? Number.NaN))),
       ]);
+      return [{ 'ratio to etcd': measurement, ...Object.fromEntries(cells) }];
     });
-    return alignedTable(rows);
+    return kinds.length > 1 && ratios.length > 0 ? [figures, ratios] : [figures];
   }
+
+  /** Returns the tables in Markdown. */
+  toString(): string {
+    return this.tables().map(alignedTable).join('\n\n');
+  }
+}
+
+function summarize(values: readonly number[] = []): string {
+  if (values.length <= 1) return show(values[0]);
+  return `${show(median(values))} (${show(Math.min(...values))} to ${show(Math.max(...values))})`;
 }

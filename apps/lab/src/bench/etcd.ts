@@ -1,0 +1,49 @@
+/** Measures what a user gets through the package `synod` and through etcd's API, beside etcd itself. */
+import { runCommand } from '@synod/testing/processes';
+import { serverKinds } from '../etcd/etcd-cluster.js';
+import { buildLoadProgram, runJsonLoad, runLoad } from '../etcd/load.js';
+import { Comparison, measureGrowth, measureSpeed } from '../etcd/measurements.js';
+import type { Row } from '../measuring.js';
+import type { BenchOptions } from './harness.js';
+
+const rounds = 5;
+const only = ['put-1', 'put-64', 'put-256', 'put-1000', 'get'];
+const engines = serverKinds.filter((kind) => kind !== 'etcd');
+
+/** Returns the setup and the results. Leaves out etcd if it is not installed and none was given. */
+export async function measureBesideEtcd({ directory: data, etcd: given }: BenchOptions): Promise<Row[][]> {
+  const etcd = given ?? 'etcd';
+  const version = await runCommand(etcd, '--version').then(
+    (output) => /[\d.]+/.exec(output)?.[0],
+    (error: unknown) => (given === undefined ? undefined : Promise.reject(error)),
+  );
+  const hasGo = await hasGoClient();
+  const [servers, runner] = [version === undefined ? engines : serverKinds, hasGo ? runLoad : runJsonLoad];
+  const results = new Comparison();
+  await measureSpeed({ servers, only, rounds, etcd, data, runner, withLibrary: true }, results);
+  const setup = {
+    etcd: version ?? 'not found: install it, or pass --etcd',
+    "client of etcd's API": hasGo
+      ? "etcd's Go client"
+      : "JSON from Node.js, because etcd's Go client was not found",
+    figures: `median of ${rounds} rounds (range)`,
+  };
+  return [[setup], ...results.tables()];
+}
+
+/** Compares puts to a store that has 2,000,000 keys with puts to a small one. */
+export async function measureLargeStore({ directory: data }: BenchOptions): Promise<Row[][]> {
+  if (!(await hasGoClient()))
+    return [[{ skipped: "needs Go and etcd's Go client: see npm run lab -- etcd --help" }]];
+  const results = new Comparison();
+  const options = { servers: engines, only, rounds, etcd: 'etcd', data, keys: 2_000_000 };
+  for (const engine of engines) await measureGrowth(engine, options, results);
+  return results.tables();
+}
+
+function hasGoClient(): Promise<boolean> {
+  return buildLoadProgram().then(
+    () => true,
+    () => false,
+  );
+}
