@@ -14,6 +14,7 @@ import { balancer } from './packages/balancer.js';
 import { core, integrity } from './packages/bytes.js';
 import { type Comparison, compare } from './packages/comparison.js';
 import { paxos, raft } from './packages/engines.js';
+import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {
@@ -66,6 +67,8 @@ const parts: Readonly<Record<string, Part>> = {
   paxos: withPeers('paxos', paxos),
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
+  'etcd-client': {
+ title: `@synod/etcd-client and ${etcd3Peer}, installed temporarily: processor time of the client`, measure: compareEtcdClients },
 };
 const names = Object.keys(parts);
 /** `growth` takes minutes and several gigabytes of memory. */

@@ -37,11 +37,7 @@ const rounds = 7;
 
 /** Installs the peers, and returns a table of speeds and a table of bundle sizes. */
 export async function compare(comparison: Comparison, options: BenchOptions): Promise<Row[][]> {
-  const cwd = await mkdtemp(path.join(options.directory, 'peers-'));
-  const manifest = path.join(cwd, 'package.json');
-  await writeFile(manifest, '{}');
-  const install = ['npm', 'install', '--ignore-scripts', '--no-audit', ...comparison.peers];
-  await new Subprocess(install, { cwd }).result();
+  const cwd = await installPeers(comparison.peers, options);
   const sizes: Row[] = [];
   for (const [module, imports] of comparison.imports) {
     const text = await bundle(module, imports, module.startsWith('@synod/') ? undefined : cwd);
@@ -49,14 +45,23 @@ export async function compare(comparison: Comparison, options: BenchOptions): Pr
   }
   const closing = new AbortController();
   try {
-    const jobs = await comparison.jobs(createRequire(manifest), closing.signal);
-    return [await measure(jobs, options.durationMs), sizes];
+    const jobs = await comparison.jobs(createRequire(path.join(cwd, 'package.json')), closing.signal);
+    return [await measureJobs(jobs, options.durationMs), sizes];
   } finally {
     closing.abort();
   }
 }
 
-async function measure(jobs: Jobs, durationMs: number): Promise<Row[]> {
+/** Installs packages into a new directory, without running their scripts, and returns the directory. */
+export async function installPeers(peers: readonly string[], options: BenchOptions): Promise<string> {
+  const cwd = await mkdtemp(path.join(options.directory, 'peers-'));
+  await writeFile(path.join(cwd, 'package.json'), '{}');
+  await new Subprocess(['npm', 'install', '--ignore-scripts', '--no-audit', ...peers], { cwd }).result();
+  return cwd;
+}
+
+/** Returns a table of the processor time of each job and candidate. `durationMs` is the time for one job. */
+export async function measureJobs(jobs: Jobs, durationMs: number): Promise<Row[]> {
   const rows: Row[] = [];
   for (const [job, byName] of Object.entries(jobs)) {
     const candidates = Object.entries(byName);

@@ -1,0 +1,87 @@
+/** Compares `@synod/etcd-client` with `etcd3`: processor time for a call and for the import, and installed packages. */
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { connect } from '@synod/etcd-client';
+import { Subprocess } from '@synod/testing/processes';
+import type * as etcd3 from 'etcd3';
+import { EtcdCluster } from '../../etcd/etcd-cluster.js';
+import { type Row, times } from '../../measuring.js';
+import { type BenchOptions, takeTurns } from '../harness.js';
+import { installPeers, measureJobs, type Repeat } from './comparison.js';
+
+/** The peer, as `name@version`. */
+export const etcd3Peer = 'etcd3@1.1.2';
+
+/** Returns a table of calls and a table of imports. In both, `etcd3` comes first. */
+export async function compareEtcdClients(options: BenchOptions): Promise<Row[][]> {
+  const directory = await installPeers([etcd3Peer], options);
+  const { Etcd3 }: typeof etcd3 = createRequire(path.join(directory, 'package.json'))('etcd3');
+  // The server is another process, so its processor time is not counted.
+  const cluster = await EtcdCluster.start('raft', { size: 1 });
+  const [theirs, client] = [new Etcd3({ hosts: cluster.urls }), connect(cluster.urls)];
+  const ours = client.keys('', 'bytes');
+  const value = Buffer.alloc(256, 'v');
+  const job = (inFlight: number, theirCall: () => PromiseLike<unknown>, ourCall: () => Promise<unknown>) => ({
+    etcd3: concurrently(inFlight, theirCall),
+    '@synod/etcd-client': concurrently(inFlight, ourCall),
+  });
+  const gets = [() => theirs.get('key').buffer(), () => ours.get('key')] as const;
+  const puts = [() => theirs.put('key').value(value), () => ours.put('key', value)] as const;
+  try {
+    await ours.put('key', value);
+    const jobs = {
+      'get of 256 B, 64 in flight': job(64, ...gets),
+      'put of 256 B, 64 in flight': job(64, ...puts),
+      'get of 256 B, 1 in flight': job(1, ...gets),
+    };
+    return [await measureJobs(jobs, 2 * options.durationMs), await measureImports(directory)];
+  } finally {
+    theirs.close();
+    await client.close();
+    await cluster.stop();
+  }
+}
+
+
+function concurrently(inFlight: number, call: () => PromiseLike<unknown>): Repeat {
+  return async (count) => {
+    let left = count;
+    const loop = async () => {
+      while (left-- > 0) await call();
+    };
+    await Promise.all(Array.from({ length: inFlight }, loop));
+  };
+}
+
+async function measureImports(peerDirectory: string): Promise<Row[]> {
+  const candidates = [
+    { name: 'etcd3', cwd: peerDirectory },
+    { name: '@synod/etcd-client', cwd: fileURLToPath(new URL('.', import.meta.url)) },
+  ];
+  const results = await takeTurns(candidates, 7, async ({ name, cwd }) => {
+    const script = `const start = process.cpuUsage(); await import('${name}');
+      const { user, system } = process.cpuUsage(start); console.log((user + system) / 1000);`;
+    const env = { NODE_EXTRA_CA_CERTS: undefined };
+    return Number(await new Subprocess([process.execPath, '--input-type=module', '-e', script], { cwd, env }).result());
+  });
+  return results.map(({ candidate: { name, cwd }, median, ofFirst }) => ({
+    package: name,
+    'ms to import': median(Number),
+    'time / first': times(ofFirst(Number)),
+    'installed packages': addPackages(new Set(), name, cwd).size,
+  }));
+}
+
+/** Adds the directories of a package and of all that it depends on. */
+function addPackages(found: Set<string>, name: string, from: string): Set<string> {
+  const place = path.join(from, 'node_modules', name);
+  if (!existsSync(place)) return from === path.dirname(from) ? found : addPackages(found, name, path.dirname(from));
+  const directory = realpathSync(place);
+  if (found.has(directory)) return found;
+  found.add(directory);
+  const { dependencies = {} } = JSON.parse(readFileSync(path.join(directory, 'package.json'), 'utf8'));
+  for (const dependency of Object.keys(dependencies)) addPackages(found, dependency, directory);
+  return found;
+}
