@@ -370,6 +370,7 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+    devDependencies:
       protobufjs:
         specifier: 8.8.1
         version: 8.8.1

@@ -1,8 +1,5 @@
-/**
- * The protobuf encoding of messages. The reader and writer of protobuf.js handle the wire format. That library's
- * message classes are not used: they take long to load, and their 64-bit integers would need a second pass to convert.
- */
-import protobuf from 'protobufjs/minimal.js';
+/** The protobuf encoding of messages, driven by the tables of the schema. */
+import { BackwardWriter, Reader, wireTypes } from './protobuf-bytes.js';
 import type { MessageName, Wire } from './messages.js';
 import {
   type Field,
@@ -36,7 +33,7 @@ export const prefixBytes = 5;
 
 /** The writer is reused unless it has grown beyond this size. */
 const reusedBytesMax = 1 << 20;
-let idleWriter: protobuf.Writer | undefined;
+let idleWriter: BackwardWriter | undefined;
 /** Converts between a bigint and its two 32-bit halves without bigint arithmetic, which allocates. */
 const halves = new DataView(new ArrayBuffer(8));
 
@@ -47,45 +44,50 @@ export function encode<Name extends MessageName>(name: Name, message: Wire<Name>
 
 /** Returns the size of the encoding of a message, in bytes. */
 export function encodedSize<Name extends MessageName>(name: Name, message: Wire<Name>): number {
-  return writeFrame(messageType(name), message).pos - prefixBytes;
+  return writeWhole(messageType(name), message).length;
 }
 
 /** Encodes a message with the prefix of gRPC. */
 export function encodeFrame(type: MessageType, message: object): Buffer {
-  const writer = writeFrame(type, message);
-  const frame = writer.finish(writer !== idleWriter) as Buffer;
+  const writer = writeWhole(type, message);
+  const at = writer.reserve(prefixBytes);
+  const frame = writer.buffer.subarray(at);
+  frame[0] = 0;
   frame.writeUInt32BE(frame.length - prefixBytes, 1);
-  return frame;
+  return writer === idleWriter ? Buffer.from(frame) : frame;
 }
 
-function writeFrame(type: MessageType, message: object): protobuf.Writer {
-  const writer = idleWriter?.reset() ?? protobuf.Writer.create();
+function writeWhole(type: MessageType, message: object): BackwardWriter {
+  const writer = idleWriter ?? new BackwardWriter();
   idleWriter = undefined;
-  writeMessage(writer.bool(false).fixed32(0), type, message as Message);
-  if (writer.pos <= reusedBytesMax) idleWriter = writer;
+  writer.length = 0;
+  writeMessage(writer, type, message as Message);
+  if (writer.length <= reusedBytesMax) idleWriter = writer;
   return writer;
 }
 
-function writeMessage(writer: protobuf.Writer, type: MessageType, message: Message): protobuf.Writer {
-  for (const field of type.fields) {
+function writeMessage(writer: BackwardWriter, { fields }: MessageType, message: Message): void {
+  for (let place = fields.length - 1; place >= 0; place--) {
+    const field = fields[place] as Field;
     const value = message[field.property];
     if (isOmitted(field, value)) continue;
-    if (field.isRepeated) for (const element of value as unknown[]) writeField(writer, field, element);
-    else writeField(writer, field, value);
+    if (!field.isRepeated) writeField(writer, field, value);
+    else for (let at = (value as unknown[]).length - 1; at >= 0; at--) writeField(writer, field, (value as unknown[])[at]);
   }
-  return writer;
 }
 
-function writeField(writer: protobuf.Writer, field: Field, value: unknown): void {
-  writer.uint32(field.tag);
-  if (field.message !== undefined) writeMessage(writer.fork(), field.message, value as Message).ldelim();
-  else if (typeof value === 'number') writer.int64(value);
-  else if (typeof value === 'boolean') writer.bool(value);
-  else if (typeof value === 'string') writer.string(value);
+function writeField(writer: BackwardWriter, field: Field, value: unknown): void {
+  if (field.message !== undefined) {
+    const before = writer.length;
+    writeMessage(writer, field.message, value as Message);
+    writer.varint(writer.length - before);
+  } else if (typeof value === 'number') writer.varint(value | 0, Math.floor(Math.trunc(value) / 2 ** 32) | 0);
+  else if (typeof value === 'boolean') writer.varint(Number(value));
   else if (typeof value === 'bigint') {
     halves.setBigUint64(0, value);
-    writer.uint64({ high: halves.getInt32(0), low: halves.getInt32(4), unsigned: true });
-  } else writer.bytes(value as Uint8Array);
+    writer.varint(halves.getInt32(4), halves.getInt32(0));
+  } else writer.bytes(typeof value === 'string' ? Buffer.from(value) : (value as Uint8Array));
+  writer.varint(field.tag);
 }
 
 /**
@@ -100,55 +102,49 @@ export function decode<Name extends MessageName>(
   start = 0,
   factory = new MessageFactory(),
 ): Decoded<Wire<Name>> {
-  const reader = protobuf.Reader.create(bytes).skip(start);
+  const reader = new Reader(bytes, start);
   return readMessage(reader, messageType(name), factory, 0) as Decoded<Wire<Name>>;
 }
 
 function readMessage(
-  reader: protobuf.Reader,
+  reader: Reader,
   type: MessageType,
   factory: MessageFactory,
   depth: number,
   message = factory.create(type, depth),
 ): Message {
-  const end = reader.len;
-  while (reader.pos < end) {
+  const { end } = reader;
+  while (reader.position < end) {
     factory.countField();
     const tag = reader.tag();
     const field = type.byNumber[tag >>> 3];
-    if (field === undefined) reader.skipType(tag & 7, 0, tag >>> 3);
+    if (field === undefined) reader.skipValue(tag);
     else if (tag !== field.tag) {
-      const isPacked = field.isRepeated && (tag & 7) === 2;
+      const isPacked = field.isRepeated && (tag & 7) === wireTypes.delimited;
       if (!isPacked) throw new Error(`proto: wrong wireType = ${tag & 7} for field ${field.name}`);
-      enterDelimited(reader);
-      for (; reader.pos < reader.len; factory.countField())
+      reader.end = reader.endOfDelimited();
+      for (; reader.position < reader.end; factory.countField())
         setField(type, message, field, readScalar(reader, field));
     } else if (field.message === undefined) setField(type, message, field, readScalar(reader, field));
     else {
-      enterDelimited(reader);
+      reader.end = reader.endOfDelimited();
       // If a non-repeated message field occurs several times, the occurrences are merged.
       const earlier = field.isRepeated ? undefined : (message[field.property] as Message | undefined);
       setField(type, message, field, readMessage(reader, field.message, factory, depth + 1, earlier));
     }
-    reader.len = end;
+    reader.end = end;
   }
   return message;
 }
 
-/** Limits the reader to the length-delimited value that follows. */
-function enterDelimited(reader: protobuf.Reader): void {
-  const end = reader.size() + reader.pos;
-  if (end > reader.len) throw new Error('unexpected EOF');
-  reader.len = end;
-}
-
-function readScalar(reader: protobuf.Reader, { kind }: Field): Scalar {
-  if (kind === 'bytes') return Buffer.from(reader.bytes());
-  if (kind === 'string') return reader.string();
-  if (kind === 'bool') return reader.bool();
-  if (kind === 'uint32') return reader.uint32();
-  if (kind === 'int32' || kind === 'enum') return reader.int32();
-  const { high, low } = reader.int64();
+function readScalar(reader: Reader, { kind }: Field): Scalar {
+  if (kind === 'bytes') return reader.bytes();
+  if (kind === 'string') return reader.bytes().toString();
+  const low = reader.varint();
+  const { high } = reader;
+  if (kind === 'bool') return low !== 0 || high !== 0;
+  if (kind === 'uint32') return low >>> 0;
+  if (kind === 'int32' || kind === 'enum') return low;
   if (kind === 'int64' || kind === 'uint64')
     return saturate((kind === 'int64' ? high : high >>> 0) * 2 ** 32 + (low >>> 0));
   halves.setInt32(0, high);
