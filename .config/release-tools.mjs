@@ -19,9 +19,9 @@ export function otherRuntimes() {
   return spawnSync('bun', ['--version']).status === 0 ? ['bun', ...given] : given;
 }
 
-/** The HTTP server of Bun does not expose its connections, which the etcd API needs. */
+/** The HTTP server of Bun does not expose its connections, which the etcd API needs. The client's example starts it. */
 export function supports(runtime, name) {
-  return path.basename(runtime) !== 'bun' || name !== '@synod/etcd-server';
+  return path.basename(runtime) !== 'bun' || !name.startsWith('@synod/etcd-');
 }
 
 /** Runs a file in the example's folder, and compares what it prints. */

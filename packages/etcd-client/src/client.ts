@@ -65,7 +65,8 @@ export interface Client extends AsyncDisposable {
    * Waits until this process is the leader, and runs `work`. If the leadership is lost, aborts the work's signal, waits
    * for the work to end, and campaigns again. What the work throws after its signal was aborted is ignored.
    *
-   * @param work - Must stop when its signal is aborted. The leadership lasts only until the promise that it returns settles.
+   * @param work - Must stop when its signal is aborted. The leadership lasts only until the promise that it returns
+   * settles. It can call `release` to let another candidate lead, and is then run again in a later term.
    * @returns Resolves when the work has ended by itself, `options.signal` is aborted or the client is closed. Rejects if
    * the work fails while this process leads. In each case it has resigned.
    */

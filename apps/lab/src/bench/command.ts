@@ -68,7 +68,9 @@ const parts: Readonly<Record<string, Part>> = {
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
   'etcd-client': {
- title: `@synod/etcd-client and ${etcd3Peer}, installed temporarily: processor time of the client`, measure: compareEtcdClients },
+    title: `@synod/etcd-client and ${etcd3Peer}, installed temporarily: processor time of the client`,
+    measure: compareEtcdClients,
+  },
 };
 const names = Object.keys(parts);
 /** `growth` takes minutes and several gigabytes of memory. */

@@ -1,6 +1,6 @@
 /**
  * The behaviour of `@synod/etcd-client`, which must be the same on every store. The numbered traps are mistakes that were
- * reported in other clients or in etcd; the package's README lists them. Tests use different keys, so most run at once.
+ * reported in other clients or in etcd. Tests use different keys, so most run at once.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';

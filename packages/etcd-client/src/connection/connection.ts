@@ -8,7 +8,7 @@ import type { MessageName, Wire } from '../wire/messages.js';
 import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
 import { RpcError, status } from '../wire/rpc.js';
 import { MessageFactory, type Method, methods } from '../wire/schema.js';
-import { judge, type Verdict } from './failures.js';
+import { failureOf, judge, type Verdict } from './failures.js';
 import { type ClientOptions, type ClientSettings, resolveSettings } from './settings.js';
 
 /** A method, named as its messages are: `Range` has a `RangeRequest` and a `RangeResponse`. */
@@ -31,8 +31,7 @@ type Response<Name extends CallName> = Decoded<Wire<`${Name}Response` & MessageN
 export interface CallPolicy extends CallOptions {
   /** Whether the request is harmless if it is applied twice, or later than its error is reported. Default false. */
   readonly isRepeatable?: boolean;
-  /** Whether to report an unavailable server at once. Default: retry until the time limit. */
-  readonly failsFast?: boolean;
+
   /** Called before each attempt is sent. */
   readonly onAttempt?: () => void;
 }
@@ -116,11 +115,10 @@ export class Connection {
     for (let failures = 0; ; ) {
       this.#throwIfEnded(signal, 'none');
       const remainingMs = deadlineMs - performance.now();
-      if (remainingMs <= 0)
-        throw new EtcdError('TIMED_OUT', `${name} failed for ${timeoutMs} ms: ${problem}`);
+      if (remainingMs <= 0) throw failureOf('TIMED_OUT', `${name} failed for ${timeoutMs} ms (${problem})`);
       const metadata = name === 'Authenticate' ? this.#anonymous : this.#metadata;
       if (metadata === undefined) {
-        problem = (await this.#awaitLogin(remainingMs, policy)) ?? problem;
+        problem = (await this.#awaitLogin(remainingMs, signal)) ?? problem;
         continue;
       }
       const route = this.#route;
@@ -139,13 +137,8 @@ export class Connection {
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
       if (!isCutShort || failures === 0) problem = `${channel.name}: ${error.message}`;
       const canRetry = isCutShort || this.#recover(verdict, route, metadata);
-      if (!canRetry || effect === 'unknown' || (policy.failsFast && verdict.remedy === 'failOver'))
-        throw new EtcdError(
-          isTimeout ? 'TIMED_OUT' : verdict.code,
-          `${name} failed: ${problem}`,
-          effect,
-          error,
-        );
+      if (!canRetry || effect === 'unknown')
+        throw failureOf(isTimeout ? 'TIMED_OUT' : verdict.code, `${name} failed (${problem})`, effect, error);
       if (++failures >= this.#channels.length)
         await waitAtMost(Math.min(backoffMs(failures), deadlineMs - performance.now()), signal);
     }
@@ -161,7 +154,7 @@ export class Connection {
     signal?: AbortSignal,
   ): AsyncGenerator<Response<Name>> {
     while (this.#metadata === undefined && !signal?.aborted)
-      await waitAtMost(Infinity, signal, this.#logIn({}));
+      await waitAtMost(Infinity, signal, this.#logIn());
     this.#throwIfEnded(signal, 'none');
     const [method, route, metadata] = [methodOf(name), this.#route, this.#metadata ?? this.#anonymous];
     const { channel } = route.endpoint;
@@ -184,12 +177,7 @@ export class Connection {
       if (inbox.error === undefined) return;
       const verdict = judge(inbox.error, false);
       const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
-      throw new EtcdError(
-        code,
-        `${name} failed: ${channel.name}: ${inbox.error.message}`,
-        'none',
-        inbox.error,
-      );
+      throw failureOf(code, `${name} failed (${channel.name}: ${inbox.error.message})`, 'none', inbox.error);
     } finally {
       stopListening();
       exchange.cancel();
@@ -276,29 +264,29 @@ export class Connection {
   }
 
   /** Waits for the login, which all calls share. Returns its problem if it is worth another try. */
-  async #awaitLogin(limitMs: number, policy: CallPolicy): Promise<string | undefined> {
+  async #awaitLogin(limitMs: number, signal?: AbortSignal): Promise<string | undefined> {
     try {
       return await waitAtMost(
         limitMs,
-        policy.signal,
-        this.#logIn(policy).then(() => undefined),
+        signal,
+        this.#logIn().then(() => undefined),
       );
     } catch (error) {
-      if (!isTransient(error) || policy.failsFast) throw error;
+      if (!isTransient(error)) throw error;
       return error.message;
     }
   }
 
-  #logIn({ failsFast = false }: CallPolicy): Promise<void> {
-    // Half of the usual time, so that a waiting call can report why the login fails.
-    const policy = { isRepeatable: true, failsFast, timeoutMs: this.settings.timeoutMs / 2 };
+  #logIn(): Promise<void> {
+    // Shorter than the time limit of a call, so that a waiting call can report why the login fails.
+    const policy = { isRepeatable: true, timeoutMs: Math.max(4000, this.settings.timeoutMs / 2) };
     this.#login ??= this.call('Authenticate', { ...this.settings.user }, policy)
       .then(
         ({ token }) => {
           this.#metadata = { token, ...this.#anonymous };
         },
         (error: unknown) => {
-          if (!describeThrown(error).endsWith('authentication is not enabled')) throw error;
+          if (!describeThrown(error).includes('authentication is not enabled')) throw error;
           this.#metadata = this.#anonymous;
         },
       )

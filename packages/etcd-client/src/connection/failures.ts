@@ -1,5 +1,6 @@
 /** What a failed attempt means: whether it may have had an effect, and whether to try again. The texts are etcd's. */
-import type { EtcdErrorCode } from '../errors.js';
+import type { Effect } from '@synod/core';
+import { EtcdError, type EtcdErrorCode } from '../errors.js';
 import { type RpcError, status } from '../wire/rpc.js';
 
 /** The meaning of a failed attempt. */
@@ -43,4 +44,21 @@ function codeOfRefusal(code: number, message: string): EtcdErrorCode {
   if (code === status.unauthenticated || message.includes('authentication failed')) return 'UNAUTHENTICATED';
   if (message.endsWith('has been compacted')) return 'COMPACTED';
   return message.endsWith('lease not found') ? 'SESSION_LOST' : 'REFUSED';
+}
+
+const advice: Partial<Record<EtcdErrorCode, string>> = {
+  TIMED_OUT: 'check the endpoints and certificates, and that a majority of the servers runs',
+  UNAUTHENTICATED: 'check the option user or token',
+  PERMISSION_DENIED: 'grant the user a role with access to these keys',
+  SESSION_LOST: 'the session has ended, so start a new one',
+};
+
+/** Returns the error for a failed call, with advice if there is any. */
+export function failureOf(
+  code: EtcdErrorCode,
+  problem: string,
+  effect: Effect = 'none',
+  cause?: RpcError,
+): EtcdError {
+  return new EtcdError(code, code in advice ? `${problem}: ${advice[code]}` : problem, effect, cause);
 }

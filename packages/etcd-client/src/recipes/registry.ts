@@ -15,6 +15,7 @@ import {
   timerDelayMsMax,
 } from '@synod/core/internal';
 import {
+  backoffMs,
   type CallOptions,
   cancellable,
   parseOptions,
@@ -23,7 +24,7 @@ import {
   waitAtMost,
 } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { abortError } from '../errors.js';
+import { abortError, hasCode } from '../errors.js';
 import { decodeValue, type Format, json } from '../keys/formats.js';
 import { statesOf } from '../keys/mirror.js';
 import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
@@ -142,7 +143,13 @@ class Listing implements Registration {
   async #maintain(): Promise<void> {
     const { signal } = this.#scope;
     while (!signal.aborted) {
-      await waitAtMost(this.#intervalMs, this.isListed ? this.#lease?.signal : signal);
+      const listed = this.isListed ? this.#lease?.signal : undefined;
+      await waitAtMost(this.#intervalMs, listed ?? signal);
+      if (hasCode(listed?.reason, 'SESSION_LOST')) {
+        this.#connection.settings.warn('the instance registers again', listed?.reason);
+        // The loss can repeat at once, for example if the user may not watch the key.
+        await waitAtMost(backoffMs(5), signal);
+      }
       await this.#reconcile({ signal }).catch((error: unknown) => {
         if (!signal.aborted) this.#connection.settings.warn(`${this.#subject} is tried again`, error);
       });
@@ -156,8 +163,8 @@ class Listing implements Registration {
     if (signal.aborted) throw abortError(signal);
     if (isReady && this.isListed) return;
     this.#isWritten = false;
-    void this.#lease?.close();
-    if (!isReady) return;
+    const previous = this.#lease;
+    if (!isReady) return void previous?.close();
     const lease = await openLease(this.#connection, this.#subject, { ttlMs: this.#ttlMs, ...options });
     this.#lease = lease;
     try {
@@ -172,6 +179,9 @@ class Listing implements Registration {
     } catch (error) {
       void lease.close();
       throw error;
+    } finally {
+      // Only now, because after an outage the key may still exist, and should not disappear in between.
+      void previous?.close();
     }
   }
 

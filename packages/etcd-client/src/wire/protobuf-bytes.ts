@@ -18,7 +18,7 @@ export class BackwardWriter {
     let at = this.reserve(size);
     const { buffer } = this;
     let restLow = low;
-let restHigh = high;
+    let restHigh = high;
     for (let left = size; left > 1; left--) {
       buffer[at++] = restLow | 0x80;
       restLow = (restLow >>> 7) | (restHigh << 25);
@@ -102,7 +102,8 @@ export class Reader {
       else if (type === wireTypes.fixed64) this.#skip(8);
       else if (type === wireTypes.fixed32) this.#skip(4);
       else if (type === wireTypes.startGroup) groups++;
-      else if (type !== wireTypes.endGroup || groups-- === 0) throw new Error(`proto: illegal wireType ${type}`);
+      else if (type !== wireTypes.endGroup || groups-- === 0)
+        throw new Error(`proto: illegal wireType ${type}`);
       if (groups === 0) return;
     }
   }

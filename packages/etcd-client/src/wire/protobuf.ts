@@ -1,6 +1,7 @@
 /** The protobuf encoding of messages, driven by the tables of the schema. */
-import { BackwardWriter, Reader, wireTypes } from './protobuf-bytes.js';
+
 import type { MessageName, Wire } from './messages.js';
+import { BackwardWriter, Reader, wireTypes } from './protobuf-bytes.js';
 import {
   type Field,
   isOmitted,
@@ -72,7 +73,9 @@ function writeMessage(writer: BackwardWriter, { fields }: MessageType, message: 
     const value = message[field.property];
     if (isOmitted(field, value)) continue;
     if (!field.isRepeated) writeField(writer, field, value);
-    else for (let at = (value as unknown[]).length - 1; at >= 0; at--) writeField(writer, field, (value as unknown[])[at]);
+    else
+      for (let at = (value as unknown[]).length - 1; at >= 0; at--)
+        writeField(writer, field, (value as unknown[])[at]);
   }
 }
 

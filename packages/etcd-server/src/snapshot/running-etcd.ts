@@ -38,7 +38,7 @@ export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachi
 
 async function* download(etcd: Connection): AsyncGenerator<Uint8Array> {
   // A snapshot contains only what this member has applied. A linearizable read waits for it to catch up.
-  await etcd.call('Range', { key: allKeys.key, countOnly: true }, once);
+  await etcd.call('Range', { key: allKeys.key, countOnly: true });
   for await (const { blob } of etcd.stream('Snapshot', {})) yield blob;
 }
 
@@ -76,21 +76,21 @@ export function prepareEtcd(endpoint: EtcdEndpoint, revision: number): Promise<v
 
 async function prepare(etcd: Connection, url: string, target: number): Promise<void> {
   // An interrupted run may have left the key behind.
-  await etcd.call('DeleteRange', { key: scratchKey }, once);
-  const { count, header } = await etcd.call('Range', { ...allKeys, countOnly: true }, once);
+  await etcd.call('DeleteRange', { key: scratchKey });
+  const { count, header } = await etcd.call('Range', { ...allKeys, countOnly: true });
   if (count > 0)
     throw new InvalidArgumentError(
       `${url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
     );
   for (let revision = header?.revision ?? 0; revision < target; ) {
     const length = Math.min(target - revision, writesInFlight);
-    await Promise.all(Array.from({ length }, () => etcd.call('Put', { key: scratchKey }, once)));
+    await Promise.all(Array.from({ length }, () => etcd.call('Put', { key: scratchKey })));
     revision += length;
     // The history of these writes could otherwise fill etcd's quota.
     if (revision % compactionRevisions < length)
-      await etcd.call('Compaction', { revision }, once).catch(ignoring(status.outOfRange));
+      await etcd.call('Compaction', { revision }).catch(ignoring(status.outOfRange));
   }
-  await etcd.call('DeleteRange', { key: scratchKey }, once);
+  await etcd.call('DeleteRange', { key: scratchKey });
 }
 
 function* batchesWithoutLease(machine: KvStateMachine): Generator<KeyValue[]> {
@@ -116,7 +116,7 @@ async function copyLeases(machine: KvStateMachine, etcd: Connection): Promise<vo
   // The lease may already exist, left over from an earlier copy that failed.
   const grant = (ID: bigint) =>
     etcd
-      .call('LeaseGrant', { ID, TTL: machine.leaseTtl(ID) ?? 0 }, once)
+      .call('LeaseGrant', { ID, TTL: machine.leaseTtl(ID) ?? 0 })
       .catch(ignoring(status.failedPrecondition));
   for (const kv of keys.sort((left, right) => left.createRevision - right.createRevision)) {
     if (ungranted.delete(kv.lease)) await grant(kv.lease);
@@ -128,7 +128,7 @@ async function copyLeases(machine: KvStateMachine, etcd: Connection): Promise<vo
 
 function put(etcd: Connection, kvs: readonly KeyValue[]): Promise<unknown> {
   const success = kvs.map(({ key, value, lease }) => ({ requestPut: { key, value, lease } }));
-  return etcd.call('Txn', { success }, once);
+  return etcd.call('Txn', { success });
 }
 
 function ignoring(code: number): (error: unknown) => void {
@@ -147,9 +147,6 @@ export interface EtcdEndpoint {
   /** A user with the role `root`, if authentication is enabled. */
   readonly user?: { readonly name: string; readonly password: string } | undefined;
 }
-
-/** Each call goes to the one member, and a failure ends the copy. */
-const once = { failsFast: true, timeoutMs: 60_000 };
 
 /**
  * Connects, runs a function, and disconnects.

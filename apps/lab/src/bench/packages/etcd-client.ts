@@ -44,7 +44,6 @@ export async function compareEtcdClients(options: BenchOptions): Promise<Row[][]
   }
 }
 
-
 function concurrently(inFlight: number, call: () => PromiseLike<unknown>): Repeat {
   return async (count) => {
     let left = count;
@@ -64,7 +63,9 @@ async function measureImports(peerDirectory: string): Promise<Row[]> {
     const script = `const start = process.cpuUsage(); await import('${name}');
       const { user, system } = process.cpuUsage(start); console.log((user + system) / 1000);`;
     const env = { NODE_EXTRA_CA_CERTS: undefined };
-    return Number(await new Subprocess([process.execPath, '--input-type=module', '-e', script], { cwd, env }).result());
+    return Number(
+      await new Subprocess([process.execPath, '--input-type=module', '-e', script], { cwd, env }).result(),
+    );
   });
   return results.map(({ candidate: { name, cwd }, median, ofFirst }) => ({
     package: name,
@@ -77,7 +78,8 @@ async function measureImports(peerDirectory: string): Promise<Row[]> {
 /** Adds the directories of a package and of all that it depends on. */
 function addPackages(found: Set<string>, name: string, from: string): Set<string> {
   const place = path.join(from, 'node_modules', name);
-  if (!existsSync(place)) return from === path.dirname(from) ? found : addPackages(found, name, path.dirname(from));
+  if (!existsSync(place))
+    return from === path.dirname(from) ? found : addPackages(found, name, path.dirname(from));
   const directory = realpathSync(place);
   if (found.has(directory)) return found;
   found.add(directory);

@@ -1,0 +1,74 @@
+/** The client with TLS and client certificates. */
+import { writeFile } from 'node:fs/promises';
+import * as path from 'node:path';
+import { type Client, connect, type TlsOptions } from '@synod/etcd-client';
+import { Connection, openChannels } from '@synod/etcd-client/wire';
+import { cleanUp, requireProgram, temporaryDirectory } from '@synod/testing/processes';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { afterAll, expect, test } from 'vitest';
+import { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
+import { collect } from './target.js';
+
+const authority = createAuthority({ name: 'test', days: 1 });
+const issue = (commonName: string) =>
+  issueCertificate(authority, { commonName, dnsNames: ['store.test'], ipAddresses: ['127.0.0.1'], days: 1 });
+const identity = (commonName: string): TlsOptions => {
+  const { cert, key } = issue(commonName);
+  return { ca: authority.cert, cert, key };
+};
+
+afterAll(cleanUp);
+
+test.concurrent.for(['etcd', 'raft'] as const)(
+  '%s: both sides check certificates, and the common name is the user',
+  async (kind, context) => {
+    if (kind === 'etcd') requireProgram(context, 'etcd', 'etcd-server');
+    const directory = await temporaryDirectory('client-tls');
+    const flags = ['--client-cert-auth', '--bcrypt-cost=4'];
+    const { cert, key } = issue('server');
+    for (const [name, pem] of Object.entries({ cert, key, 'trusted-ca': authority.cert })) {
+      await writeFile(path.join(directory, name), pem);
+      flags.push(`--${name}-file=${path.join(directory, name)}`);
+    }
+    const cluster = await EtcdCluster.start(kind, {
+      size: 1,
+      flags,
+      prepare: async (place) => ({ ...place, clientUrl: place.clientUrl.replace('http', 'https') }),
+    });
+    const admin = new Connection(openChannels(cluster.urls, identity('root')));
+    const clients: Client[] = [];
+    context.onTestFinished(() =>
+      Promise.all([admin, ...clients].map((each) => each.close())).then(() => cluster.stop()),
+    );
+    const keysWith = (tls: TlsOptions) => {
+      const client = connect(cluster.urls, { tls });
+      clients.push(client);
+      return client.keys('');
+    };
+
+    await admin.call('AuthUserAdd', { name: 'root', password: 'unused', options: {} });
+    await admin.call('AuthRoleAdd', { name: 'root' });
+    await admin.call('AuthUserGrantRole', { user: 'root', role: 'root' });
+    await admin.call('AuthEnable', {});
+    const keys = keysWith({ servername: 'store.test', ...identity('root') });
+    const from = await keys.put('k', 1);
+    const watching = collect(keys.watch({ from }), 2);
+    await expect(keysWith(identity('nobody')).get('k')).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+
+    const refused: [TlsOptions, RegExp][] = [
+      [{ ...identity('root'), ca: undefined }, /certificate/],
+      [{ ...identity('root'), servername: 'other.test' }, /other\.test/],
+      [{ ca: authority.cert }, /./],
+    ];
+    await Promise.all(
+      refused.map(([tls, problem]) =>
+        expect(keysWith(tls).put('k', 0, { timeoutMs: 3000 })).rejects.toMatchObject({
+          effect: 'none',
+          message: expect.stringMatching(new RegExp(`\\(.*${problem.source}.*\\)`)),
+        }),
+      ),
+    );
+    await keys.put('k', 2);
+    expect(await watching).toMatchObject([{ changes: [{ value: 1 }] }, { changes: [{ value: 2 }] }]);
+  },
+);

@@ -1,0 +1,50 @@
+/** `balancedFetch` with a source of server sets. */
+import { PassThrough } from 'node:stream';
+import { afterEach, expect, it, vi } from 'vitest';
+import { balancedFetch } from '../src/fetch/index.js';
+
+afterEach(() => void vi.useRealTimers());
+
+function following() {
+  const source = new PassThrough({ objectMode: true });
+  const errors: unknown[] = [];
+  const get = balancedFetch(source, {
+    fetch: async (url) => new Response(new URL(String(url)).host),
+    onSourceError: (error) => errors.push(error),
+  });
+  return { source, errors, get, ask: async () => await (await get('/')).text() };
+}
+
+it('waits for the first set, and keeps the last valid one when the source fails', async () => {
+  const { source, errors, ask } = following();
+  const first = ask();
+  source.write(['http://a']);
+  expect(await first).toBe('a');
+  source.write(['not a URL']);
+  source.write([{ url: 'http://b', address: 'b:80', metadata: {} }]);
+  await expect.poll(ask).toBe('b');
+  source.destroy(new Error('gone'));
+  await expect.poll(() => errors).toMatchObject([{ code: 'INVALID_ARGUMENT' }, { message: 'gone' }]);
+  expect(await ask()).toBe('b');
+});
+
+it('ends the wait for the first set by the signal, after ten seconds, or with the error of the source', async () => {
+  const { source, get, ask } = following();
+  await expect(get('/', { signal: AbortSignal.timeout(1) })).rejects.toMatchObject({ name: 'TimeoutError' });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const late = ask().catch((error: unknown) => error);
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(await late).toMatchObject({ code: 'NO_SERVER', retryable: true });
+  source.destroy(new Error('denied'));
+  await expect(ask()).rejects.toThrow('denied');
+});
+
+it('stops following when it is closed', async () => {
+  const { source, get, ask } = following();
+  source.write(['http://a']);
+  await ask();
+  get.close();
+  source.write(['http://b']);
+  await expect.poll(() => source.destroyed).toBe(true);
+  expect(await ask()).toBe('a');
+});

@@ -1,0 +1,95 @@
+/** Calls to servers that fail in chosen ways: which are repeated, and what their errors say. */
+import { once } from 'node:events';
+import * as http2 from 'node:http2';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { connect } from '../src/index.js';
+import { encodeFrame, messageType, status } from '../src/wire/index.js';
+
+type Handler = (stream: http2.ServerHttp2Stream) => void;
+
+const grpc = { ':status': 200, 'content-type': 'application/grpc' };
+/** Nobody listens on this port. */
+const refusing = 'http://127.0.0.1:1';
+
+const answering =
+  (frame: Buffer): Handler =>
+  (stream) => {
+    stream.respond(grpc, { waitForTrailers: true });
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': 0 })).end(frame);
+  };
+const succeeding = answering(encodeFrame(messageType('PutResponse'), { header: { revision: 7 } }));
+const failing =
+  (code: number, text: string): Handler =>
+  (stream) =>
+    stream.respond({ 'grpc-status': code, 'grpc-message': text, ...grpc }, { endStream: true });
+
+async function serve(handler: Handler, options: http2.ServerOptions = {}): Promise<string> {
+  const server = http2
+    .createServer(options)
+    .on('stream', (stream) => handler(stream.on('error', () => {}).resume()));
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+function keysAt(...urls: string[]) {
+  const client = connect(urls);
+  onTestFinished(() => client.close());
+  return client.keys('');
+}
+
+test.each<[string, Handler]>([
+  ['no leader', failing(status.unavailable, 'etcdserver: no leader')],
+  ['too many requests', failing(status.resourceExhausted, 'etcdserver: too many requests')],
+  ['a dropped proposal', failing(status.unknown, 'raft proposal dropped')],
+  ['a refused stream', (stream) => stream.close(http2.constants.NGHTTP2_REFUSED_STREAM)],
+])('a write goes to the next server after %s', async (_, handler) => {
+  expect(await keysAt(refusing, await serve(handler), await serve(succeeding)).put('k', 1)).toBe(7);
+});
+
+test.each<[string, Handler]>([
+  ['a timeout of the server', failing(status.unavailable, 'etcdserver: request timed out')],
+  ['a stop', failing(status.unavailable, 'etcdserver: server stopped')],
+  ['an unknown error', failing(status.unknown, 'surprise')],
+  ['a reset', (stream) => stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR)],
+  ['a broken connection', (stream) => stream.session?.destroy()],
+  ['the error page of a proxy', (stream) => stream.respond({ ':status': 502 }, { endStream: true })],
+])('after %s, a read goes to the next server and a write does not', async (_, handler) => {
+  const urls = [await serve(handler), await serve(succeeding)];
+  await expect(keysAt(...urls).put('k', 1)).rejects.toMatchObject({ code: 'UNAVAILABLE', effect: 'unknown' });
+  expect(await keysAt(...urls).revision()).toBe(7);
+});
+
+test('a write that was never sent has no effect, and its error names the problem', async () => {
+  await expect(keysAt(refusing).put('k', 1, { timeoutMs: 1000 })).rejects.toMatchObject({
+    code: 'TIMED_OUT',
+    effect: 'none',
+    message: expect.stringContaining('ECONNREFUSED'),
+  });
+});
+
+test('an abort has an unknown effect only after the write was sent', async () => {
+  const stop = new AbortController();
+  const keys = keysAt(await serve(() => stop.abort()));
+  for (const effect of ['unknown', 'none'])
+    await expect(keys.put('k', 1, { signal: stop.signal })).rejects.toMatchObject({
+      code: 'ABORTED',
+      effect,
+    });
+});
+
+test('an answer that cannot be decoded is an error of the call', async () => {
+  const keys = keysAt(await serve(answering(Buffer.from('00000000020a7f', 'hex'))));
+  await expect(keys.put('k', 1)).rejects.toMatchObject({
+    effect: 'unknown',
+    message: expect.stringContaining('decoded'),
+  });
+});
+
+test("calls do not wait for each other at the server's limit of streams", async () => {
+  const open: http2.ServerHttp2Stream[] = [];
+  const handler: Handler = (stream) => open.push(stream) === 7 && open.forEach(succeeding);
+  const keys = keysAt(await serve(handler, { settings: { maxConcurrentStreams: 3 } }));
+  expect(await Promise.all(Array.from({ length: 7 }, () => keys.put('k', 1)))).toHaveLength(7);
+});

@@ -1,0 +1,50 @@
+/** Wrong arguments are refused before anything is sent, with a message that says what to do. */
+import { expect, test } from 'vitest';
+import { connect } from '../src/index.js';
+
+const url = 'http://127.0.0.1:1';
+const client = connect(url);
+const keys = client.keys('a/');
+const pem = '-----BEGIN nothing';
+/** What only a caller without TypeScript can pass. */
+const untyped = (value: unknown) => value as never;
+
+test.each<[string, () => unknown]>([
+  ['endpoints is empty', () => connect([])],
+  ['endpoints is undefined', () => connect(untyped(undefined))],
+  ['"etcd": it must be host:port', () => connect('etcd')],
+  ['without a path', () => connect(`${url}/v3`)],
+  ['pass them in the option user', () => connect('http://root:secret@host:1')],
+  ['did you mean timeoutMs', () => connect(url, untyped({ timeout: 1 }))],
+  ['must be { name, password }', () => connect(url, untyped({ user: 'root:secret' }))],
+  ['without a line break', () => connect(url, { token: 'secret\n' })],
+  ['not encrypted', () => connect(url, { tls: {} })],
+  ['content of the file', () => connect('host:1', { tls: { ca: 'ca.pem' } })],
+  ['both or neither', () => connect('host:1', { tls: { cert: pem } })],
+  ['tls cannot be used', () => connect('host:1', { tls: { cert: pem, key: pem } })],
+  ['or a Standard Schema', () => client.keys('a/', untyped('string'))],
+  ['the key is 7', () => keys.get(untyped(7))],
+  ['unpaired surrogates', () => keys.get('\ud800')],
+  ['both empty', () => client.keys('').put('', 1)],
+  ['must be JSON data', () => keys.put('k', undefined)],
+  ['must be JSON data', () => keys.put('k', { large: 1n })],
+  ['must be a string', () => client.keys('a/', 'text').put('k', untyped(1))],
+  ['must be an AbortSignal', () => keys.get('k', { signal: untyped(new AbortController()) })],
+  ['timeoutMs is NaN', () => keys.get('k', { timeoutMs: Number.NaN })],
+  ['await client.session()', () => keys.put('k', 1, { session: untyped(Promise.resolve()) })],
+  ['from is 0', () => keys.watch({ from: 0 })],
+  ['lock.guard', () => keys.delete('k', { when: [untyped(undefined)] })],
+  ['lock.guard', () => client.txn({ when: [untyped(keys.deleting('k'))], write: [] })],
+  ['keys.putting()', () => client.txn({ write: [untyped(Promise.resolve(1))] })],
+  ['the name of the lock is empty', () => client.lock('')],
+  ['ttlMs is 10', () => client.lock('l', { ttlMs: 10 })],
+  ['limit is 0', () => client.tryLock('l', { limit: 0 })],
+  ['work is undefined', () => client.lead('l', untyped(undefined))],
+  ['it must be host:port', () => client.register('api', { address: '10.0.0.1' })],
+  ['a URL with credentials', () => client.register('api', { address: 'http://root:secret@host' })],
+  ['weight is -1', () => client.register('api', { address: 'host:1', weight: -1 })],
+])('%s', async (text, mistake) => {
+  const error = await (async () => await mistake())().catch((thrown: unknown) => thrown);
+  expect(error).toMatchObject({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(text) });
+  expect(String(error)).not.toContain('secret');
+});
