@@ -15,10 +15,10 @@ import { waitFor } from '@synod/testing/processes';
 import type { TestContext } from 'vitest';
 import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd/etcd-cluster.js';
 
-/** A running cluster of three members. Its authentication tokens expire after two seconds. */
+/** A running cluster: three members, or one for the quick tests. Its authentication tokens expire after two seconds. */
 export interface Target {
   readonly urls: readonly string[];
-  /** A client that lives as long as the cluster. That of the embedded store uses no socket. */
+  /** A client that tests share. That of the embedded store uses no socket, and ends with the first member. */
   readonly client: Client;
   /** Stops a member in an orderly way. */
   stop(member: number): Promise<void>;
