@@ -28,7 +28,7 @@ export async function compareEtcdClients(options: BenchOptions): Promise<Row[][]
     '@synod/etcd-client': concurrently(inFlight, ourCall),
   });
   const gets = [() => theirs.get('key').buffer(), () => ours.get('key')] as const;
-  const puts = [() => theirs.put('key').value(value), () => ours.put('key', value)] as const;
+  const puts = [() => theirs.put('key').value(value).exec(), () => ours.put('key', value)] as const;
   try {
     await ours.put('key', value);
     const jobs = {
