@@ -82,6 +82,7 @@ export default defineConfig({
           page('Time travel', '/guide/time-travel'),
           page('Replace a node', '/guide/replace-a-node'),
           page('Backup and restore', '/guide/backup'),
+          page('Kubernetes', '/guide/kubernetes'),
           page('Migrating from and to etcd', '/guide/etcd-migration'),
           page('Move to etcd', '/guide/move-to-etcd'),
           page('Upgrade', '/guide/upgrade'),

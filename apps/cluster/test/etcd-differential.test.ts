@@ -1,4 +1,4 @@
-/** Sends the same random requests to a real etcd 3.4 and to Synod, and compares the responses and the watch events. */
+/** Sends the same random requests to a real etcd and to Synod, and compares the responses and the watch events. */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';

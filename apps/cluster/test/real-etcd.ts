@@ -1,4 +1,4 @@
-/** Runs etcd 3.4 for tests. */
+/** Runs the installed etcd for tests. */
 import { eventually, requireProgram, type SkippableTest, Subprocess } from '@synod/testing/processes';
 import { fetchJson } from './cluster-process.js';
 

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContextOptions } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { runLater } from '@synod/transport-ws';
 import type { EtcdServer } from '../etcd-server.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols } from '../wire/client-protocols.js';
@@ -108,7 +109,16 @@ export class ClientPort {
   #accept(socket: Socket): void {
     if (this.#serving === undefined) return void socket.on('error', () => undefined).resetAndDestroy();
     this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
-    this.#serving.web.emit('connection', socket);
+    const { web } = this.#serving;
+    if (this.#access.tls === undefined) return void web.emit('connection', socket);
+    // A handshake takes about a millisecond, and thousands of clients can start one at once.
+    const destroy = (): void => void socket.destroy();
+    const serve = () => socket.destroyed || web.emit('connection', socket.setTimeout(0, destroy));
+    socket.on('error', destroy).setTimeout(handshakeMs, destroy);
+    socket.once('data', (bytes: Buffer) => {
+      socket.pause().unshift(bytes);
+      runLater(serve);
+    });
   }
 
   #refusalOf(authorization: string | undefined): string | undefined {

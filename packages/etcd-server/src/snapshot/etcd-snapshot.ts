@@ -113,7 +113,7 @@ function byteFileOf(descriptor: number): ByteFile {
   };
 }
 
-// Converts between a store and the buckets of etcd's database (packages mvcc, lease and auth of etcd 3.4). Members and
+// Converts between a store and the buckets of etcd's database (packages mvcc, lease and auth of etcd). Members and
 // alarms belong to a cluster rather than to its data, so they are neither imported nor exported.
 
 /**
