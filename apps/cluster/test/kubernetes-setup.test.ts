@@ -41,9 +41,10 @@ describe.runIf(process.env.SYNOD_LONG)('Kubernetes (needs --long)', () => {
       context.skip('needs a network namespace and the program ip (because the Pod has fixed ports)');
     const directory = await temporaryDirectory('kubeadm');
     const container = await generatePod(directory);
-    await fs.symlink(inRepository('apps/cluster/dist/main.js'), path.join(directory, 'etcd'));
+    const programs = await temporaryDirectory('programs');
+    await fs.symlink(inRepository('apps/cluster/dist/main.js'), path.join(programs, 'etcd'));
     const pod = new Subprocess([...inNamespace, `${network} && exec "$@"`, 'sh', ...container.command], {
-      env: { PATH: `${directory}:${process.env.PATH}` },
+      env: { PATH: `${programs}:${process.env.PATH}` },
     });
     await pod.printed(/Synod .* starts/);
     const inPod = (...command: string[]) =>
