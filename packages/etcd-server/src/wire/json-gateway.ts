@@ -3,8 +3,9 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
+import { finishSteps } from '@synod/core/internal';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
-import { decodeJson, encodeJson, JsonScanner } from './json.js';
+import { decodeJson, decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
@@ -225,11 +226,17 @@ class JsonCall extends ServerCall {
   }
 
   protected decode(frame: Buffer): object {
+    return finishSteps(this.decodeInSteps(frame));
+  }
+
+  protected override *decodeInSteps(frame: Buffer): Steps<object> {
     try {
-      const request = decodeJson(this.route.request, frame.toString());
+      const request = yield* decodeJsonInSteps(this.route.request, frame.toString());
+      yield;
       // As in etcd, the size limits and the quota apply to the protobuf encoding, not to the JSON text.
       this.requestBytes = encodedSize(this.route.request.name, request);
       this.checkSize(this.requestBytes);
+      yield;
       return request;
     } catch (error) {
       throw rpcErrorOf(error, this.route.kind === 'bidirectional' ? status.unknown : status.invalidArgument);

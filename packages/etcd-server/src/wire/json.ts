@@ -1,6 +1,8 @@
 /**
  * The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values.
  */
+import type { Steps } from '@synod/core';
+import { finishSteps, isStepFull } from '@synod/core/internal';
 import {
   type Field,
   isOmitted,
@@ -71,9 +73,15 @@ function writeValue(output: Output, { kind, message, labels }: Field, value: unk
  * @throws Error when the text is malformed or a value has the wrong type.
  */
 export function decodeJson(type: MessageType, text: string): Message {
+  return finishSteps(decodeJsonInSteps(type, text));
+}
+
+/** Like {@link decodeJson}, in steps. */
+export function* decodeJsonInSteps(type: MessageType, text: string): Steps<Message> {
   let document: unknown = JSON.parse(text);
+  yield;
   if (/:\s*-?\d{16}/.test(text)) document = JSON.parse(quoteLongIntegers(text));
-  return readMessage(document ?? {}, type, new MessageFactory(), 0);
+  return yield* readMessage(document ?? {}, type, new MessageFactory(), 0);
 }
 
 /** Clients send lease ids as JSON numbers, which `JSON.parse` would round. The text must be valid JSON. */
@@ -83,7 +91,12 @@ function quoteLongIntegers(text: string): string {
   );
 }
 
-function readMessage(source: unknown, type: MessageType, factory: MessageFactory, depth: number): Message {
+function* readMessage(
+  source: unknown,
+  type: MessageType,
+  factory: MessageFactory,
+  depth: number,
+): Steps<Message> {
   if (typeof source !== 'object' || Array.isArray(source)) throw mismatch(type.name, 'an object');
   const message = factory.create(type, depth);
   for (const field of type.fields) {
@@ -93,9 +106,10 @@ function readMessage(source: unknown, type: MessageType, factory: MessageFactory
     if (!Array.isArray(elements)) throw mismatch(field.name, 'an array');
     for (const element of elements) {
       const read = field.message
-        ? readMessage(element ?? {}, field.message, factory, depth + 1)
+        ? yield* readMessage(element ?? {}, field.message, factory, depth + 1)
         : readScalar(element, field);
       setField(type, message, field, read);
+      if (isStepFull(typeof element === 'string' ? element.length : 0)) yield;
     }
   }
   return message;

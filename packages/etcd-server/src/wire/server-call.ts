@@ -53,7 +53,7 @@ const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too 
  * Limit on the queued request bytes of one stream. A stream may exceed this limit by the maximum size of one message.
  */
 const backlogBytesMax = 16 * 1024 * 1024;
-/** A response of at most this weight is encoded even if the turn has no time left. */
+/** A message of at most this size or weight is decoded or encoded even if the turn has no time left. */
 const smallBytes = 32 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -182,6 +182,13 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.host.responses.release(this);
   }
 
+  /** Like {@link ServerCall.decode}, with a pause at the end. */
+  protected *decodeInSteps(frame: Buffer): Steps<object> {
+    const request = this.decode(frame);
+    yield;
+    return request;
+  }
+
   /** Refuses a message that is larger than allowed. */
   protected checkSize(bytes: number, bytesMax = this.host.messageBytesMax): void {
     if (bytes > bytesMax)
@@ -268,7 +275,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       while (this.#inputState !== 'done' && !this.#isHandling && !this.#isFull && !this.isDisconnected) {
         if (this.route.kind === 'bidirectional' && this.#awaitsTurn()) break;
         const length = this.frameLength(this.#input.bytes);
-        if (length > 0) this.#handle(this.decode(this.#input.take(length)));
+        if (length > smallBytes) void this.#handleLarge(this.#input.take(length));
+        else if (length > 0) this.#handle(this.decode(this.#input.take(length)));
         else if (this.#inputState === 'ended') this.#handleEnd();
         else break;
       }
@@ -289,6 +297,20 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       this.#process();
     });
     return true;
+  }
+
+  /** Decodes and handles a request in separate steps, because each can take tens of milliseconds. */
+  async #handleLarge(frame: Buffer): Promise<void> {
+    this.#isHandling = true;
+    this.requestBytes = frame.length;
+    try {
+      const request = await inSlices(this.decodeInSteps(frame)).finally(() => this.#endHandling());
+      if (this.#isEnded) return;
+      this.#handle(request);
+      this.#process();
+    } catch (error) {
+      this.end(rpcErrorOf(error));
+    }
   }
 
   #handle(request: object): void {

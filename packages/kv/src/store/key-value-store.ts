@@ -8,6 +8,7 @@ import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-c
 import type { RefusalCode } from '../commands/refusal.js';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
+import { type KeyText, successorOf } from '../key-range.js';
 import type { KvLimits } from '../limits.js';
 import type { BlockStore } from '../versions/segment.js';
 import { VersionedKeys } from '../versions/versioned-keys.js';
@@ -22,6 +23,8 @@ export const firstRevision = 1;
 const defaultHistoryLimit = 16 * 1024 * 1024;
 // Estimated memory of one lease in bytes.
 const leaseBytes = 128;
+/** Number of keys that a revocation looks up at once. */
+const revocationPage = 256;
 
 /** Number of bytes that one reclaim step reads. This takes up to about ten milliseconds. */
 export const reclaimStepBytes = 512 * 1024;
@@ -134,13 +137,16 @@ export class KeyValueStore {
   *#revoke(id: bigint, ifIndex: number | undefined): Steps<RefusalCode | undefined> {
     const index = this.leases.granted.get(id)?.index;
     if (index === undefined || index !== (ifIndex ?? index)) return 'LEASE_NOT_FOUND';
-    const keys = this.leases.keysOf(id);
-    for (const key of keys) {
-      this.keys.delete(key, this.revision + 1);
-      if (isStepFull()) yield;
+    let last: KeyText | undefined;
+    for (let keys = this.leases.keysOf(id, revocationPage); keys.length > 0; ) {
+      for (last of keys) {
+        this.keys.delete(last, this.revision + 1);
+        if (isStepFull()) yield;
+      }
+      keys = this.leases.keysOf(id, revocationPage, successorOf(last ?? ''));
     }
     this.leases.revoke(id);
-    if (keys.length > 0) this.revision++;
+    if (last !== undefined) this.revision++;
     return undefined;
   }
 }

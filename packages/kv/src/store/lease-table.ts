@@ -56,8 +56,17 @@ export class LeaseTable {
 
   /** Returns the first `countMax` keys of a lease that are not below `first`, in ascending order. */
   keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY, first: KeyText = ''): KeyText[] {
-    const keys = countMax > 0 ? this.#leases.get(id)?.keys : undefined;
-    return keys?.keysIn({ first, end: undefined }, countMax) ?? [];
+    const tree = this.#leases.get(id)?.keys;
+    const interval = { first, end: undefined };
+    // Allocated at once, because growing an array of millions of keys takes several times as long as filling it.
+    const keys = new Array<KeyText>(Math.min(countMax, tree?.count(interval) ?? 0));
+    let filled = 0;
+    if (keys.length === 0) return keys;
+    tree?.visit(interval, (key) => {
+      keys[filled++] = key;
+      return filled < keys.length;
+    });
+    return keys;
   }
 }
 
