@@ -48,7 +48,7 @@ export class FakeGateway {
   clusterText: string | undefined;
   /** Fields of GET /v1/explain that differ from those of a healthy cluster. */
   diagnosis: { readonly findings?: readonly object[]; readonly [field: string]: unknown } = {};
-  /** Whether the nodes are embedded in an application, and so have no keys. */
+  /** Whether the nodes are embedded in an application, and so serve no keys. */
   isEmbedded = false;
   /** The workers of the demo, if there are any. */
   workers: object | undefined;
@@ -249,7 +249,8 @@ function nodeDocument(node: FakeNode, at: number, { nodes: all, isEmbedded }: Fa
       uptimeMs: 1000,
       state: 'running',
       engine,
-      keyValue: isEmbedded ? undefined : {},
+      keyValue: {},
+      program: isEmbedded ? 'library' : 'node',
     },
   };
 }

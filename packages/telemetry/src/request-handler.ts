@@ -84,7 +84,7 @@ function refusalOf(error: unknown, { headers, url = '' }: IncomingMessage): Rest
   if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
   if (!/\/v1\/(kv|sessions|log-level|faults)\b/.test(url)) return refused;
   const message =
-    'this node is embedded in an application, so it has no key-value store, log level or fault injection here: use status, explain, top, member, backup or recording';
+    'this node is embedded in an application, so its request handler has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
   return new RestError({ code: 'UNSUPPORTED', message });
 }
 

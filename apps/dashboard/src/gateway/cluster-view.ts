@@ -35,7 +35,7 @@ export function commitIndexOf({ nodes }: ClusterDocument): number | undefined {
 
 /** Returns whether the nodes serve keys and their log. Nodes that are embedded in an application do not. */
 export function hasKeys({ nodes }: ClusterDocument): boolean {
-  return nodes.some(({ status }) => status?.keyValue !== undefined);
+  return nodes.some(({ status }) => status?.keyValue !== undefined && status.program !== 'library');
 }
 
 /** Returns whether etcd's authentication is enabled. */
