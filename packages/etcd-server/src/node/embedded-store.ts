@@ -16,7 +16,7 @@ import {
 import { createRequestHandler } from '@synod/telemetry';
 import { ClientAccess, parseTokens } from '@synod/telemetry/internal';
 import { TransportListenError } from '@synod/transport-ws';
-import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed.js';
+import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
 import { type EtcdSettings, resolveSettings, sizeLimits } from '../settings.js';
 import { ClientPort } from './client-port.js';
 import { directChannel } from './direct-channel.js';

@@ -1,0 +1,78 @@
+/** Options and public interface of an embedded store. */
+import type { Client, ClientOptions } from '@synod/etcd-client';
+import type { ApplicationOptions } from '@synod/node/system';
+import type { ApplicationNode, MonitoringOptions } from '@synod/telemetry';
+import type { EtcdSettings } from './settings.js';
+
+/** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */
+export interface EmbedOptions extends ApplicationOptions {
+  /** Opens a port for `etcdctl` and for clients in other processes. Default: none. */
+  readonly serve?: ServeOptions;
+  /** Options of {@link EmbeddedStore.client}, such as the time limit of its calls. */
+  readonly client?: ClientOptions;
+  /**
+   * Limits, compaction and authentication. Here, the defaults of `keepsHistory` and `corruptAlarm` are `false`: the store
+   * keeps 16 MiB of history, and a diverged node stops only itself.
+   */
+  readonly settings?: Partial<Omit<EtcdSettings, 'electionTimeoutMs'>>;
+  /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
+  readonly monitoring?: MonitoringOptions;
+}
+
+/** A port with etcd's API, over gRPC and JSON. It also answers `/health` and `/metrics`, without a token. */
+export interface ServeOptions {
+  /** TCP port; 0 for any free one. */
+  readonly port: number;
+  /** Address to listen on. Default `127.0.0.1`, which other machines cannot reach. Others need `token` or `tls.ca`. */
+  readonly host?: string;
+  /** URL that the member list shows to clients. Default: `host` and `port`; for a wildcard, the host of this node's address. */
+  readonly url?: string;
+  /** Key and certificate of the port, in PEM. With `ca`, clients must present a certificate that this authority has signed. */
+  readonly tls?: {
+    readonly key: string | Buffer;
+    readonly cert: string | Buffer;
+    readonly ca?: string | Buffer;
+  };
+  /**
+   * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
+   * `etcdctl` cannot send it, so use `tls.ca` for that program.
+   */
+  readonly token?: string | readonly string[] | undefined;
+  /**
+   * Serves the routes of `requestHandler` on this port too, for the commands of the program `synod`, with this token.
+   * Default: not served.
+   */
+  readonly operatorToken?: string | readonly string[] | undefined;
+  /** Maximum number of connections. Keep it below the limit on open files, because the log needs some too. Default 1000. */
+  readonly connectionsMax?: number;
+  /**
+   * Allows a port that other machines can reach to run without `token` or `tls.ca`. Anyone who can connect to it can then
+   * read and change all data and remove all members, unless etcd's authentication is enabled. Default `false`.
+   */
+  readonly insecureAllowAnyClient?: boolean;
+}
+
+/** One node of an embedded store. */
+export interface EmbeddedStore extends ApplicationNode {
+  /**
+   * Keys, locks, elections and the registry, as `connect` offers them for a remote cluster. It calls this node directly.
+   * While there is no leader, calls wait until their time limit.
+   */
+  readonly client: Client;
+  /** URL for other clients, such as `http://127.0.0.1:2379`; `undefined` without the option `serve`. */
+  readonly endpoint: string | undefined;
+  /**
+   * Writes a backup for `synod restore`, with every write that was acknowledged before this call. Works on every node, and
+   * writes continue meanwhile. The file appears when it is complete and durable, and only its owner can read it.
+   *
+   * @param file - Path of the file, which must not exist.
+   */
+  backup(file: string): Promise<void>;
+  /**
+   * Releases the locks and registrations of the client, transfers the leadership if this node leads, completes the
+   * requests in flight, and closes the node.
+   */
+  close(): Promise<void>;
+  /** Closes the node at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
