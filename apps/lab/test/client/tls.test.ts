@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
 import { type Client, connect, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels } from '@synod/etcd-client/wire';
-import { cleanUp, requireProgram, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, requireProgram, temporaryDirectory } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, test } from 'vitest';
 import { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
@@ -60,14 +60,17 @@ test.concurrent.for(['etcd', 'raft'] as const)(
       [{ ...identity('root'), servername: 'other.test' }, /other\.test/],
       [{ ca: authority.cert }, /./],
     ];
-    await Promise.all(
-      refused.map(([tls, problem]) =>
-        expect(keysWith(tls).put('k', 0, { timeoutMs: 3000 })).rejects.toMatchObject({
+    for (const [tls, problem] of refused) {
+      const message = expect.stringMatching(new RegExp(`\\(.*${problem.source}.*\\)`));
+      const refusedKeys = keysWith(tls);
+      // On a busy machine, the time can run out before the handshake has failed.
+      await eventually(() =>
+        expect(refusedKeys.put('k', 0, { timeoutMs: 400 })).rejects.toMatchObject({
           effect: 'none',
-          message: expect.stringMatching(new RegExp(`\\(.*${problem.source}.*\\)`)),
+          message,
         }),
-      ),
-    );
+      );
+    }
     await keys.put('k', 2);
     expect(await watching).toMatchObject([{ changes: [{ value: 1 }] }, { changes: [{ value: 2 }] }]);
   },
