@@ -43,7 +43,6 @@ export {
   startingError,
 } from './http/rest-errors.js';
 export {
-  closeWithConnection,
   findRoute,
   get,
   type HttpAnswer,

@@ -2,10 +2,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/internal';
+import { runInOrder } from '@synod/transport-ws';
 import { ClientAccess } from './http/client-access.js';
 import { HttpRequest } from './http/http-request.js';
 import { RestError, restErrorOf } from './http/rest-errors.js';
-import { closeWithConnection, findRoute, type HttpRoute, sendAnswer, sendError } from './http/routes.js';
+import { findRoute, type HttpRoute, sendAnswer, sendError } from './http/routes.js';
 import type { NodeObserver } from './node-observer.js';
 import { operatorRoutes } from './operator-routes.js';
 
@@ -61,7 +62,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
         if (tokens.length === 0) throw noToken(request.path);
         access.check(request);
       }
-      closeWithConnection(outgoing);
+      await new Promise<void>((resolve) => runInOrder(outgoing, resolve));
       const reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
       else endWith(node.ended, outgoing);

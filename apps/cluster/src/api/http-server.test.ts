@@ -199,11 +199,20 @@ describe('a stream of events', () => {
     socket.destroy();
   });
 
-  it('ends with its connection, even if its request was pipelined', async () => {
+  it('ends with its connection, and requests that are pipelined behind it never start', async () => {
     const feed = new EventFeed(1);
     const socket = net.connect(await serve([streamRoute(feed)]), '127.0.0.1');
     socket.write('GET /events HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(3));
-    await expect.poll(() => feed.readers, pollTimeout).toBe(3);
+    await expect.poll(() => feed.readers, pollTimeout).toBe(1);
+    socket.destroy();
+    await expect.poll(() => feed.readers, pollTimeout).toBe(0);
+  });
+
+  it('starts when the pipelined requests before it are answered', async () => {
+    const feed = new EventFeed(1);
+    const socket = net.connect(await serve([streamRoute(feed)]), '127.0.0.1');
+    for (const path of ['none', 'none', 'events']) socket.write(`GET /${path} HTTP/1.1\r\nhost: a\r\n\r\n`);
+    await expect.poll(() => feed.readers, pollTimeout).toBe(1);
     socket.destroy();
     await expect.poll(() => feed.readers, pollTimeout).toBe(0);
   });

@@ -14,7 +14,6 @@ import {
   ClientAccess,
   checkListedHost,
   checkRebinding,
-  closeWithConnection,
   errorDocument,
   findRoute,
   type HttpReply,
@@ -26,7 +25,7 @@ import {
   sendAnswer,
   sendError,
 } from '@synod/telemetry/internal';
-import { paceInput, runLater } from '@synod/transport-ws';
+import { paceInput, runInOrder, runLater } from '@synod/transport-ws';
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { ClientPortSecurity } from '../security/security-options.js';
@@ -77,7 +76,7 @@ export class HttpServer {
     );
     this.#budget = { bodyBytesMax: this.#limits.bodyBytesMax, freeBytes: this.#limits.bodiesBytesMax };
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
-      void this.#handle(incoming, outgoing);
+      runInOrder(outgoing, () => void this.#handle(incoming, outgoing));
     };
     const options: http.ServerOptions = {
       headersTimeout: this.#limits.headersTimeoutMs,
@@ -254,7 +253,6 @@ export class HttpServer {
     let request: HttpRequest | undefined;
     let reply: HttpReply | undefined;
     this.traffic.request(incoming.socket.remoteAddress);
-    closeWithConnection(outgoing);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
       const found = findRoute(this.#routes, incoming);

@@ -5,6 +5,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
 import { finishSteps } from '@synod/core/internal';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { runInOrder } from '@synod/transport-ws';
 import { decodeJson, decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
@@ -76,7 +77,6 @@ const paths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 /** These paths also exist below `kv/`. */
 const aliased = ['lease/revoke', 'lease/timetolive', 'lease/leases'];
 const prefixes = ['/v3/', '/v3beta/'];
-const pipelinedMax = 256;
 
 /** Serves the JSON gateway. */
 export class JsonGateway {
@@ -86,7 +86,6 @@ export class JsonGateway {
   /** Calls beyond the limit, oldest first. */
   readonly #waiting = new Map<JsonCall, Readable>();
   readonly #streaming = new WeakSet<Socket>();
-  readonly #pipelined = new WeakMap<Socket, Set<IncomingMessage>>();
   #running = 0;
 
   /**
@@ -114,28 +113,13 @@ export class JsonGateway {
     if (route === undefined) sendStatus(response, 404);
     else if (request.method !== 'POST' && !isWebSocket(request)) sendStatus(response, 405);
     else if (request.method === 'GET' && isCrossOrigin(request)) sendStatus(response, 403);
-    else if (response.socket === null) this.#awaitTurn(route, request, response);
-    else this.#accept(route, request, response);
+    else runInOrder(response, () => this.#accept(route, request, response));
     return true;
   }
 
   /** Returns whether the current request of a connection is a stream, whose body may stay open without a time limit. */
   isStreaming(socket: Socket): boolean {
     return this.#streaming.has(socket);
-  }
-
-  /**
-   * Delays a pipelined request until Node.js assigns the socket to its response. Before that, Node.js would not report
-   * a disconnect.
-   */
-  #awaitTurn(route: Route, request: IncomingMessage, response: ServerResponse): void {
-    const queue = this.#pipelined.get(request.socket) ?? new Set();
-    this.#pipelined.set(request.socket, queue.add(request));
-    if (queue.size > pipelinedMax) request.socket.destroy();
-    response.once('socket', () => {
-      queue.delete(request);
-      this.#accept(route, request, response);
-    });
   }
 
   #accept(route: Route, request: IncomingMessage, response: ServerResponse): void {

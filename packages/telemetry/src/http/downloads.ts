@@ -65,7 +65,6 @@ export class Downloads {
   /** Waits until the client has read some data. A client that reads nothing for too long is disconnected. */
   #drained(outgoing: ServerResponse): Promise<void> {
     return new Promise((resolve) => {
-      // The response to a pipelined request may not have the socket yet.
       const timer = setTimeout(() => outgoing.req.socket.destroy(), this.#limits.stallMs);
       const done = (): void => {
         clearTimeout(timer);

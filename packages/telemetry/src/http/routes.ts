@@ -1,6 +1,5 @@
 /** Routes of an HTTP interface, and their responses. Routes match the raw path, because keys are bytes. */
 import type * as http from 'node:http';
-import type { Socket } from 'node:net';
 import type { HttpRequest, RequestLocation } from './http-request.js';
 import { errorDocument, RestError } from './rest-errors.js';
 
@@ -120,29 +119,4 @@ export function sendError(outgoing: http.ServerResponse, error: RestError, keepA
 
 function shorten(path: string): string {
   return path.length > 80 ? `${path.slice(0, 80)}…` : path;
-}
-
-const waitingBySocket = new WeakMap<Socket, Set<http.ServerResponse>>();
-
-/**
- * Ensures that a new response emits `close` when its connection closes.
- *
- * The response to a pipelined request (RFC 9112 §9.3.2) waits until the earlier responses are complete. If the connection
- * closes before that, Node.js does not emit `close` on the response, so a stream would never release its resources.
- */
-export function closeWithConnection(outgoing: http.ServerResponse): void {
-  if (outgoing.socket !== null) return;
-  const { socket } = outgoing.req;
-  const waiting = waitingBySocket.get(socket) ?? watchSocket(socket);
-  const remove = () => waiting.delete(outgoing);
-  waiting.add(outgoing.once('socket', remove).once('close', remove));
-}
-
-function watchSocket(socket: Socket): Set<http.ServerResponse> {
-  const waiting = new Set<http.ServerResponse>();
-  waitingBySocket.set(socket, waiting);
-  socket.once('close', () => {
-    for (const outgoing of waiting) outgoing.destroy().emit('close');
-  });
-  return waiting;
 }

@@ -24,7 +24,7 @@ import { socketOptions, type TransportSettings } from '../options.js';
 import type { ListenAddress } from '../transport-contract.js';
 import { HandshakeRate, type PendingHandshakes, remoteOf } from './listener-limits.js';
 import { mountAt, urlBelow } from './shared-server.js';
-import { endPacing, paceInput } from './turns.js';
+import { endPacing, paceInput, runInOrder } from './turns.js';
 
 /** The headers of a WebSocket upgrade take a few hundred bytes. */
 const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
@@ -148,7 +148,7 @@ export class Listener implements TransportListener {
 
   #ownServer(): Server {
     const server = this.#tls === undefined ? createServer(httpOptions) : this.#secureServer(this.#tls);
-    server.on('request', (request, response) => this.#respond(request, response));
+    server.on('request', (request, response) => runInOrder(response, () => this.#respond(request, response)));
     server.on('connection', (socket) => {
       if (socket.remoteAddress === undefined) socket.destroy();
       else if (!this.#accept(socket)) socket.resetAndDestroy();

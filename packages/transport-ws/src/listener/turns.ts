@@ -3,6 +3,7 @@
  * socket before it runs a timer, so without this limit a client could delay the heartbeats of a leader for seconds.
  * The state is global, because all servers of a process share one thread.
  */
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
 
@@ -11,6 +12,10 @@ const turnMs = 10;
 const shareMsMin = 0.1;
 /** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
 const sliceBytes = 2048;
+const pipelinedMax = 256;
+
+/** Number of pipelined requests that wait, by connection. */
+const pipelined = new WeakMap<Socket, number>();
 
 /** Tasks that wait for time, oldest first. */
 const waiting = new Set<() => void>();
@@ -39,6 +44,26 @@ export function runLater(task: () => void): void {
 }
 
 /**
+ * Runs the handler of an HTTP/1.1 request once the earlier responses on its connection are complete (RFC 9112 §9.3.2),
+ * and never if the connection closes first. Before that, Node.js would not report a disconnect to the handler. A
+ * connection with more than 256 waiting requests is closed.
+ */
+export function runInOrder(response: ServerResponse, handle: () => void): void {
+  if (response.socket !== null) return handle();
+  const { socket } = response.req;
+  const count = (change: number): number => {
+    const total = (pipelined.get(socket) ?? 0) + change;
+    pipelined.set(socket, total);
+    return total;
+  };
+  if (count(1) > pipelinedMax) socket.destroy();
+  response.once('socket', () => {
+    count(-1);
+    runLater(() => socket.destroyed || handle());
+  });
+}
+
+/**
  * Makes a socket emit its data in small slices, and only while {@link turnHasTime}. This bounds the work of parsers that
  * cannot be interrupted, such as those of HTTP/1.1 and WebSocket. Call it after the HTTP server has got the socket.
  */
@@ -53,6 +78,11 @@ export function paceInput(socket: Socket): void {
   };
   socket.emit = (event: string, ...args: unknown[]): boolean => {
     const [chunk] = args;
+    if (event === 'close' && pipelined.get(socket)) {
+      // Node.js aborts every waiting request with an error of its own, and many connections can close at once.
+      runLater(() => Reflect.apply(emit, socket, [event, ...args]));
+      return true;
+    }
     if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
     isWaiting ||= !turnHasTime();
     if (isWaiting) {
