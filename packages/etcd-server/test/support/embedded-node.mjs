@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { embed } from '@synod/etcd-server';
 
 const store = await embed(JSON.parse(process.argv[2]));
-process.once('SIGTERM', () => store.close());
+process.once('SIGTERM', () => void store.close());
 const { client, id } = store;
 const counters = client.keys('counters/');
 await client.register('api', { address: `${id}:80` }, { ttlMs: 2000, timeoutMs: 60_000 });

@@ -89,16 +89,21 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     replaced: new Map(),
     outbox: new Outbox(),
   };
-  for (let index = covered + 1; index <= commitIndex; index++) {
-    const entry = slots.entryAt(index);
-    invariant(entry !== undefined, `decided slot ${index} must have been recovered`);
-    if (entry.kind === 'membership') memberships.append(entry);
-  }
-  Object.assign(state, membershipInEffect(state));
+  recoverMemberships(state);
   state.role = passiveRole(state);
   resetElectionClock(state);
   if (snapshot !== undefined) state.outbox.addSnapshotWork({ type: 'install', meta: snapshot });
   return state;
+}
+
+/** Puts the membership changes into effect that were decided after the snapshot. */
+function recoverMemberships(state: PaxosState): void {
+  for (let index = (state.snapshot?.index ?? 0) + 1; index <= state.commitIndex; index++) {
+    const entry = state.slots.entryAt(index);
+    invariant(entry !== undefined, `decided slot ${index} must have been recovered`);
+    if (entry.kind === 'membership') state.memberships.append(entry);
+  }
+  Object.assign(state, membershipInEffect(state));
 }
 
 /** Returns an independent copy of the state. */
