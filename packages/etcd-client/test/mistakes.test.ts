@@ -1,5 +1,6 @@
 /** Wrong arguments are refused before anything is sent, with a message that says what to do. */
 import { expect, test } from 'vitest';
+import { failureOf } from '../src/connection/failures.js';
 import { connect } from '../src/index.js';
 
 const url = 'http://127.0.0.1:1';
@@ -28,6 +29,15 @@ test.each<[string, () => unknown]>([
   ['both empty', () => client.keys('').put('', 1)],
   ['must be JSON data', () => keys.put('k', undefined)],
   ['must be JSON data', () => keys.put('k', { large: 1n })],
+  ['a Promise: await it first', () => keys.put('k', Promise.resolve(1))],
+  ['a Promise in "user": await it first', () => keys.putting('k', { user: Promise.resolve(1) })],
+  ['a Map: convert it first', () => keys.put('k', new Map([[1, 2]]))],
+  ['a Set in "tags"', () => keys.put('k', [{ tags: new Set([1]) }])],
+  ['an Error in "last"', () => keys.put('k', { last: new Error('lost') })],
+  ['NaN in "count"', () => keys.put('k', { count: Number.NaN })],
+  ['await keys.get()', () => keys.unchanged('k', untyped(Promise.resolve()))],
+  ['await client.lock()', () => keys.put('k', 1, { when: [untyped(undefined)] })],
+  ['an object: give a URL', () => connect(untyped({ hosts: url }))],
   ['must be a string', () => client.keys('a/', 'text').put('k', untyped(1))],
   ['must be an AbortSignal', () => keys.get('k', { signal: untyped(new AbortController()) })],
   ['timeoutMs is NaN', () => keys.get('k', { timeoutMs: Number.NaN })],
@@ -47,4 +57,19 @@ test.each<[string, () => unknown]>([
   const error = await (async () => await mistake())().catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ code: 'INVALID_ARGUMENT', message: expect.stringContaining(text) });
   expect(String(error)).not.toContain('secret');
+});
+
+test('empty values, instances of classes and values with toJSON are JSON data', () => {
+  const values = [{}, [], null, Object.create(null), new (class Point {})(), new Date(0), { a: undefined }];
+  for (const value of values) expect(() => keys.putting('k', value)).not.toThrow();
+});
+
+test.each([
+  ['connect ECONNREFUSED 127.0.0.1:1', /start the server, or correct the endpoints$/],
+  ['the embedded node n1: no answer', /that they can reach each other$/],
+  ['etcdserver: no leader', /that they can reach each other$/],
+  ['the embedded node n1: the store is frozen: connect to etcd', /connect to etcd$/],
+  ['the connection was closed', /check the endpoints and certificates/],
+])('the advice after a timeout fits the cause: %s', (problem, advice) => {
+  expect(failureOf('TIMED_OUT', problem).message).toMatch(advice);
 });

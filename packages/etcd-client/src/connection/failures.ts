@@ -47,7 +47,6 @@ function codeOfRefusal(code: number, message: string): EtcdErrorCode {
 }
 
 const advice: Partial<Record<EtcdErrorCode, string>> = {
-  TIMED_OUT: 'check the endpoints and certificates, and that a majority of the servers runs',
   UNAUTHENTICATED: 'check the option user or token',
   PERMISSION_DENIED: 'grant the user a role with access to these keys',
   SESSION_LOST: 'the session has ended, so start a new one',
@@ -60,5 +59,15 @@ export function failureOf(
   effect: Effect = 'none',
   cause?: RpcError,
 ): EtcdError {
-  return new EtcdError(code, code in advice ? `${problem}: ${advice[code]}` : problem, effect, cause);
+  const remedy = code === 'TIMED_OUT' ? adviceOnTimeout(problem) : advice[code];
+  return new EtcdError(code, remedy === undefined ? problem : `${problem}: ${remedy}`, effect, cause);
+}
+
+/** Chooses the advice by the last failure before the time limit. A frozen store gives its own. */
+function adviceOnTimeout(problem: string): string | undefined {
+  if (problem.includes('the store is frozen')) return undefined;
+  if (problem.includes('ECONNREFUSED')) return 'start the server, or correct the endpoints';
+  if (/no leader|the embedded node/.test(problem))
+    return 'check that a majority of the servers runs, and that they can reach each other';
+  return 'check the endpoints and certificates, and that a majority of the servers runs';
 }

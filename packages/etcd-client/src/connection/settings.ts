@@ -1,14 +1,7 @@
 /** The options of a client, their checks and their defaults. */
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
-import {
-  describeThrown,
-  describeValue,
-  parseArray,
-  parseFunction,
-  parseKnown,
-  parseString,
-} from '@synod/core/internal';
+import { describeThrown, describeValue, parseFunction, parseKnown, parseString } from '@synod/core/internal';
 import { parseOptions } from '../cancellation.js';
 import type { Channel } from '../wire/channel.js';
 import { Http2Channel } from './http2-channel.js';
@@ -92,9 +85,11 @@ function emitWarning(problem: unknown): void {
 
 /** Checks endpoints and certificates, and returns a channel for each endpoint. Nothing is connected yet. */
 export function openChannels(endpoints: string | readonly string[], tls?: TlsOptions): Channel[] {
-  const list = typeof endpoints === 'string' ? endpoints.split(',') : parseArray(endpoints, 'endpoints');
-  if (list.length === 0)
-    throw new InvalidArgumentError('endpoints is empty: give at least one, such as "http://127.0.0.1:2379"');
+  const list = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+  if (!Array.isArray(list) || list.length === 0)
+    throw new InvalidArgumentError(
+      `endpoints is ${Array.isArray(list) ? 'empty' : describeValue(list)}: give a URL such as "http://127.0.0.1:2379", or an array of URLs`,
+    );
   const secure = tls === undefined ? {} : parseTls(tls);
   const origins = new Set(list.map((endpoint) => parseEndpoint(endpoint, tls !== undefined)));
   return [...origins].map((origin) => new Http2Channel(origin, secure));

@@ -51,7 +51,7 @@ export const json: Format<unknown> = {
   encode(value) {
     let reason = 'JSON cannot represent it';
     try {
-      const encoded: string | undefined = JSON.stringify(value);
+      const encoded: string | undefined = JSON.stringify(value, refuseLoss);
       if (encoded !== undefined) return Buffer.from(encoded);
     } catch (error) {
       reason = describeThrown(error);
@@ -60,6 +60,18 @@ export const json: Format<unknown> = {
   },
   decode: (stored) => JSON.parse(utf8.decode(stored)),
 };
+
+/** Throws for what `JSON.stringify` would silently store as `{}` or `null`, such as a promise, a `Map` or `NaN`. */
+function refuseLoss(field: string, value: unknown): unknown {
+  const isLost =
+    typeof value === 'object' && value !== null
+      ? !/ (Object|Array)]$/.test(Object.prototype.toString.call(value)) && Object.keys(value).length === 0
+      : typeof value === 'number' && !Number.isFinite(value);
+  if (!isLost && !(value instanceof Promise)) return value;
+  const place = field === '' ? '' : ` in ${describeValue(field)}`;
+  const remedy = value instanceof Promise ? 'await it' : 'convert it';
+  throw new Error(`JSON cannot represent ${describeValue(value)}${place}: ${remedy} first`);
+}
 
 /** Returns the format for the second argument of `client.keys`. */
 export function parseFormat(format: Schema<unknown> | 'json' | 'text' | 'bytes' = 'json'): Format<unknown> {

@@ -1,4 +1,5 @@
 /** The keys under a prefix, with typed values. */
+import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseFunction, parseInteger, parseObject } from '@synod/core/internal';
 import {
   backoffMs,
@@ -238,6 +239,8 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
   }
 
   unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition {
+    if (since instanceof Promise)
+      throw new InvalidArgumentError('since is a Promise: pass the result of await keys.get()');
     const revision =
       since === undefined ? 0 : parseInteger(parseObject(since, 'since').modRevision, 'since.modRevision', 1);
     return revisionIs(this.#prefix.keyOf(key), 'modRevision', revision);

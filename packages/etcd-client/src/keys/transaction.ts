@@ -60,7 +60,7 @@ export function parseConditions(when: readonly Condition[] = []): Compare[] {
   return Array.from(parseArray(when, 'when'), (condition) => {
     if (condition?.kind === 'condition' && 'compare' in condition) return (condition as Comparison).compare;
     throw new InvalidArgumentError(
-      `when contains ${describeValue(condition)}: use keys.unchanged() or lock.guard`,
+      `when contains ${describeValue(condition)}: use keys.unchanged(), or lock.guard after lock = await client.lock()`,
     );
   });
 }
