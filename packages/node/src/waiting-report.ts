@@ -116,8 +116,8 @@ export function describeWaiting(
 function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): string {
   if (own < peer) return 'not connected yet';
   if (incoming !== undefined)
-    return `it has not connected to this node yet; the last incoming connection failed: ${incoming}`;
-  return `it has not connected to this node yet: check its console output, and that its list of peers has the correct address of ${own}`;
+    return `it is not connected to this node; the last incoming connection failed: ${incoming}`;
+  return `it is not connected to this node: check that it runs, its console output, and that its list of peers has the correct address of ${own}`;
 }
 
 /**
