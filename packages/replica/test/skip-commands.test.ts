@@ -113,6 +113,7 @@ describe('a command whose voters have left', () => {
   const entry = { ...at, kind: 'command', data: add(13) } as const;
   const question = Uint8Array.of(8, 1, 3, 0);
   const [agrees, decided] = [Uint8Array.of(9, 1, 1), Uint8Array.of(9, 1, 3)];
+  const decision = Uint8Array.of(10, 1, 3);
   const members = ['n1', 'n4', 'n5'].map((id, position) => ({
     id,
     ordinal: position + 1,
@@ -121,14 +122,14 @@ describe('a command whose voters have left', () => {
   const membership = { members, outgoingVoters: [] };
 
   /** Opens n1 and lets it reach the command, at which the voters are n1, n2 and n3. */
-  async function reachCommand(storage = new MemoryNodeStorage(incarnation)) {
+  async function reachCommand(storage = new MemoryNodeStorage(incarnation), skipCommands = [at]) {
     await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'] });
     const solo = await openSolo({
       storage: storage.reopen(),
       membershipIds: ['n1', 'n2', 'n3'],
       isConnected: true,
       actsAlone: false,
-      group: { skipCommands: [at] },
+      group: { skipCommands },
     });
     solo.engine.emit({
       committed: [entry],
@@ -161,6 +162,40 @@ describe('a command whose voters have left', () => {
     expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
     transport.handler.onPayload('n2', 0, question);
     expect(transport.sent.at(-1)).toMatchObject({ to: 'n2', payload: decided });
+  });
+
+  it('is skipped without any answer by a node that was told the decision before it listed the command', async () => {
+    const storage = new MemoryNodeStorage(incarnation);
+    const before = await reachCommand(storage, []);
+    before.transport.handler.onPayload('n2', 0, decision);
+    await settled();
+    await before.host.close();
+    const { replica, counter } = await reachCommand(before.storage.reopen());
+    expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
+  });
+
+  it('is not skipped because of a decision about another term', async () => {
+    const { replica, transport } = await reachCommand();
+    transport.handler.onPayload('n2', 0, Uint8Array.of(10, 1, 2));
+    await settled();
+    expect(replica.status().appliedIndex).toBe(0);
+  });
+
+  it('is announced to the members at once, and to a peer whenever it comes back', async () => {
+    const { transport } = await reachCommand();
+    const timesTold = () =>
+      transport.sent.filter(({ to, payload }) => to === 'n4' && payload.join() === decision.join()).length;
+    const hear = () => transport.handler.onPayload('n4', 0, Uint8Array.of(1));
+    transport.connect('n4');
+    transport.handler.onPayload('n2', 0, agrees);
+    expect(timesTold()).toBe(1);
+    hear();
+    hear();
+    expect(timesTold()).toBe(2);
+    transport.handler.onPeerDown('n4', 'restarted');
+    transport.connect('n4');
+    hear();
+    expect(timesTold()).toBe(3);
   });
 });
 

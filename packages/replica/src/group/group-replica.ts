@@ -13,6 +13,7 @@ import {
   type GroupStorage,
   InvalidArgumentError,
   type LogIndex,
+  type LogPosition,
   type Membership,
   type MessageCodec,
   type NodeId,
@@ -57,7 +58,7 @@ import type {
   ReplicaState,
   ReplicaStatus,
 } from './replica.js';
-import { type Skip, SkipAgreement } from './skip-agreement.js';
+import { SkipAgreement } from './skip-agreement.js';
 import { StateCheck, type StateDifference } from './state-check.js';
 
 /** Components that a {@link GroupReplica} needs. */
@@ -80,7 +81,7 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly transport: Transport;
   readonly settings: ReplicaSettings;
   /** Commands that are not passed to the state machine. */
-  readonly skips: readonly Skip[];
+  readonly skips: readonly LogPosition[];
   readonly snapshotEveryEntries: number;
   readonly snapshotEveryBytes: number;
   readonly clock: Clock;
@@ -408,6 +409,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   peerDown(peer: NodeId): void {
     this.#sender.peerDown(peer);
     this.#receiver.peerDown(peer);
+    this.#skips.peerDown(peer);
     this.#driver.unreachable(peer);
   }
 

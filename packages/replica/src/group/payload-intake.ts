@@ -66,11 +66,13 @@ export class PayloadIntake<Message extends EngineMessage> {
     if (kind === payloadKinds.messages) return this.#decodeMessages(from, payload);
     if (kind === payloadKinds.skipQuestion) return skips.question(from, new ByteReader(payload.subarray(1)));
     if (kind === payloadKinds.skipAnswer) return skips.answer(from, new ByteReader(payload.subarray(1)));
+    if (kind === payloadKinds.skipDecision) return skips.decision(new ByteReader(payload.subarray(1)));
     this.#decodeTransfer(from, new ByteReader(payload));
   }
 
   #decodeMessages(from: NodeId, payload: Uint8Array): void {
-    const { codec, id, driver, space } = this.#parts;
+    const { codec, id, driver, space, skips } = this.#parts;
+    skips.heardFrom(from);
     // The payload is copied once for all messages, because the engine keeps views of their entries. `slice()` cannot be
     // used: for a `Buffer` it shares the memory.
     const reader = new ByteReader(new Uint8Array(payload));

@@ -30,6 +30,8 @@ export const payloadKinds = {
    * applied the command, its snapshot covers the command, or it knows that a majority has agreed.
    */
   skipAnswer: 9,
+  /** Tells that a majority has agreed to skip a command. Contains index and term. */
+  skipDecision: 10,
 } as const;
 
 /**

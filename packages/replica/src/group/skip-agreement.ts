@@ -16,9 +16,10 @@
  * If one of them has applied the command in the meantime, that node stops, because its state differs from that of the
  * majority. A node that cannot tell does not answer calls until its state has been compared.
  *
- * The voters at that index may leave before a lagging, restarted or new node gets there. So a node that lists the
- * command also stores the decision, and tells it to whoever asks. It asks the current members for the decision even if a
- * snapshot has carried it past the command, so that the decision outlives those who made it.
+ * The voters at that index may leave before a lagging, restarted or new node gets there, and even before it lists the
+ * command. So every node stores each decision that it learns of, and tells it to its peers without being asked. It does
+ * so before it processes a peer's engine messages. The nodes that acknowledge a change of members are therefore told
+ * before that change lets the others leave.
  */
 import {
   type ByteReader,
@@ -46,12 +47,6 @@ const askTicks = 20;
 /** Encoding of the answers. */
 const answers = { applied: 0, agrees: 1, inSnapshot: 2, decided: 3 } as const;
 
-/** A command to skip. */
-export interface Skip extends LogPosition {
-  /** Whether a majority of the voters at its index is known to have agreed. */
-  isDecided: boolean;
-}
-
 /** Components that a skip agreement needs. */
 export interface SkipParts {
   /** This node. */
@@ -59,7 +54,7 @@ export interface SkipParts {
   readonly group: GroupId;
   readonly transport: Transport;
   /** Commands to skip. */
-  readonly skips: readonly Skip[];
+  readonly skips: readonly LogPosition[];
   readonly marks: Marks;
   /** Returns the newest membership that this node knows. */
   readonly currentMembership: () => Membership;
@@ -76,7 +71,7 @@ export interface SkipParts {
 }
 
 interface Question {
-  readonly at: Skip;
+  readonly at: LogPosition;
   /** The membership at the command's index. */
   readonly membership: Membership;
   readonly agreeing: Set<NodeId>;
@@ -98,41 +93,33 @@ export function recordSkips(
   group: GroupId,
   listed: readonly LogPosition[],
   snapshotIndex: LogIndex,
-): { readonly skips: readonly Skip[]; readonly recorded: Promise<void> } {
-  const stored = [...(marks.get(`skipped-${group}`) ?? '').matchAll(/(\d+)@(\d+)( decided)?/g)].map(
-    ([, index, term, decided]) => ({
-      index: Number(index),
-      term: Number(term),
-      isDecided: decided !== undefined,
-    }),
-  );
-  const ahead = listed
-    .filter(({ index }) => index > snapshotIndex)
-    .map(
-      ({ index, term }) =>
-        stored.find((skip) => skip.index === index && skip.term === term) ?? {
-          index,
-          term,
-          isDecided: false,
-        },
-    );
+): { readonly skips: readonly LogPosition[]; readonly recorded: Promise<void> } {
+  const stored = loadPositions(marks, `skipped-${group}`);
+  const ahead = listed.filter(({ index }) => index > snapshotIndex);
   const skips = [...stored.filter(({ index }) => index <= snapshotIndex), ...ahead];
   const late = listed.find(({ index }) => !skips.some((skip) => skip.index === index));
   if (late !== undefined) throw new SkipTooLateError(group, late.index, snapshotIndex);
-  return { skips, recorded: storeSkips(marks, group, skips) };
+  return { skips, recorded: storePositions(marks, `skipped-${group}`, skips) };
 }
 
-function storeSkips(marks: Marks, group: GroupId, skips: readonly Skip[]): Promise<void> {
-  const text = skips
-    .map(({ index, term, isDecided }) => `${index}@${term}${isDecided ? ' decided' : ''}`)
-    .join(' ');
-  return marks.set(`skipped-${group}`, text === '' ? undefined : text);
+function loadPositions(marks: Marks, name: string): LogPosition[] {
+  const matches = [...(marks.get(name) ?? '').matchAll(/(\d+)@(\d+)/g)];
+  return matches.map(([, index, term]) => ({ index: Number(index), term: Number(term) }));
+}
+
+function storePositions(marks: Marks, name: string, positions: readonly LogPosition[]): Promise<void> {
+  const text = positions.map(({ index, term }) => `${index}@${term}`).join(' ');
+  return marks.set(name, text === '' ? undefined : text);
 }
 
 /** Commands that one replica skips. */
 export class SkipAgreement {
   readonly #parts: SkipParts;
-  readonly #skips: ReadonlyMap<LogIndex, Skip>;
+  readonly #skips: ReadonlyMap<LogIndex, LogPosition>;
+  /** Commands that a majority of the voters at their index has agreed to skip, whether or not this node lists them. */
+  readonly #decided: LogPosition[];
+  /** Peers that were recently told all decisions. */
+  readonly #told = new Set<NodeId>();
   readonly #questions = new Map<LogIndex, Question>();
   /** Indexes of the commands that a majority skips, and that were reported as missed. */
   readonly #missed = new Set<LogIndex>();
@@ -141,13 +128,14 @@ export class SkipAgreement {
   constructor(parts: SkipParts) {
     this.#parts = parts;
     this.#skips = new Map(parts.skips.map((skip) => [skip.index, skip]));
+    this.#decided = loadPositions(parts.marks, `decided-${parts.group}`);
   }
 
   /** Explains what the state machine waits for; `undefined` if it does not wait. */
   get waitsFor(): string | undefined {
     for (const { at, agreeing } of this.#questions.values()) {
       // A snapshot may have covered the command in the meantime.
-      if (at.isDecided || at.index <= this.#parts.applied.index) continue;
+      if (this.#isDecided(at) || at.index <= this.#parts.applied.index) continue;
       return (
         `the command at index ${at.index} will be skipped once a majority of the ` +
         `voters list it in skipCommands: so far only ${[...agreeing].join(', ')}`
@@ -168,15 +156,36 @@ export class SkipAgreement {
     const question = { at, membership, agreeing: new Set([this.#parts.id]), inSnapshot: new Set<NodeId>() };
     this.#questions.set(index, question);
     this.#send(at);
-    if (at.isDecided) this.#parts.agreed(index);
+    if (this.#isDecided(at)) this.#parts.agreed(index);
     else this.#count(question);
   }
 
   /** Advances the time by one tick. */
   tick(): void {
-    if (this.#skips.size === 0 || ++this.#ticks % askTicks !== 0) return;
+    if (++this.#ticks % askTicks !== 0) return;
+    // A payload can be dropped, so the decisions are repeated.
+    this.#told.clear();
     for (const at of this.#skips.values())
       if (this.#questions.has(at.index) || at.index <= this.#parts.applied.index) this.#send(at);
+  }
+
+  /** Tells a peer the decisions if it may lack them. Must be called before its engine messages are processed. */
+  heardFrom(peer: NodeId): void {
+    if (this.#decided.length === 0 || this.#told.has(peer)) return;
+    this.#told.add(peer);
+    for (const at of this.#decided) this.#tell(peer, at);
+  }
+
+  /** Records that the connection to a peer was lost. The peer may come back without the decisions. */
+  peerDown(peer: NodeId): void {
+    this.#told.delete(peer);
+  }
+
+  /** Processes a decision that a peer passes on. */
+  decision(reader: ByteReader): void {
+    const at = { index: reader.varint(), term: reader.varint() };
+    reader.end();
+    this.#decide(at);
   }
 
   /** Processes a question from a peer. */
@@ -188,7 +197,7 @@ export class SkipAgreement {
     const skip = this.#skips.get(at.index);
     if (skip?.term === at.term) {
       if (isDecided) this.#decide(skip);
-      return this.#answer(from, at, skip.isDecided ? answers.decided : answers.agrees);
+      return this.#answer(from, at, this.#isDecided(skip) ? answers.decided : answers.agrees);
     }
     if (applied.index < at.index) return;
     const hasApplied = applied.hasApplied(at.index);
@@ -213,7 +222,7 @@ export class SkipAgreement {
     if (answer === answers.inSnapshot) question?.inSnapshot.add(from);
     else if (answer !== answers.applied) question?.agreeing.add(from);
     const at = this.#skips.get(index);
-    if (at === undefined || at.isDecided) return;
+    if (at === undefined || this.#isDecided(at)) return;
     if (answer === answers.decided) return this.#decide(at);
     if (question === undefined) return;
     if (answer !== answers.applied) return this.#count(question);
@@ -238,31 +247,47 @@ export class SkipAgreement {
     this.#decide(at);
   }
 
-  #decide(at: Skip): void {
-    if (at.isDecided) return;
-    const { marks, group, skips, agreed } = this.#parts;
-    at.isDecided = true;
-    // Nothing waits for this mark: a node that loses it asks again.
-    void storeSkips(marks, group, skips);
+  #isDecided(at: LogPosition): boolean {
+    return this.#decided.some(({ index, term }) => index === at.index && term === at.term);
+  }
+
+  #decide(at: LogPosition): void {
+    if (this.#isDecided(at)) return;
+    const { marks, group, currentMembership, agreed } = this.#parts;
+    this.#decided.push(at);
+    // Nothing waits for this mark: a node that loses it is told again.
+    void storePositions(marks, `decided-${group}`, this.#decided);
+    this.#told.clear();
+    for (const { id } of currentMembership().members) if (id !== this.#parts.id) this.#tell(id, at);
+    if (this.termAt(at.index) !== at.term) return;
     this.#send(at);
     agreed(at.index);
   }
 
   /** Asks the members at the command's index that have not agreed, and the current members until it is decided. */
-  #send(at: Skip): void {
+  #send(at: LogPosition): void {
     const { transport, group, currentMembership } = this.#parts;
     const question = this.#questions.get(at.index);
     const silent = question?.membership.members.filter(({ id }) => !question.agreeing.has(id)) ?? [];
-    const asked = at.isDecided ? silent : [...silent, ...currentMembership().members];
+    const isDecided = this.#isDecided(at);
+    const asked = isDecided ? silent : [...silent, ...currentMembership().members];
     for (const id of new Set(asked.map((member) => member.id))) {
       if (id === this.#parts.id) continue;
       const writer = new ByteWriter();
       writer.u8(payloadKinds.skipQuestion);
       writer.varint(at.index);
       writer.varint(at.term);
-      writer.boolean(at.isDecided);
+      writer.boolean(isDecided);
       transport.send(id, group, writer.take());
     }
+  }
+
+  #tell(to: NodeId, { index, term }: LogPosition): void {
+    const writer = new ByteWriter();
+    writer.u8(payloadKinds.skipDecision);
+    writer.varint(index);
+    writer.varint(term);
+    this.#parts.transport.send(to, this.#parts.group, writer.take());
   }
 
   #answer(to: NodeId, { index }: LogPosition, answer: number): void {

@@ -8,7 +8,8 @@
  * | `wiped` | the peer that has recorded another incarnation of this node |
  * | `peer-writes` | the number of durable writes that each peer has reported |
  * | `diverged-GROUP` | the index at which the state differed |
- * | `skipped-GROUP` | the commands that were listed in `skipCommands` before a snapshot covered them, and whether a majority agreed |
+ * | `skipped-GROUP` | the commands that were listed in `skipCommands` before a snapshot covered them |
+ * | `decided-GROUP` | the commands that a majority has agreed to skip |
  */
 import { type IncarnationRegister, isSynodError } from '@synod/core';
 
