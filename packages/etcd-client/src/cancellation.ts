@@ -26,6 +26,8 @@ export function parseOptions<Options extends CallOptions>(
   options: Options,
   names: readonly string[] = ['signal', 'timeoutMs'],
 ): Options {
+  if (options instanceof AbortSignal)
+    throw new InvalidArgumentError('options is an AbortSignal: pass it as { signal }');
   const { signal, timeoutMs } = parseKnown(options, 'options', names);
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     throw new InvalidArgumentError(`signal is ${describeValue(signal)}: it must be an AbortSignal`);

@@ -10,7 +10,7 @@ import { type Effect, SynodError } from '@synod/core';
  * - `CLOSED`: the client or the session was closed, or the lock was released.
  * - `SESSION_LOST`: a session or a lock has expired, may have expired, or was removed by somebody else.
  * - `CONDITION_FAILED`: a condition in `when` was false, so nothing was written.
- * - `COMPACTED`: the store has discarded the history that a watch or a list needs.
+ * - `COMPACTED`: the store has discarded the history that a watch or a list needs, or was restored from a backup.
  * - `INVALID_VALUE`: a value is not JSON, or does not match the schema.
  * - `UNAUTHENTICATED`: the name or the password is wrong or missing.
  * - `PERMISSION_DENIED`: the user may not access the key.

@@ -1,9 +1,10 @@
 /** Calls to servers that fail in chosen ways: which are repeated, and what their errors say. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import * as http2 from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../src/index.js';
+import { type CallOptions, connect } from '../src/index.js';
 import { encodeFrame, messageType, status } from '../src/wire/index.js';
 
 type Handler = (stream: http2.ServerHttp2Stream) => void;
@@ -53,6 +54,11 @@ test.each<[string, Handler]>([
   ['a stop', failing(status.unavailable, 'etcdserver: server stopped')],
   ['an unknown error', failing(status.unknown, 'surprise')],
   ['a reset', (stream) => stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR)],
+  ['an answer that is not protobuf', answering(Buffer.from('00000000020a7f', 'hex'))],
+  [
+    'a GOAWAY that includes the stream but has the code of a refusal',
+    (stream) => stream.session?.goaway(http2.constants.NGHTTP2_REFUSED_STREAM, stream.id),
+  ],
   ['a broken connection', (stream) => stream.session?.destroy()],
   ['the error page of a proxy', (stream) => stream.respond({ ':status': 502 }, { endStream: true })],
 ])('after %s, a read goes to the next server and a write does not', async (_, handler) => {
@@ -96,4 +102,24 @@ test("calls do not wait for each other at the server's limit of streams", async 
   const handler: Handler = (stream) => open.push(stream) === 7 && open.forEach(succeeding);
   const keys = keysAt(await serve(handler, { settings: { maxConcurrentStreams: 3 } }));
   expect(await Promise.all(Array.from({ length: 7 }, () => keys.put('k', 1)))).toHaveLength(7);
+});
+
+test.each<[string, () => CallOptions]>([
+  ['time limits', () => ({ timeoutMs: 100 })],
+  ['signals', () => ({ signal: AbortSignal.timeout(100) })],
+])('a silent server is left although %s end each call early', async (_, options) => {
+  const keys = keysAt(await serve(() => {}), await serve(succeeding));
+  await expect.poll(() => keys.revision(options()), { interval: 100, timeout: 20_000 }).toBe(7);
+});
+
+test('close destroys a socket that is still connecting, which would keep the process alive', async () => {
+  const sockets: Socket[] = [];
+  const onSocket = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
+  const client = connect(await serve(succeeding));
+  subscribe('net.client.socket', onSocket);
+  const reading = expect(client.keys('').revision()).rejects.toMatchObject({ code: 'CLOSED' });
+  unsubscribe('net.client.socket', onSocket);
+  await client.close();
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
+  await reading;
 });

@@ -65,6 +65,8 @@ export class Connection {
   /** The metadata of calls without a login. */
   readonly #anonymous: ChannelRequest['metadata'];
   #route: Route;
+  /** When the first attempt began that the server in use has left unanswered since its last answer. */
+  #silentSinceMs: number | undefined;
   /** Undefined while a login is needed. */
   #metadata: ChannelRequest['metadata'] | undefined;
   #login: Promise<void> | undefined;
@@ -125,8 +127,11 @@ export class Connection {
       const { channel } = route.endpoint;
       const limitMs = Math.min(attemptMs, remainingMs);
       policy.onAttempt?.();
-      const outcome = await this.#attempt(channel, { method, frame, metadata }, limitMs, signal);
-      if (!('error' in outcome)) return decodeResponse(name, outcome, channel, isRepeatable);
+      const startMs = performance.now();
+      const answer = await this.#attempt(channel, { method, frame, metadata }, limitMs, signal);
+      const outcome = 'error' in answer ? answer : decodeResponse(name, answer);
+      this.#trackSilence(route, outcome, startMs);
+      if (!('error' in outcome)) return outcome.response;
       const { error, isUnsent } = outcome;
       const verdict = judge(error, isUnsent);
       const effect = verdict.isDefinite || isRepeatable ? 'none' : 'unknown';
@@ -167,17 +172,23 @@ export class Connection {
       exchange.cancel();
       inbox.onEnd(cancelled);
     };
+    const failure = (error: RpcError) => {
+      const verdict = judge(error, false);
+      const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
+      return failureOf(code, `${name} failed (${channel.name}: ${error.message})`, 'none', error);
+    };
     const stopListening = this.#onCancel(signal, cancel);
     try {
       for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
         exchange.resume();
-        for (const frame of frames) yield decodeResponse(name, frame, channel, true);
+        for (const frame of frames) {
+          const outcome = decodeResponse(name, frame);
+          if ('error' in outcome) throw failure(outcome.error);
+          yield outcome.response;
+        }
       }
       this.#throwIfEnded(signal, 'none');
-      if (inbox.error === undefined) return;
-      const verdict = judge(inbox.error, false);
-      const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
-      throw failureOf(code, `${name} failed (${channel.name}: ${inbox.error.message})`, 'none', inbox.error);
+      if (inbox.error !== undefined) throw failure(inbox.error);
     } finally {
       stopListening();
       exchange.cancel();
@@ -194,7 +205,9 @@ export class Connection {
   /** Aborts {@link closing}, waits a limited time for the clean-up that this starts, and cancels all calls. */
   close(): Promise<void> {
     this.#closing.end(new EtcdError('CLOSED', 'the client is closed: connect again'));
-    this.#closed ??= waitAtMost(closeMsMax, undefined, Promise.all(this.#cleanUps)).then(() => {
+    // Deferred, because a listener of a signal can call this before the clean-up that the abort starts is registered.
+    this.#closed ??= Promise.resolve().then(async () => {
+      await waitAtMost(closeMsMax, undefined, Promise.all(this.#cleanUps));
       this.#isClosed = true;
       for (const cancel of this.#cancels) cancel();
       for (const channel of this.#channels) channel.close();
@@ -250,11 +263,23 @@ export class Connection {
   #recover({ remedy }: Verdict, route: Route, metadata: ChannelRequest['metadata']): boolean {
     if (remedy === 'none' || (remedy === 'logIn' && this.settings.user === undefined)) return false;
     if (remedy === 'logIn' && metadata === this.#metadata) this.#metadata = undefined;
-    if (remedy === 'failOver' && route === this.#route && this.#channels.length > 1) {
-      this.#balancer.done(route, { result: 'failure', nowMs: performance.now() });
-      this.#route = this.#pick([route.endpoint.id]);
-    }
+    if (remedy === 'failOver') this.#leave(route);
     return true;
+  }
+
+  /** Leaves a server that stays silent, even if each caller gives up too early to blame it. */
+  #trackSilence(route: Route, outcome: object, startMs: number): void {
+    if (route !== this.#route) return;
+    const isSilent = 'error' in outcome && (outcome.error === unanswered || outcome.error === cancelled);
+    this.#silentSinceMs = isSilent ? (this.#silentSinceMs ?? startMs) : undefined;
+    if (performance.now() - (this.#silentSinceMs ?? Infinity) >= firstAttempt.leastMs) this.#leave(route);
+  }
+
+  #leave(route: Route): void {
+    if (route !== this.#route || this.#channels.length === 1) return;
+    this.#balancer.done(route, { result: 'failure', nowMs: performance.now() });
+    this.#route = this.#pick([route.endpoint.id]);
+    this.#silentSinceMs = undefined;
   }
 
   #pick(excluded: readonly string[]): Route {
@@ -339,16 +364,14 @@ function methodOf(name: CallName): Method {
 function decodeResponse<Name extends CallName>(
   name: Name,
   frame: Buffer,
-  channel: Channel,
-  isRead: boolean,
-): Response<Name> {
+): { readonly response: Response<Name> } | Failure {
   try {
     // One revision can delete any number of keys.
     const factory = new MessageFactory(Number.POSITIVE_INFINITY);
     const response: unknown = decode(`${name}Response` as MessageName, frame, prefixBytes, factory);
-    return response as Response<Name>;
+    return { response: response as Response<Name> };
   } catch (error) {
-    const message = `the answer of ${channel.name} to ${name} cannot be decoded: ${describeThrown(error)}`;
-    throw new EtcdError('UNAVAILABLE', message, isRead ? 'none' : 'unknown', error);
+    const message = `the answer cannot be decoded: ${describeThrown(error)}`;
+    return { error: new RpcError(status.internal, message), isUnsent: false };
   }
 }

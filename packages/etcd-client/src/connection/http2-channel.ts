@@ -56,6 +56,8 @@ class Link {
   readonly #session: http2.ClientHttp2Session;
   readonly #calls = new Set<Http2Call>();
   readonly #timer = setInterval(() => this.#tick(), tickMs);
+  /** Destroys the socket. The session only ends it, which waits for a server that may never accept or read. */
+  readonly #disconnect = new AbortController();
   readonly #onDestroyed: () => void;
   /** The server's limit of concurrent streams. Nothing is sent before it is known, which shows that the server is there. */
   #streamsMax: number | undefined;
@@ -72,7 +74,8 @@ class Link {
     this.#onDestroyed = onDestroyed;
     // The default of maxSessionMemory, 10 MB, would reset streams when a few large values are in flight.
     const settings = { initialWindowSize: streamWindowBytes, enablePush: false };
-    const session = http2.connect(origin, { settings, maxSessionMemory: 4096, ...tls });
+    const options = { settings, maxSessionMemory: 4096, signal: this.#disconnect.signal, ...tls };
+    const session = http2.connect(origin, options);
     this.#session = session;
     session.unref();
     session.once('remoteSettings', ({ maxConcurrentStreams = Number.POSITIVE_INFINITY }) => {
@@ -84,9 +87,8 @@ class Link {
       this.#calls.clear();
       for (const call of waiting) place(call);
     });
-    // A server that shuts down waits for its streams, and a watch would never end.
-    session.on('goaway', () => {
-      for (const call of this.#calls) if (call.isWatch) call.fail('the server is shutting down');
+    session.on('goaway', (_code, lastStreamId) => {
+      for (const call of this.#calls) call.onGoAway(lastStreamId);
     });
     session.on('error', (error) => this.destroy(describeError(error)));
     session.on('close', () => this.destroy('the connection was closed'));
@@ -110,6 +112,7 @@ class Link {
     clearInterval(this.#timer);
     this.#onDestroyed();
     this.#session.destroy();
+    this.#disconnect.abort();
     for (const call of this.#calls) call.fail(problem);
   }
 
@@ -148,6 +151,8 @@ class Http2Call implements Exchange {
   #stream: http2.ClientHttp2Stream | undefined;
   /** The trailers, or the headers until the trailers arrive. */
   #headers: http2.IncomingHttpHeaders = {};
+  /** Whether the server has said that it took the stream, which outweighs a later code that says it refused it. */
+  #isAccepted = false;
   #hasEnded = false;
 
   constructor(request: ChannelRequest, receiver: Receiver) {
@@ -156,7 +161,8 @@ class Http2Call implements Exchange {
   }
 
   get isUnsent(): boolean {
-    return this.#stream === undefined || this.#stream.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM;
+    if (this.#stream === undefined) return true;
+    return !this.#isAccepted && this.#stream.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM;
   }
 
   get isWatch(): boolean {
@@ -170,6 +176,7 @@ class Http2Call implements Exchange {
     const finish = () => this.#finish();
     stream.on('response', (headers) => {
       this.#headers = headers;
+      this.#isAccepted = true;
       if (headers['grpc-status'] === undefined && !headers['content-type']?.startsWith('application/grpc'))
         this.fail(`the answer has the HTTP status ${headers[':status']} and is not from an etcd server`);
     });
@@ -182,6 +189,13 @@ class Http2Call implements Exchange {
     // etcd's gRPC proxy ends a watch whose request side is closed.
     if (this.isWatch) stream.write(frame);
     else stream.end(frame);
+  }
+
+  onGoAway(lastStreamId: number): void {
+    // Node gives the code of a GOAWAY to all streams, also to those that the server has processed.
+    if ((this.#stream?.id ?? Infinity) <= lastStreamId) this.#isAccepted = true;
+    // A server that shuts down waits for its streams, and a watch would never end.
+    if (this.isWatch) this.fail('the server is shutting down');
   }
 
   resume(): void {

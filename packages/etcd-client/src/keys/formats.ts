@@ -1,7 +1,8 @@
 /** How values are converted to the bytes in the store and back. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, parseBytes, parseString } from '@synod/core/internal';
+import { describeThrown, describeValue, parseBytes } from '@synod/core/internal';
 import { EtcdError } from '../errors.js';
+import { parseText } from './ranges.js';
 
 /** A validator of Zod, Valibot, ArkType or another library that implements [Standard Schema](https://standardschema.dev). */
 export interface Schema<Output, Input = Output> {
@@ -37,7 +38,7 @@ export interface Format<Value> {
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 const text: Format<string> = {
-  encode: (value) => Buffer.from(parseString(value, 'the value')),
+  encode: (value) => Buffer.from(parseText(value, 'the value')),
   decode: (bytes) => utf8.decode(bytes),
 };
 

@@ -8,7 +8,7 @@ import { type Batch, watchRange } from './watch.js';
 
 /**
  * A local copy of the keys under a prefix. It always equals the store at some revision, and never goes back to an earlier
- * one. Keys with an invalid value are left out and reported to `onWarning`.
+ * one unless the store does, by a restore. Keys with an invalid value are left out and reported to `onWarning`.
  *
  * Iterating yields the current state, and then the newest state whenever it has changed, until the mirror is closed. A
  * slow reader skips intermediate states.
@@ -75,7 +75,8 @@ class PrefixMirror<Value> implements Mirror<Value> {
   #values = new Map<string, Value>();
   /** Whether a caller has the map, so that it must be copied before the next change. */
   #isShared = false;
-  #changed = deferred();
+  /** Wakes the iterations. One shared promise would keep each that has ended in memory until the next change. */
+  readonly #waiting = new Set<() => void>();
 
   constructor(connection: Connection, prefix: Prefix, convert: Convert<Value>) {
     this.#connection = connection;
@@ -116,9 +117,14 @@ class PrefixMirror<Value> implements Mirror<Value> {
 
   async *#states(signal: AbortSignal): AsyncGenerator<ReadonlyMap<string, Value>> {
     while (!signal.aborted) {
-      const changed = this.#changed.promise;
-      yield this.current;
-      await waitAtMost(Number.POSITIVE_INFINITY, signal, changed);
+      const { promise, resolve } = deferred();
+      this.#waiting.add(resolve);
+      try {
+        yield this.current;
+        await waitAtMost(Number.POSITIVE_INFINITY, signal, promise);
+      } finally {
+        this.#waiting.delete(resolve);
+      }
     }
   }
 
@@ -191,7 +197,6 @@ class PrefixMirror<Value> implements Mirror<Value> {
     this.#values = values;
     this.#isShared = false;
     this.revision = revision;
-    this.#changed.resolve();
-    this.#changed = deferred();
+    for (const wake of this.#waiting) wake();
   }
 }

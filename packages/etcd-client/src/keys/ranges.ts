@@ -15,7 +15,8 @@ export interface KeyRange {
 /** A key with its value and revisions, as the store returns it. */
 export type Stored = Decoded<Wire<'KeyValue'>>;
 
-const pageKeysMax = 1000;
+/** etcd limits a page by keys only, so the size of the values of one page sets the number of keys of the next. */
+const pages = { firstKeys: 32, keysMax: 1000, bytes: 4 << 20 };
 
 /** All keys that begin with a text. */
 export class Prefix {
@@ -24,7 +25,7 @@ export class Prefix {
   readonly #length: number;
 
   constructor(text: string) {
-    this.text = parseKey(text, 'the prefix');
+    this.text = parseText(text, 'the prefix');
     const key = Buffer.from(text);
     this.#length = key.length;
     // UTF-8 has no byte 255, so the last byte can be incremented. In etcd, the range from 0 to 0 means all keys.
@@ -34,14 +35,14 @@ export class Prefix {
 
   /** Returns the prefix `name/`, under which a lock, an election or a service has its keys. */
   static ofName(name: string, subject: string): Prefix {
-    if (parseKey(name, subject) === '')
+    if (parseText(name, subject) === '')
       throw new InvalidArgumentError(`${subject} is empty: give a name such as "jobs"`);
     return new Prefix(`${name}/`);
   }
 
   /** Returns the full key for a key relative to the prefix. */
   keyOf(key: string): Buffer {
-    const full = this.text + parseKey(key, 'the key');
+    const full = this.text + parseText(key, 'the key');
     if (full === '')
       throw new InvalidArgumentError(
         'the key and the prefix are both empty: a key needs at least one character',
@@ -55,12 +56,12 @@ export class Prefix {
   }
 }
 
-/** UTF-8 would turn all unpaired surrogates into the same character, and so different keys into one. */
-function parseKey(key: unknown, subject: string): string {
-  const text = parseString(key, subject);
+/** Checks a key or a text. UTF-8 would turn all unpaired surrogates into the same character, and so change it. */
+export function parseText(value: unknown, subject: string): string {
+  const text = parseString(value, subject);
   if (!/\p{Surrogate}/u.test(text)) return text;
   throw new InvalidArgumentError(
-    `${subject} is ${describeValue(key)}: it must be Unicode text without unpaired surrogates`,
+    `${subject} is ${describeValue(value)}: it must be Unicode text without unpaired surrogates`,
   );
 }
 
@@ -93,13 +94,15 @@ export async function* readPages(
 ): AsyncGenerator<{ readonly revision: number; readonly kvs: readonly Stored[] }> {
   let revision = atRevision;
   let { key } = range;
-  for (;;) {
-    const request = { ...range, key, revision, limit: pageKeysMax };
+  for (let limit = pages.firstKeys; ; ) {
+    const request = { ...range, key, revision, limit };
     const page = await connection.call('Range', request, { isRepeatable: true, ...options });
     revision ||= revisionOf(page);
     yield { revision, kvs: page.kvs };
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     key = Buffer.concat([last.key, Uint8Array.of(0)]);
+    const bytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    limit = Math.min(pages.keysMax, Math.ceil((pages.bytes * page.kvs.length) / bytes));
   }
 }

@@ -27,7 +27,7 @@ const noPutFilter = 0;
 
 /**
  * Yields each revision that changes a range, once and in order. It ends only by throwing: when the signal is aborted, the
- * history is compacted, or the user may not read the range.
+ * history is compacted or replaced, or the user may not read the range.
  */
 export async function* watchRange(connection: Connection, plan: WatchPlan): AsyncGenerator<Batch> {
   const { range, signal, onConnected } = plan;
@@ -35,6 +35,7 @@ export async function* watchRange(connection: Connection, plan: WatchPlan): Asyn
   const subject = `the watch of ${describeValue(Buffer.from(range.key).toString())}`;
   const filters = plan.onlyDeletes ? [noPutFilter] : [];
   let next = plan.from;
+  const seen = { clusterId: 0n, revision: 0 };
   let outage: { readonly sinceMs: number; hasWarned: boolean } | undefined;
   for (let failures = 0; ; failures++) {
     try {
@@ -42,19 +43,26 @@ export async function* watchRange(connection: Connection, plan: WatchPlan): Asyn
       // Starting one revision earlier turns this loss into an error.
       const createRequest = { startRevision: Math.max(1, next - 1), progressNotify: true, filters, ...range };
       for await (const response of connection.stream('Watch', { createRequest }, signal)) {
-        if (response.compactRevision > 0) throw compacted(subject, next, response.compactRevision);
+        if (response.compactRevision > 0)
+          throw discontinued(
+            `${subject} needs revision ${next}, but the history is compacted through ${response.compactRevision}`,
+          );
         if (response.canceled) {
           // The reasons differ between versions of etcd. A read renews an expired token, or fails with a precise error.
           await readRevision(connection, range, { signal });
           throw new EtcdError('UNAVAILABLE', `the server cancelled it: ${response.cancelReason}`);
         }
         if (response.created) {
+          if (await isReplaced(connection, plan, seen, response.header))
+            throw discontinued(`${subject} cannot continue, because the store was restored or replaced`);
           [failures, outage] = [0, undefined];
           onConnected?.(true);
         } else if (response.events.length === 0) {
           // Only the header of a progress notification says that all events up to its revision have been sent.
           next = Math.max(next, revisionOf(response) + 1);
         }
+        seen.clusterId ||= response.header?.clusterId ?? 0n;
+        seen.revision = Math.max(seen.revision, revisionOf(response));
         for (const batch of byRevision(response.events)) {
           if (batch.revision < next) continue;
           next = batch.revision + 1;
@@ -74,8 +82,23 @@ export async function* watchRange(connection: Connection, plan: WatchPlan): Asyn
   }
 }
 
-function compacted(subject: string, next: number, compactRevision: number): EtcdError {
-  const problem = `${subject} needs revision ${next}, but the history is compacted through ${compactRevision}`;
+/**
+ * Returns whether the header of a response belongs to another history than those seen before. A store that was restored
+ * from a backup accepts a watch from a revision that it has lost, and then skips all changes up to that revision.
+ */
+async function isReplaced(
+  connection: Connection,
+  { range, signal }: WatchPlan,
+  seen: { readonly clusterId: bigint; readonly revision: number },
+  { clusterId, revision } = seen,
+): Promise<boolean> {
+  // A proxy can leave the id out.
+  if (clusterId !== 0n && seen.clusterId !== 0n && clusterId !== seen.clusterId) return true;
+  // A member that lags also reports an earlier revision, but not in a linearizable read.
+  return revision < seen.revision && (await readRevision(connection, range, { signal })) < seen.revision;
+}
+
+function discontinued(problem: string): EtcdError {
   return new EtcdError('COMPACTED', `${problem}: list the keys and watch from there, or use mirror()`);
 }
 

@@ -1,0 +1,79 @@
+/** Watches, mirrors and lists on a scripted store, for what a real one takes long to show. */
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  type Channel,
+  createClient,
+  decode,
+  encodeFrame,
+  prefixBytes,
+  type Receiver,
+} from '../src/wire/index.js';
+
+function scriptedStore() {
+  const store = {
+    header: { clusterId: 1n, revision: 10 },
+    /** Revisions by which the member that serves watches is behind. */
+    lag: 0,
+    keys: ['a'],
+    value: Buffer.from('1'),
+    pageBytes: [] as number[],
+    watches: [] as Receiver[],
+  };
+  const page = (frame: Buffer) => {
+    const { key, limit } = decode('RangeRequest', frame, prefixBytes);
+    const rest = store.keys.map((name) => Buffer.from(name)).filter((name) => name.compare(key) >= 0);
+    const kvs = rest.slice(0, limit).map((name) => ({ key: name, value: store.value }));
+    store.pageBytes.push(kvs.length * store.value.length);
+    return { header: store.header, kvs, more: rest.length > limit };
+  };
+  const start: Channel['start'] = ({ method, frame }, receiver) => {
+    queueMicrotask(() => {
+      const isWatch = method.method === 'Watch';
+      const header = { ...store.header, revision: store.header.revision - store.lag };
+      receiver.onFrame(encodeFrame(method.response, isWatch ? { header, created: true } : page(frame)));
+      if (isWatch) store.watches.push(receiver);
+      else receiver.onEnd();
+    });
+    return { resume() {}, cancel() {} };
+  };
+  const client = createClient([{ name: 'scripted', start, close() {} }]);
+  onTestFinished(() => client.close());
+  return { store, keys: client.keys('', 'bytes') };
+}
+
+test.each([
+  ['an earlier revision', { clusterId: 1n, revision: 5 }],
+  ['another cluster id', { clusterId: 2n, revision: 20 }],
+])('after a restore with %s, a watch throws and a mirror loads again', async (_, header) => {
+  const { store, keys } = scriptedStore();
+  const mirror = await keys.mirror();
+  const next = keys.watch()[Symbol.asyncIterator]().next();
+  await expect.poll(() => store.watches).toHaveLength(2);
+  Object.assign(store, { header, keys: ['b'] });
+  for (const watch of store.watches) watch.onEnd();
+  await expect(next).rejects.toMatchObject({ code: 'COMPACTED' });
+  await expect.poll(() => [...mirror.current.keys()]).toEqual(['b']);
+});
+
+test('a member that lags is not taken for a restored store', async () => {
+  const { store, keys } = scriptedStore();
+  const watch = keys.watch()[Symbol.asyncIterator]();
+  const next = watch.next();
+  for (const count of [1, 2, 3]) {
+    await expect.poll(() => store.watches).toHaveLength(count);
+    store.lag = 5;
+    store.watches.at(-1)?.onEnd();
+  }
+  await watch.return?.();
+  expect(await next).toMatchObject({ done: true });
+});
+
+test('a list of large values is read in small pages', async () => {
+  const { store, keys } = scriptedStore();
+  store.keys = Array.from({ length: 120 }, (_, at) => `${1000 + at}`);
+  store.value = Buffer.alloc(100_000);
+  const listed: string[] = [];
+  for await (const { key } of keys.list()) listed.push(key);
+  expect(listed).toEqual(store.keys);
+  expect(Math.max(...store.pageBytes)).toBeLessThan(5_000_000);
+});
