@@ -306,10 +306,10 @@ describe('a download of the recording', () => {
 
   it('is refused while two others run, and possible again after they were aborted', async () => {
     const { server, port, request } = await serve();
-    const socket = net.connect(port, '127.0.0.1');
-    socket.write('GET /v1/recording HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(5));
+    const sockets = Array.from({ length: 5 }, () => net.connect(port, '127.0.0.1'));
+    for (const socket of sockets) socket.write('GET /v1/recording HTTP/1.1\r\nhost: a\r\n\r\n');
     await expect.poll(() => server.refusals.TOO_MANY_STREAMS, { timeout: 10_000 }).toBe(3);
-    socket.destroy();
+    for (const socket of sockets) socket.destroy();
     await expect.poll(request, { timeout: 10_000 }).toBe(200);
   });
 });
