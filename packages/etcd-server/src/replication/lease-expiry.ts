@@ -53,8 +53,8 @@ export class LeaseExpiry {
   #timers = new Map<bigint, Timer>();
   /** Number of unanswered renewals that arrived in time, by lease. */
   readonly #renewals = new Map<bigint, number>();
-  /** The time of the timers, and the clock's time when it was last advanced. */
-  readonly #time = { ms: 0, clockMs: 0 };
+  /** The time of the timers, and the clock's times when it was last advanced and when no renewal was held up. */
+  readonly #time = { ms: 0, clockMs: 0, servingMs: 0 };
   /** The fencing token under which the timers were started. */
   #token: string | undefined;
   #isTakingOver = false;
@@ -148,7 +148,9 @@ export class LeaseExpiry {
   /** Returns the time of the timers, which never runs faster than the clock. */
   #now(): number {
     const [time, clockMs] = [this.#time, this.#clock.now()];
-    if (this.#isActive && !this.#kv.machine.isApplying)
+    // A long command is a stall only once it has held up renewals, or a series of them would keep every lease alive.
+    if (!this.#kv.machine.isApplying || this.#renewals.size === 0) time.servingMs = clockMs;
+    if (this.#isActive && clockMs - time.servingMs <= tickGapMsMax)
       time.ms += Math.min(clockMs - time.clockMs, tickGapMsMax);
     time.clockMs = clockMs;
     return time.ms;

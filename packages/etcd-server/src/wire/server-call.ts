@@ -304,11 +304,14 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#isHandling = true;
     this.requestBytes = frame.length;
     try {
-      const request = await inSlices(this.decodeInSteps(frame)).finally(() => this.#endHandling());
+      const request = await inSlices(this.decodeInSteps(frame));
+      // Nothing may be awaited from here on, or the next request of a stream could overtake this one.
+      this.#endHandling();
       if (this.#isEnded) return;
       this.#handle(request);
       this.#process();
     } catch (error) {
+      this.#endHandling();
       this.end(rpcErrorOf(error));
     }
   }

@@ -43,19 +43,23 @@ export function acceptWebSocket(
   socket.removeAllListeners('data').removeAllListeners('end');
   const server = new WebSocketServer({ noServer: true, autoPong: false, maxPayload: 2 * messageBytesMax });
   server.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-    // An incomplete message counts against the memory for requests.
+    // An incomplete message counts against the memory for requests. So do the pings between its fragments, because a
+    // fragment keeps the whole buffer in which it arrived.
     const holder = { reset: () => void socket.destroy() };
-    let bytes = 0;
+    let [bytes, pingBytes] = [0, 0];
     socket.on('close', () => requests.release(holder));
-    socket.on('data', (chunk: Buffer) => {
+    socket.prependListener('data', (chunk: Buffer) => {
       bytes += chunk.length;
+    });
+    socket.on('data', () => {
       if (!requests.hold(holder, bytes)) holder.reset();
     });
     webSocket.on('message', () => {
-      bytes = 0;
+      [bytes, pingBytes] = [0, 0];
     });
     webSocket.on('ping', (data) => {
-      bytes = Math.max(0, bytes - data.length - controlHeaderBytes);
+      pingBytes += controlHeaderBytes + data.length;
+      if (pingBytes >= bytes) [bytes, pingBytes] = [0, 0];
       if (webSocket.bufferedAmount < unreadBytesMax) webSocket.pong(data);
     });
     const stream = createWebSocketStream(webSocket, { decodeStrings: false }).on('error', holder.reset);

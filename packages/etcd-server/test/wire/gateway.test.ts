@@ -198,3 +198,48 @@ test('a WebSocket is refused to pages of other origins, and closed when its mess
   for (const socket of sockets) socket.send(Buffer.alloc(50_000), { fin: false });
   await Promise.race(sockets.map((socket) => once(socket, 'close')));
 });
+
+test('pings count against the memory only between the fragments of a message, which keep them in memory', async () => {
+  const Watch = () => ({ onMessage: () => undefined });
+  const { url } = await serve({ Watch: { Watch } }, { requestsBytesMax: 20_000 });
+  const sockets = await Promise.all([1, 2, 3].map(async () => (await webSocket(`${url}/v3/watch`)).socket));
+  const pingAll = () =>
+    sockets.map((socket) => {
+      for (let count = 0; count < 200; count++) socket.ping(Buffer.alloc(125));
+      socket.ping('last');
+      return new Promise((resolve) => {
+        socket.on('pong', (data) => String(data) === 'last' && resolve('open'));
+        socket.on('close', () => resolve('closed'));
+      });
+    });
+  for (const socket of sockets) socket.send('{}');
+  expect(await Promise.all(pingAll())).not.toContain('closed');
+  for (const socket of sockets) socket.send('{', { fin: false });
+  expect(await Promise.all(pingAll())).toContain('closed');
+});
+
+test('a large request keeps its place in a stream while responses are encoded in steps', async () => {
+  const ids = Array.from({ length: 20 }, (_, id) => id);
+  const body = ids
+    .map((id) => JSON.stringify({ cancel_request: { watch_id: id }, other: 'x'.repeat((id % 2) * 33_000) }))
+    .join('');
+  const manyEvents = { events: Array(600).fill({}) };
+  const handled: number[] = [];
+  const { url, protocols } = await serve({
+    Watch: {
+      Watch: (sink) => ({
+        onMessage({ cancelRequest }) {
+          const id = Number(cancelRequest?.watchId);
+          handled.push(id);
+          if (id % 2 === 0) sink.write(manyEvents);
+          if (id === 0) return eventually(() => expect(protocols.traffic.receivedBytes).toBe(body.length));
+          return undefined;
+        },
+        onDrain: () => void (handled.length % 2 === 1 && sink.write(manyEvents)),
+        onHalfClose: () => sink.end(),
+      }),
+    },
+  });
+  await post(`${url}/v3/watch`, body);
+  expect(handled).toEqual(ids);
+});
