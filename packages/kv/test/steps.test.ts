@@ -3,6 +3,7 @@ import type { Steps } from '@synod/core';
 import { finishSteps, nextStep } from '@synod/core/internal';
 import { expect, it } from 'vitest';
 import {
+  type Change,
   encodeCompact,
   encodeDeleteRange,
   encodeGrantLease,
@@ -139,6 +140,21 @@ it.each([
   expect([reported, machine.isApplying, machine.hash()]).toEqual([[count], false, control.machine.hash()]);
   if (result.type === 'transaction')
     expect(shown(readDeleteRange(result).prevKvs)).toBe(shown(filled().machine.range(all).kvs));
+});
+
+it('the changes of a large revision keep their previous values after a compaction', () => {
+  const store = filled();
+  const before = shown(store.machine.range(all).kvs);
+  let reported: readonly Change[] = [];
+  store.machine.subscribe({
+    onChange(_, changes) {
+      reported = changes;
+    },
+  });
+  store.delete(all);
+  store.apply(encodeCompact(store.machine.revision));
+  while (store.machine.reclaim());
+  expect(shown(reported.flatMap(({ prevKv }) => prevKv ?? [])) === before).toBe(true);
 });
 
 it('checks a nested transaction for duplicates in steps that grow in proportion to its size', () => {

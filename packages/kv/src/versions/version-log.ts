@@ -13,6 +13,9 @@ export interface Position {
   readonly row: number;
 }
 
+/** Looks up versions by their id. */
+export type LogView = Pick<VersionLog, 'find' | 'locate'>;
+
 /** Replacing a segment takes about as long as reading this many bytes. */
 const rewriteBytes = 4096;
 
@@ -91,18 +94,15 @@ export class VersionLog {
     return (this.#segments[index + 1] ?? last).get(0, columns.id);
   }
 
-  /**
-   * Returns the versions with the ids from `first` (included) to `end` (excluded), as a log that reclaiming does not
-   * change.
-   */
-  part(first: number, end: number): Pick<VersionLog, 'locate'> {
-    const part = new VersionLog(this.#blocks);
-    const [from, to] = [this.#search(columns.id, first), this.#search(columns.id, end - 1)];
-    for (const segment of this.#segments.slice(from, to + 1)) {
+  /** Returns the versions that are kept now, as a log that compacting and reclaiming do not change. */
+  view(): LogView {
+    const view = new VersionLog(this.#blocks);
+    view.compactRevision = this.compactRevision;
+    for (const segment of this.#segments) {
       segment.isShared = true;
-      part.#segments.push(segment);
+      view.#segments.push(segment);
     }
-    return part;
+    return view;
   }
 
   /** Runs work that can read, until its end, all revisions that are readable at its start. */

@@ -15,7 +15,7 @@ import {
 import { hashOf } from '../store/state-digest.js';
 import { KeyTree } from './key-tree.js';
 import { type BlockStore, columns } from './segment.js';
-import { type Position, VersionLog } from './version-log.js';
+import { type LogView, type Position, VersionLog } from './version-log.js';
 
 // Ids are divided into spans of this length. A version's `skip` is the key's last version in an earlier span.
 const skipSpan = 1024;
@@ -162,9 +162,9 @@ export class VersionedKeys {
         if (mayMatter?.(new ByteReader(position.segment.read(position.row)).bytes()) === false) continue;
         changes.push(this.#changeAt(position));
       }
-      const part = isLarge(id - start, bytes) ? this.log.part(start, id) : undefined;
-      const at = (index: number) => this.#changeAt(this.#kept(start + index, part));
-      yield { revision, changes: part === undefined ? changes : listOf(id - start, at, true) };
+      const view = isLarge(id - start, bytes) ? this.log.view() : undefined;
+      const at = (index: number) => this.#changeAt(this.#kept(start + index, view), view);
+      yield { revision, changes: view === undefined ? changes : listOf(id - start, at, true) };
     }
   }
 
@@ -226,9 +226,9 @@ export class VersionedKeys {
     this.hash = (this.hash + sign * hashOf(encoded)) >>> 0;
   }
 
-  #changeAt(position: Position): Change {
+  #changeAt(position: Position, log?: LogView): Change {
     const kv = versionAt(position);
-    const prevKv = kv.version === 1 ? undefined : putAt(this.#previous(position));
+    const prevKv = kv.version === 1 ? undefined : putAt(this.#previous(position, log));
     return kv.version === 0
       ? { type: 'delete', key: (prevKv ?? kv).key, prevKv }
       : { type: 'put', kv, prevKv };
@@ -283,11 +283,11 @@ export class VersionedKeys {
     return this.existing.get(key) ?? this.#deleted.get(key) ?? 0;
   }
 
-  #previous({ segment, row }: Position): Position | undefined {
-    return this.log.find(segment.get(row, columns.previous));
+  #previous({ segment, row }: Position, log: LogView = this.log): Position | undefined {
+    return log.find(segment.get(row, columns.previous));
   }
 
-  #kept(id: number, log: Pick<VersionLog, 'locate'> = this.log): Position {
+  #kept(id: number, log: LogView = this.log): Position {
     const position = log.locate(id);
     invariant(position !== undefined, 'the versions of readable revisions must be kept');
     return position;
