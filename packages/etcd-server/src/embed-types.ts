@@ -12,7 +12,7 @@ export interface EmbedOptions extends ApplicationOptions {
   readonly client?: ClientOptions;
   /**
    * Limits, compaction and authentication. Here, the defaults of `keepsHistory` and `corruptAlarm` are `false`: the store
-   * keeps 16 MiB of history, and a diverged node stops only itself.
+   * keeps 16 MiB of history, and a diverged node stops only itself. That of `progressIntervalMs` is 1,000.
    */
   readonly settings?: Partial<Omit<EtcdSettings, 'electionTimeoutMs'>>;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */

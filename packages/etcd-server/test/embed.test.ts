@@ -1,6 +1,7 @@
 /** The embedded store, with all nodes in this process. */
 import { join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/internal';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -33,6 +34,17 @@ describe('a single node', () => {
     await using second = await embed(options);
     expect((await second.client.keys('flags/').get('dark'))?.value).toBe(true);
     expect((await second.client.tryLock('job'))?.token).toBeGreaterThan(held.token);
+  });
+
+  it('tells an idle watch its progress soon, so that it can reconnect after the history has moved on', async () => {
+    await using store = await embed({ ...(await single()), serve: { port: 0 } });
+    const revision = await store.client.keys('').put('busy', 1);
+    const connection = new Connection(openChannels(store.endpoint ?? ''));
+    const createRequest = { key: Buffer.from('quiet'), progressNotify: true };
+    const watch = connection.stream('Watch', { createRequest });
+    await watch.next();
+    expect((await watch.next()).value).toMatchObject({ created: false, events: [], header: { revision } });
+    await connection.close();
   });
 
   it('has status, metrics, a diagnosis, members and backups', async () => {

@@ -104,6 +104,8 @@ function parseSettings(given: Partial<EtcdSettings> = {}): EtcdSettings {
   const { electionTimeoutMs, ...others } = resolveSettings();
   return resolveSettings({
     keepsHistory: false,
+    // A watch continues from its last notification, which must still be in the short history.
+    progressIntervalMs: 1000,
     corruptAlarm: false,
     ...parseKnown(given, 'settings', Object.keys(others)),
   });
