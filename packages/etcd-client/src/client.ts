@@ -1,8 +1,8 @@
 /** The client: the one object from which keys, locks, elections and the registry are reached. */
-import { invariant, parseObject } from '@synod/core/internal';
+import { invariant, parseKnown } from '@synod/core/internal';
 import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
 import { Connection } from './connection/connection.js';
-import { type ClientOptions, type ConnectOptions, openChannels } from './connection/settings.js';
+import { type ClientOptions, type ConnectOptions, openChannels, optionNames } from './connection/settings.js';
 import { parseFormat, type Schema } from './keys/formats.js';
 import { type Keys, PrefixKeys } from './keys/keys.js';
 import { Prefix } from './keys/ranges.js';
@@ -104,7 +104,7 @@ export interface Client extends AsyncDisposable {
  * ```
  */
 export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
-  return createClient(openChannels(endpoints, parseObject(options, 'options').tls), options);
+  return createClient(openChannels(endpoints, parseKnown(options, 'options', optionNames).tls), options);
 }
 
 /** Returns a client that reaches the store through channels: at least one, in the order in which they are tried. */

@@ -1,7 +1,7 @@
 /** Runs long work in the time that each turn of the event loop has for clients, so that heartbeats are not delayed. */
 import type { Steps } from '@synod/core';
 import { nextStep } from '@synod/core/internal';
-import { runLater, turnHasTime } from '@synod/transport-ws';
+import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 
 /** Options of {@link inSlices}. */
 export interface SliceOptions {

@@ -59,14 +59,15 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
 export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
 ): Promise<Node<State, Commands>> {
-  const { machine, id, directory, monitoring } = parseKnown(options, 'options', [
+  const { machine, serve, ...shared } = parseKnown(options, 'options', [
     'machine',
     ...applicationOptionNames,
     'serve',
   ]);
+  const { id, directory, monitoring } = shared;
   parseMachine(machine);
   const setup = setupOf(machine);
-  const prepared = await prepareApplicationNode(options, { machineKind: 'synod' });
+  const prepared = await prepareApplicationNode(shared, { machineKind: 'synod' });
   const isChecked = process.env.NODE_ENV !== 'production';
   const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
   const node = new MachineNode({
@@ -85,7 +86,7 @@ export async function open<State, Commands, Views>(
     warn(`${id} has stopped: ${message}${advice}`);
   });
   try {
-    if (options.serve !== undefined) await node.serve(options.serve);
+    if (serve !== undefined) await node.serve(serve);
     return node;
   } catch (error) {
     await node.stop();

@@ -34,7 +34,6 @@ export type { Pem, TransportTls } from './handshake/transport-tls.js';
 export { TransportListenError } from './listener/listener.js';
 export type { HandshakeRateLimits } from './listener/listener-limits.js';
 export { type Mount, mountAt } from './listener/shared-server.js';
-export { paceInput, runInOrder, runLater, turnHasTime } from './listener/turns.js';
 export { createWebSocketTransport } from './node-transport.js';
 export {
   defaultTransportLimits,

@@ -25,7 +25,7 @@ import {
   sendAnswer,
   sendError,
 } from '@synod/telemetry/internal';
-import { paceInput, runInOrder, runLater } from '@synod/transport-ws';
+import { paceInput, runInOrder, runLater } from '@synod/transport-ws/internal';
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { ClientPortSecurity } from '../security/security-options.js';

@@ -48,14 +48,12 @@ export interface ClientSettings {
   warn(subject: string, cause: unknown): void;
 }
 
+/** Names of the options of `connect`. */
+export const optionNames = ['user', 'token', 'timeoutMs', 'onWarning', 'tls'];
+
 /** Checks the options and fills in the defaults. `tls` is checked by {@link openChannels}. */
 export function resolveSettings(options: ClientOptions): ClientSettings {
-  const {
-    user,
-    token,
-    timeoutMs = 10_000,
-    onWarning = emitWarning,
-  } = parseOptions(options, ['user', 'token', 'timeoutMs', 'onWarning', 'tls']);
+  const { user, token, timeoutMs = 10_000, onWarning = emitWarning } = parseOptions(options, optionNames);
   parseFunction(onWarning, 'onWarning');
   if (user !== undefined) {
     // The messages omit the values, which can contain the password.

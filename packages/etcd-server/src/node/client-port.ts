@@ -6,7 +6,7 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContextOptions } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
-import { runLater } from '@synod/transport-ws';
+import { runLater } from '@synod/transport-ws/internal';
 import type { EtcdServer } from '../etcd-server.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols } from '../wire/client-protocols.js';

@@ -41,18 +41,19 @@ const serveNames: readonly (keyof ServeOptions)[] = [
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
-  const { id, serve } = parseKnown(options, 'options', [
-    ...applicationOptionNames,
-    'serve',
-    'client',
-    'settings',
-  ]);
-  const settings = parseSettings(options.settings);
+  const {
+    serve,
+    client: clientOptions,
+    settings: given,
+    ...shared
+  } = parseKnown(options, 'options', [...applicationOptionNames, 'serve', 'client', 'settings']);
+  const { id } = shared;
+  const settings = parseSettings(given);
   let store: ObservedStore | undefined;
-  const client = createClient([directChannel(`the embedded node ${id}`, () => store)], options.client);
+  const client = createClient([directChannel(`the embedded node ${id}`, () => store)], clientOptions);
   const port = serve === undefined ? undefined : await listen(serve, id);
   try {
-    store = await openObservedStore(options, settings);
+    store = await openObservedStore(shared, settings);
   } catch (error) {
     await port?.close();
     throw withApplicationAdvice(error, id, options.join);

@@ -7,7 +7,7 @@ import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { type EtcdServices, type MethodName, methods, type StandardServices } from '@synod/etcd-client/wire';
-import { paceInput } from '@synod/transport-ws';
+import { paceInput } from '@synod/transport-ws/internal';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';

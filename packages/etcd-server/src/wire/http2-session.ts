@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
-import { runLater, turnHasTime } from '@synod/transport-ws';
+import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
   defaultWindowBytes,

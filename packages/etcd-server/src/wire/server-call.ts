@@ -14,7 +14,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/wire';
-import { runLater, turnHasTime } from '@synod/transport-ws';
+import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { Pieces, stepWeight, weightOf } from './large-messages.js';

@@ -112,6 +112,7 @@ export async function prepareApplicationNode(
   options: ApplicationOptions & { readonly monitoring?: object },
   product: Pick<SystemPlatformOptions, 'machineKind' | 'limits'>,
 ): Promise<Omit<NodeOptions<unknown>, 'machine'> & { readonly timing: NodeTiming }> {
+  parseKnown(options, 'options', applicationOptionNames);
   const { directory, peers, join, onEvent, engine = 'raft' } = options;
   const id = parseNodeId(options.id, 'id');
   parseChoice(engine, 'engine', ['raft', 'paxos']);

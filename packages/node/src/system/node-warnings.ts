@@ -2,6 +2,7 @@
  * Emits process warnings for problems that need an operator. Without a warning, the affected node would appear to work.
  */
 import type { NodeId } from '@synod/core';
+import { parseString } from '@synod/core/internal';
 import type { NodeEvent } from '../node-options.js';
 
 /** Time before a problem of the same type is reported again, in milliseconds. */
@@ -9,7 +10,7 @@ const againMs = 60_000;
 
 /** Emits a warning of the type `SynodWarning`, which Node.js prints. */
 export function warn(message: string): void {
-  process.emitWarning(message, { type: 'SynodWarning' });
+  process.emitWarning(parseString(message, 'message'), { type: 'SynodWarning' });
 }
 
 /** Returns a listener for the events of a node, which emits the warnings. */

@@ -11,7 +11,8 @@ import {
   parseKnown,
 } from '@synod/core/internal';
 import { isLoopback } from '@synod/node/system';
-import { mountAt, paceInput } from '@synod/transport-ws';
+import { mountAt } from '@synod/transport-ws';
+import { paceInput } from '@synod/transport-ws/internal';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
 import { type Offer, ServedClient, type View } from './served-client.js';
