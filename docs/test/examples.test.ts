@@ -48,7 +48,8 @@ it('an embedded store shares its keys and locks with a remote client', async () 
   expect(await runExample('embedded-store.js')).toBe('true undefined\n');
 });
 
-it('a correct bank violates no rule in twenty runs', async () => {
+// The runs take about 25 s of processor time, which they share with the other test files.
+it('a correct bank violates no rule in twenty runs', { timeout: 400_000 }, async () => {
   const output = await runExample('test-bank.js');
   expect(output).toContain('20 runs: every rule held');
   await expect(output).toMatchFileSnapshot('../examples/test-bank.txt');
