@@ -103,7 +103,7 @@ test('a running application moves by one command and one changed line', async ()
 });
 
 test.runIf(process.env.SYNOD_LONG)(
-  'a stopped store moves only from the disks of a majority, and a frozen one can be used again',
+  'a stopped store moves only from the disks of a majority, and a frozen one can be used again (needs --long)',
   async () => {
     const [etcd, { data, port, peers, source }] = await Promise.all([startEtcd(), cluster()]);
     const serve = { port, operatorToken: token };
