@@ -272,7 +272,7 @@ describe('a download of the recording', () => {
     const port = await server.listen('127.0.0.1', 0);
     const request = async () =>
       (await fetch(`http://127.0.0.1:${port}/v1/recording`, { headers: { 'synod-timeout-ms': '1' } })).status;
-    return { engine, status, server, port, request };
+    return { engine, status, port, request };
   }
 
   it('is refused until the node has caught up with a peer whose entries it rejected', async () => {
@@ -305,7 +305,17 @@ describe('a download of the recording', () => {
   });
 
   it('is refused while two others run, and possible again after they were aborted', async () => {
-    const { server, port, request } = await serve();
+    vi.useRealTimers();
+    // A sparse file that is larger than the buffers of a socket, so that a download lasts while nobody reads it.
+    const position = { run: 1, part: 1, incarnation: undefined, writtenMs: 0 };
+    const file = { ...position, path: path.join(directory, 'large'), bytes: 2 ** 30 };
+    await fs.writeFile(file.path, '');
+    await fs.truncate(file.path, file.bytes);
+    const server = new HttpServer([recordingRoute({ recordedFiles: async () => [file] })]);
+    onTestFinished(() => server.close(0));
+    const port = await server.listen('127.0.0.1', 0);
+    const request = async () =>
+      (await fetch(`http://127.0.0.1:${port}/v1/recording`, { method: 'HEAD' })).status;
     const sockets = Array.from({ length: 5 }, () => net.connect(port, '127.0.0.1'));
     for (const socket of sockets) socket.write('GET /v1/recording HTTP/1.1\r\nhost: a\r\n\r\n');
     await expect.poll(() => server.refusals.TOO_MANY_STREAMS, { timeout: 10_000 }).toBe(3);
