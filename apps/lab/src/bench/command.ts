@@ -5,16 +5,15 @@ import * as path from 'node:path';
 import { Command } from 'commander';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
-import { measureCluster, measureFailover } from './cluster.js';
 import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
+import { measureFailover } from './failover.js';
 import type { BenchOptions } from './harness.js';
 import { balancer } from './packages/balancer.js';
-import { core, integrity } from './packages/bytes.js';
 import { type Comparison, compare } from './packages/comparison.js';
-import { paxos, raft } from './packages/engines.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
+import { integrity } from './packages/integrity.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {
@@ -50,10 +49,6 @@ const parts: Readonly<Record<string, Part>> = {
     title: 'Embedded: three replicas in one process, with a real disk and real WebSockets, 256 B commands',
     measure: async (options) => [await measureEmbedded(options)],
   },
-  cluster: {
-    title: 'Cluster: three processes, REST, 256 B values',
-    measure: async (options) => [await measureCluster(options)],
-  },
   failover: {
     title: 'Failover: from SIGKILL of the leader to the next acknowledged write',
     measure: async (options) => [await measureFailover(options)],
@@ -62,9 +57,6 @@ const parts: Readonly<Record<string, Part>> = {
     title: 'Transport: messages in one direction between two processes, over loopback',
     measure: async (options) => [await measureTransport(options)],
   },
-  core: withPeers('core', core),
-  raft: withPeers('raft', raft),
-  paxos: withPeers('paxos', paxos),
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
   'etcd-client': {

@@ -2,14 +2,16 @@
  * Measures Synod embedded in a process: three replicas, each with its own log on the real disk and real WebSocket
  * connections to the others. Shows how many entries share one fdatasync and one frame.
  */
+
 import { open } from 'node:fs/promises';
 import * as path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@synod/core';
 import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
-import { type Row, times } from '../measuring.js';
-import { type BenchOptions, type LoadResult, measureWrites, takeTurns, type WriteResult } from './harness.js';
+import { quantile, type Row, times } from '../measuring.js';
+import { type BenchOptions, takeTurns } from './harness.js';
 import { type MeasuredEngine, measuredEngines } from './measured-engines.js';
 
 interface Node {
@@ -33,7 +35,7 @@ export async function measureEmbedded({ directory, durationMs }: BenchOptions): 
         nodes: await startNodes(path.join(directory, engine.name), engine),
       });
     const rows: Row[] = [];
-    const rate = (round: LoadResult) => round.perSecond;
+    const rate = (round: { readonly perSecond: number }) => round.perSecond;
     for (const clients of [1, 64, 256]) {
       const results = await takeTurns(clusters, rounds, ({ nodes }) =>
         measureRound(nodes, clients, durationMs / rounds),
@@ -98,14 +100,44 @@ async function startNodes(folder: string, engine: MeasuredEngine): Promise<reado
   return nodes;
 }
 
-async function measureRound(
-  nodes: readonly Node[],
-  clients: number,
-  durationMs: number,
-): Promise<WriteResult> {
+/** Runs clients, each of which proposes its next command when the previous one is committed. A warm-up comes first. */
+async function measureRound(nodes: readonly Node[], clients: number, durationMs: number) {
   const leaderId = await nodes[0]?.replica.waitForLeader();
   const leader = nodes.find(({ replica }) => replica.id === leaderId);
   if (leader === undefined) throw new Error('the embedded cluster has no leader');
-  const counts = () => ({ ...leader.storage.stats(), frames: leader.transport.stats().framesSent });
-  return await measureWrites(clients, durationMs, () => leader.replica.propose(command), counts);
+  const counts = () => ({
+    ...leader.storage.stats(),
+    frames: leader.transport.stats().framesSent,
+    atMs: performance.now(),
+  });
+  const latenciesMs: number[] = [];
+  let phase: 'warm-up' | 'measurement' | 'over' = 'warm-up';
+  const loops = Array.from({ length: clients }, async () => {
+    while (phase !== 'over') {
+      const [beganMs, beganIn] = [performance.now(), phase];
+      // An election on a busy machine only lowers the result.
+      const isCommitted = await leader.replica.propose(command).then(
+        () => true,
+        () => sleep(20, false),
+      );
+      if (isCommitted && beganIn === 'measurement' && phase === beganIn)
+        latenciesMs.push(performance.now() - beganMs);
+    }
+  });
+  await sleep(durationMs / 4);
+  const before = counts();
+  phase = 'measurement';
+  await sleep(durationMs);
+  phase = 'over';
+  const after = counts();
+  await Promise.all(loops);
+  const entries = after.entries - before.entries;
+  return {
+    perSecond: (latenciesMs.length * 1000) / (after.atMs - before.atMs),
+    medianMs: quantile(latenciesMs, 0.5),
+    p99Ms: quantile(latenciesMs, 0.99),
+    entriesPerSync: entries / Math.max(1, after.syncs - before.syncs),
+    // The leader sends each entry to two followers. The frames include heartbeats.
+    entriesPerFrame: (2 * entries) / Math.max(1, after.frames - before.frames),
+  };
 }

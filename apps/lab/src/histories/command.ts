@@ -50,7 +50,6 @@ const extensions = new Set(['.log', '.txt', '.edn']);
 
 /** Result of checking a recording. */
 interface Finding {
-  /** The verdict. */
   readonly verdict: Verdict;
   /** Number of operations. */
   readonly operations: number;
