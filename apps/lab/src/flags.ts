@@ -1,11 +1,7 @@
 /** Parsers of flags that several subcommands share. */
 import { InvalidArgumentError } from 'commander';
 
-/**
- * Creates a parser for integers.
- *
- * @param least - Minimum allowed value.
- */
+/** Creates a parser for integers. */
 export function countFrom(least: number): (text: string) => number {
   return (text) => {
     const count = Number(text);

@@ -57,7 +57,6 @@ export class Balancer<E extends Endpoint = Endpoint> {
   readonly #clock = new MonotonicClock();
 
   /**
-   * @param options - Endpoints, strategy and health.
    * @throws InvalidArgumentError when an option is unknown, `strategy` or `health` lacks a required method, or
    * {@link update} refuses the endpoints.
    */
@@ -118,7 +117,6 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * called for its requests.
    *
    * @param pick - The pick that {@link Balancer.pick} returned.
-   * @param outcome - How the request ended.
    * @returns `false`, without any effect, when the pick has already ended or belongs to another balancer.
    * @throws InvalidArgumentError when the result is not one of the three allowed values; the pick is then still in
    * flight. Exceptions of a custom strategy or health policy are passed on after the pick has ended.

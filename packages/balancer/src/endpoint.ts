@@ -52,7 +52,6 @@ export interface EndpointStatus<E extends Endpoint = Endpoint> {
 /**
  * Validates a set of endpoints before it is applied.
  *
- * @param endpoints - The set.
  * @returns The endpoints by id, in the order of the list.
  * @throws InvalidArgumentError that names the endpoint, the field, its value and the allowed values.
  */

@@ -40,7 +40,6 @@ export class MonotonicClock {
   /**
    * Returns the reading of the caller's clock at a monotonic time, provided that the clock is not adjusted before then.
    *
-   * @param monotonicMs - Monotonic time in milliseconds.
    * @returns A reading whose monotonic time is not before `monotonicMs`.
    */
   readingAt(monotonicMs: number): number {

@@ -63,11 +63,7 @@ export class Pick<E extends Endpoint = Endpoint> {
   #pickedAtMs = 0;
   #owner: object | undefined;
 
-  /**
-   * Called by balancers.
-   *
-   * @param endpoint - Destination of the request.
-   */
+  /** Called by balancers. */
   constructor(endpoint: E) {
     this.#endpoint = endpoint;
   }
@@ -92,13 +88,7 @@ export class Pick<E extends Endpoint = Endpoint> {
     return this.#owner !== undefined;
   }
 
-  /**
-   * Starts a request. Called by balancers.
-   *
-   * @param owner - The balancer.
-   * @param endpoint - Destination of the request.
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Starts a request. Called by balancers. */
   begin(owner: object, endpoint: E, slot: Slot, nowMs: number): void {
     this.#owner = owner;
     this.#endpoint = endpoint;
@@ -109,7 +99,6 @@ export class Pick<E extends Endpoint = Endpoint> {
   /**
    * Ends the request. Called by balancers.
    *
-   * @param owner - The balancer.
    * @returns Whether the pick was in flight and belongs to this balancer.
    */
   end(owner: object): boolean {

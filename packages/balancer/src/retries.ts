@@ -65,7 +65,6 @@ export class RetryBudget {
   /**
    * Requests permission for one retry.
    *
-   * @param nowMs - Time in milliseconds.
    * @returns Whether the retry may be made. If so, it has been charged to the budget.
    */
   tryRetry(nowMs: number): boolean {
@@ -78,11 +77,7 @@ export class RetryBudget {
     return true;
   }
 
-  /**
-   * Returns the number of retries that may be made now.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Returns the number of retries that may be made now. */
   left(nowMs: number): number {
     this.#moveTo(nowMs);
     return Math.max(0, Math.floor(this.#sum() + 1e-9));
@@ -210,7 +205,6 @@ export class Hedging {
   /**
    * Requests permission for one hedge.
    *
-   * @param nowMs - Time in milliseconds.
    * @returns Whether the hedge may be sent. If so, it has been charged to the budget.
    */
   tryHedge(nowMs: number): boolean {

@@ -22,7 +22,6 @@ const followersOf = new WeakMap<AbortSource, Followers>();
 /**
  * Calls a function when a signal is aborted. Like `addEventListener`, it does nothing if the signal is aborted already.
  *
- * @param signal - The signal, or `undefined` for none.
  * @param callback - Must not throw. Pass a separate function for each operation.
  * @returns A function that stops waiting. Call it when the operation ends.
  */

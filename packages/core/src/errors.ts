@@ -57,7 +57,6 @@ export class SynodError extends Error {
 /**
  * Returns whether a caught value is a {@link SynodError}, from this or another installed copy of the package.
  *
- * @param value - Any caught value.
  * @returns `true` when the value has `code`, `effect` and `retryable`.
  */
 export function isSynodError(value: unknown): value is SynodError {
@@ -85,10 +84,7 @@ export class DecodeError extends SynodError {
  * affected. Code `STORAGE_FULL`; retry when there is space again, or immediately on another node.
  */
 export class StorageFullError extends SynodError {
-  /**
-   * @param what - What could not be stored.
-   * @param cause - The platform's error.
-   */
+  /** @param what - What could not be stored. */
   constructor(what: string, cause?: unknown) {
     super({
       code: 'STORAGE_FULL',
@@ -110,7 +106,6 @@ export class InvariantViolation extends SynodError {
 /**
  * Throws {@link InvariantViolation} when a condition is false. Also enabled in production.
  *
- * @param condition - The condition that must hold.
  * @param message - The condition as a requirement with "must", such as "a new term must be higher than the current term".
  * The error message is "invariant violated: " followed by this text.
  * @throws {@link InvariantViolation} when `condition` is false.
@@ -122,7 +117,6 @@ export function invariant(condition: boolean, message: string): asserts conditio
 /**
  * Marks a branch that the compiler proves unreachable, for exhaustive switches over unions.
  *
- * @param value - The unhandled value.
  * @throws {@link InvariantViolation} always.
  */
 export function unreachable(value: never): never {

@@ -53,11 +53,7 @@ const nodeIdCharactersMax = 64;
 const nodeIdPattern = /^[A-Za-z0-9._-]{1,64}$/;
 const incarnationPattern = /^[0-9a-f]{32}$/;
 
-/**
- * Returns whether a value is a well-formed {@link NodeId}.
- *
- * @param value - Anything.
- */
+/** Returns whether a value is a well-formed {@link NodeId}. */
 export function isNodeId(value: unknown): value is NodeId {
   return typeof value === 'string' && nodeIdPattern.test(value);
 }
@@ -76,11 +72,7 @@ export function parseNodeId(value: unknown, subject = 'node id'): NodeId {
   );
 }
 
-/**
- * Returns whether a value is a well-formed {@link Incarnation}.
- *
- * @param value - Anything.
- */
+/** Returns whether a value is a well-formed {@link Incarnation}. */
 export function isIncarnation(value: unknown): value is Incarnation {
   return typeof value === 'string' && incarnationPattern.test(value);
 }
@@ -89,7 +81,6 @@ export function isIncarnation(value: unknown): value is Incarnation {
  * Checks that a number is a safe integer within a range.
  *
  * @param subject - Name of the value, for the message.
- * @param least - Minimum.
  * @param most - Maximum; default 2^53 - 1.
  * @returns The same number.
  * @throws {@link InvalidArgumentError} when it is not an integer or outside the range.

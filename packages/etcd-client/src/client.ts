@@ -95,7 +95,6 @@ export interface Client extends AsyncDisposable {
  *
  * @param endpoints - Client URLs of the servers, in the order in which they are tried. A string may contain several,
  * separated by commas. `host:port` means HTTP, or HTTPS if `tls` is given.
- * @param options - Certificates, user and default time limit.
  * @throws InvalidArgumentError when an endpoint or an option is not valid.
  * @example
  * ```ts

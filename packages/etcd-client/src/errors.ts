@@ -39,12 +39,7 @@ export class EtcdError extends SynodError {
   /** Why the operation failed. */
   declare readonly code: EtcdErrorCode;
 
-  /**
-   * @param code - Why the operation failed.
-   * @param message - What was wrong, and what to do.
-   * @param effect - Whether a write may have been applied.
-   * @param cause - The underlying error.
-   */
+  /** @param effect - Whether a write may have been applied. */
   constructor(code: EtcdErrorCode, message: string, effect: Effect = 'none', cause?: unknown) {
     const advice = effect === 'unknown' ? '. The write may have been applied: read before repeating it' : '';
     const retryable = effect === 'none' && transientCodes.includes(code);

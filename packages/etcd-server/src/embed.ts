@@ -5,7 +5,6 @@ import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
  * Opens one node of a durable store in this process. Without `peers` or `join`, it is a cluster of one. The node becomes
  * active as soon as it has connected to enough peers; calls wait until then.
  *
- * @param options - Id, directory and addresses.
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with one of these codes: `UNPROTECTED` when other
  * machines could connect without credentials, `LISTEN_FAILED`, `STORAGE_LOCKED` when another process uses the directory,
  * `IDENTITY_MISMATCH` when it belongs to another node or cluster, and `JOIN_FAILED`.

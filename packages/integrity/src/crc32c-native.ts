@@ -18,7 +18,6 @@ export interface BackendReport {
 /**
  * Computes the CRC of a range of bytes.
  *
- * @param data - Array that contains the bytes.
  * @param start - Offset of the first byte.
  * @param end - Offset after the last byte, at most `data.length`.
  * @param previous - CRC of the preceding bytes.

@@ -125,7 +125,6 @@ export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0)
 /**
  * Reserves room for a header. Write the payload next, then call {@link endFrame}.
  *
- * @param writer - The writer, to which the frame is appended.
  * @returns Offset of the frame, for {@link endFrame}.
  *
  * @example Two frames in one buffer, without a copy.
@@ -183,10 +182,8 @@ export function endFrame(writer: ByteWriter, start: number, salt = 0): number {
  * Opens the frame at an offset. Invalid bytes never cause an exception, and an announced length never causes an
  * allocation.
  *
- * @param bytes - Bytes that contain the frame.
  * @param offset - Offset of the frame: a non-negative integer. At or after the end of the bytes, the result is
  *   `incomplete`.
- * @param expectation - What the reader accepts.
  * @returns The payload as a view, or why there is no valid frame.
  * @throws InvalidArgumentError when `bytes` is not a `Uint8Array`, or `offset`, `frameBytesMax` or `salt` is out of
  * range.
@@ -206,10 +203,8 @@ export function openFrame(bytes: Uint8Array, offset: number, expectation: FrameE
 /**
  * Returns the number of bytes needed to read a frame, based on the header bytes that are available.
  *
- * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
  * @param filled - Offset after the last available byte.
- * @param expectation - What the reader accepts.
  * @returns 16 if the header is incomplete, or the length of the frame if the header is valid. If no valid frame can
  * begin here, returns the reason.
  */
@@ -232,7 +227,6 @@ export function neededBytes(
 /**
  * Returns whether the frame check is valid. The header must have been verified before.
  *
- * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
  * @param end - Offset after the frame.
  */
@@ -244,7 +238,6 @@ export function frameCheckHolds(bytes: Uint8Array, start: number, end: number): 
  * Returns the payload of a frame. It is a plain `Uint8Array` even if `bytes` is a Buffer, because `slice` of a Buffer
  * would not copy.
  *
- * @param bytes - Bytes that contain the frame.
  * @param start - Offset of the frame.
  */
 export function payloadOf(bytes: Uint8Array, start: number): Bytes {
@@ -259,7 +252,6 @@ export function payloadOf(bytes: Uint8Array, start: number): Bytes {
 /**
  * Checks the limits of a reader.
  *
- * @param expectation - The limits.
  * @throws InvalidArgumentError when one is out of range.
  */
 export function checkExpectation(expectation: FrameExpectation): void {

@@ -69,7 +69,6 @@ const narrowingStepsMin = 65_536;
  * @typeParam Output - Answer of an operation.
  * @param model - The behaviour of a correct object.
  * @param operations - The history, in any order. Leave out operations that definitely had no effect.
- * @param options - Limits.
  * @returns The verdict, with a linearization or with the operation at which linearization fails.
  * @throws InvalidArgumentError when an operation ends before it starts, a limit is out of range, or the model violates
  * its contract.

@@ -92,7 +92,6 @@ export class History<Input, Output> {
    * @typeParam State - State of one partition of the model.
    * @typeParam Input - Arguments of an operation.
    * @typeParam Output - Answer of an operation.
-   * @param _model - The model that the history will be checked against.
    */
   static for<State, Input, Output>(_model: Model<State, Input, Output>): History<Input, Output> {
     return new History();
@@ -102,7 +101,6 @@ export class History<Input, Output> {
    * Records a call.
    *
    * @param process - The caller. A process with two overlapping calls gets two rows in the rendered timeline.
-   * @param input - Arguments of the operation.
    * @param at - Time of the call, in any unit; all times of a history must come from the same clock.
    * @returns Id of the call, with which to record its end.
    * @throws InvalidArgumentError when the time is not a finite number.

@@ -67,7 +67,6 @@ export interface Model<State, Input, Output> {
    * so, the next state.
    *
    * @param state - State directly before the operation takes effect.
-   * @param input - Arguments of the operation.
    * @param output - Answer of the operation; `undefined` when it is unknown: the operation then fits every state in
    * which it can be executed.
    */
@@ -85,7 +84,6 @@ export interface Model<State, Input, Output> {
    * Returns how an operation with this answer behaves in every state. This makes the search much faster. `'depends'` is
    * always correct.
    *
-   * @param input - Arguments of the operation.
    * @param output - Answer of the operation; `undefined` when it is unknown.
    */
   behaviour?(input: Input, output: Output | undefined): Behaviour;
@@ -96,7 +94,6 @@ export interface Model<State, Input, Output> {
    * function.
    *
    * @param input - Arguments of an operation that does not fit every state.
-   * @param output - Answer of this operation.
    * @param before - Arguments of all operations that may take effect before this operation. They may do so in any
    * order, repeatedly, or not at all.
    */
@@ -106,15 +103,12 @@ export interface Model<State, Input, Output> {
    * Returns the part of the object that an operation uses, such as its key. Operations on different parts must not
    * affect each other. Each part is then searched separately, which makes long histories feasible (Horn and Kroening,
    * "Faster linearizability checking via P-compositionality", 2015). Without this function there is a single partition.
-   *
-   * @param input - Arguments of the operation.
    */
   partitionKey?(input: Input): string | number;
 
   /**
    * Describes an operation in rendered timelines. Default: its JSON.
    *
-   * @param input - Arguments of the operation.
    * @param output - Answer of the operation; `undefined` when it is unknown.
    */
   describeOperation?(input: Input, output: Output | undefined): string;

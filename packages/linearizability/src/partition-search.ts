@@ -78,10 +78,7 @@ export class PartitionSearch<State, Input, Output> {
   #hasLookedAhead = false;
   #end: SearchEnd | undefined;
 
-  /**
-   * @param operations - Operations of the partition.
-   * @param transitions - The model as a table. Searches of the same partition can share it.
-   */
+  /** @param transitions - The model as a table. Searches of the same partition can share it. */
   constructor(
     operations: readonly Operation<Input, Output>[],
     transitions: Transitions<State, Input, Output>,

@@ -54,7 +54,6 @@ const paxos = {
 /**
  * Calls a function with the engine of the given kind.
  *
- * @param use - A function that works with any engine.
  * @throws InvalidArgumentError when there is no such engine.
  */
 export function withEngine<Result>(

@@ -52,7 +52,6 @@ export interface PeerNetwork {
   /**
    * Sends a request to the member at an address. The transport need not be started.
    *
-   * @param signal - Ends the request early.
    * @throws SynodError with the member's answer, or any other error if there was no answer.
    */
   askToJoin(address: string, request: JoinRequest, signal?: AbortSignal): Promise<MemberList>;
@@ -63,7 +62,6 @@ export interface PeerNetwork {
 /**
  * Returns a platform without files and sockets, for tests. It uses the real clock.
  *
- * @param network - The network that all nodes of the cluster share.
  * @param storage - Usually a `MemoryNodeStorage`. For a restart, pass the result of its `reopen`.
  */
 export function memoryPlatform(id: NodeId, network: MemoryNetwork, storage: NodeStorage): Platform {

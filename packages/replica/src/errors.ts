@@ -19,10 +19,6 @@ export class NotLeaderError extends SynodError {
   /** The node to try instead, if known. */
   readonly leader: NodeId | undefined;
 
-  /**
-   * @param reason - Human-readable reason.
-   * @param leader - The leader, if known.
-   */
   constructor(reason: string, leader: NodeId | undefined) {
     const code = leader === undefined ? 'NO_LEADER' : 'NOT_LEADER';
     const advice =
@@ -90,10 +86,7 @@ export class UnsupportedError extends SynodError {
  * machine detects repeated commands, for example through a client session or a condition in the command.
  */
 export class OutcomeUnknownError extends SynodError {
-  /**
-   * @param reason - Why the outcome is unknown.
-   * @param cause - The underlying error.
-   */
+  /** @param reason - Why the outcome is unknown. */
   constructor(reason: string, cause?: unknown) {
     super({
       code: 'OUTCOME_UNKNOWN',
@@ -216,11 +209,7 @@ export class ReplicaFailedError extends SynodError {
   /** Description of the failure. */
   readonly reason: string;
 
-  /**
-   * @param reason - Description of the failure.
-   * @param effect - Whether the failed call may have taken effect.
-   * @param cause - The original error.
-   */
+  /** @param effect - Whether the failed call may have taken effect. */
   constructor(reason: string, effect: Effect, cause: unknown) {
     super({ code: 'REPLICA_FAILED', message: `the replica stopped: ${reason}`, effect, cause });
     this.reason = reason;
@@ -298,11 +287,7 @@ export class IdentityMismatchError extends SynodError {
   }
 }
 
-/**
- * Creates the error for a refusal.
- *
- * @param refusal - Refusal of the engine.
- */
+/** Creates the error for a refusal. */
 export function refusalError(refusal: Refusal): SynodError {
   if (refusal.effect === 'unknown') return new OutcomeUnknownError(refusal.reason);
   switch (refusal.code) {

@@ -100,7 +100,6 @@ const payloadBytesMin = 768;
 /**
  * Checks the limits against each other and against those of transport and storage, and fills in suitable defaults.
  *
- * @param externalLimits - Limits of transport and storage.
  * @throws InvalidArgumentError that names the first limit that is out of range, or two that are incompatible.
  */
 export function resolveLimits(
@@ -190,11 +189,7 @@ function formatBytes(bytes: number): string {
   return bytes > 0 && bytes % kibibyte === 0 ? `${bytes / kibibyte} KiB` : `${bytes} bytes`;
 }
 
-/**
- * Returns the maximum sizes of an engine's entries, saves and messages, such that transport and storage accept them.
- *
- * @param externalLimits - Limits of transport and storage.
- */
+/** Returns the maximum sizes of an engine's entries, saves and messages, such that transport and storage accept them. */
 export function engineLimits(settings: ReplicaSettings, externalLimits: ExternalLimits): EngineLimits {
   return {
     commandBytesMax: settings.commandBytesMax,
@@ -209,7 +204,6 @@ export function engineLimits(settings: ReplicaSettings, externalLimits: External
  * lowered since the entries were written.
  *
  * @param recovered - Content of the storage.
- * @param founders - Members of a new group.
  * @returns The largest data length among the entries.
  * @throws InvalidArgumentError when an entry or the list of members is too large.
  */
@@ -247,7 +241,6 @@ export interface SnapshotInterval {
 /**
  * Checks the snapshot interval and fills in defaults.
  *
- * @param interval - Values from the caller.
  * @throws InvalidArgumentError that names the first value that is out of range.
  */
 export function resolveSnapshotInterval({

@@ -18,8 +18,6 @@ export const systemClock: Clock = {
 /**
  * Calls a function after pending I/O has been processed. Uses `setImmediate` if available, otherwise a timer of 0 ms,
  * which browsers extend to a few milliseconds.
- *
- * @param callback - The function.
  */
 export const systemDefer: Defer = (callback) => {
   parseFunction(callback, 'callback');

@@ -69,10 +69,7 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
   readonly #watch: ReplicaWatch;
   #index: LogIndex = 0;
 
-  /**
-   * @param machine - The state machine to wrap.
-   * @param watch - State of the checks for the replica that uses it.
-   */
+  /** @param watch - State of the checks for the replica that uses it. */
   constructor(machine: StateMachine<Result>, watch: ReplicaWatch) {
     this.#machine = machine;
     this.#watch = watch;

@@ -77,7 +77,6 @@ const longElectionTicks = 30;
 /**
  * Draws the timing of the engines.
  *
- * @param random - Random generator.
  * @param tickMs - Length of a tick. Long timeouts are drawn only with short ticks, so that the cluster recovers within
  * the time limit.
  * @param hasLeases - Whether leaders have leases.

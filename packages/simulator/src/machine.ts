@@ -130,7 +130,6 @@ export class Machine {
   /**
    * Schedules a callback of the current process.
    *
-   * @param delayUs - Delay in microseconds.
    * @param run - The callback. It is not called if the process has ended by then.
    * @param isTimer - Whether it is a timer. After a pause, timers may run after input that arrived during the pause.
    * @returns Cancels the callback.

@@ -51,8 +51,6 @@ const expiryMsMax = 4000;
  * Runs a script on real nodes, in virtual time.
  *
  * @param script - Seed and faults; see `drawRuntimeScript`.
- * @param subject - Engine, storage, state machine and clients.
- * @param options - Receiver of the log.
  * @returns The result. Violated rules are reported in it, not thrown.
  */
 export async function runRuntime<Message extends EngineMessage, State extends StateMachine<Result>, Result>(

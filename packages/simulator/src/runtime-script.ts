@@ -113,7 +113,6 @@ export interface RuntimeScriptOptions {
  * Draws a script.
  *
  * @param seed - An integer, 0 or more.
- * @param options - Duration and kinds of faults.
  */
 export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = {}): RuntimeScript {
   parseKnown(options, 'options', ['durationMs', 'nodes', 'faults']);
@@ -165,7 +164,6 @@ export function describeRuntimeScript(script: RuntimeScript, nodes: readonly Nod
 /**
  * Parses a script that was printed as JSON.
  *
- * @param text - The JSON.
  * @throws InvalidArgumentError when it is not a script.
  */
 export function parseRuntimeScript(text: string): RuntimeScript {

@@ -71,7 +71,6 @@ export interface SimulationReport extends BatchTotals {
  * full and failing disks, partitions, pauses, restarts and membership changes. Stops at the first run that violates a
  * rule, and reduces that run to a minimal script.
  *
- * @param options - Engine, state machine, seeds and faults.
  * @throws InvalidArgumentError when the range of seeds or the script is invalid.
  *
  * @example
@@ -169,7 +168,6 @@ const shortRunMs = 3000;
  * shortens the run and removes faults as long as the rule is still violated.
  *
  * @param run - Runs a script with the same subject as the original run.
- * @param options - Maximum number of runs, and kinds of faults.
  * @returns The shortest run found that violates the same rule.
  */
 export async function shrinkRuntime(

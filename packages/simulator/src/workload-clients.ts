@@ -32,11 +32,7 @@ type GroupStates = Map<LogIndex, { readonly node: NodeId; readonly digest: strin
 /** Errors that a retry cannot resolve, because they indicate a bug in the user's code. */
 const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
 
-/**
- * Creates the workload of one group.
- *
- * @param workload - The user's state machine and requests.
- */
+/** Creates the workload of one group. */
 export function workloadClients<Machine extends StateMachine<Output>, Input, Output>(
   workload: Workload<Machine, Input, Output>,
   report: ReportFailure,

@@ -36,10 +36,7 @@ export class StorageCorruptError extends SynodError {
   /** Actual content. */
   readonly found: string;
 
-  /**
-   * @param corruption - Location and description.
-   * @param advice - What to do, as the last sentence of the message.
-   */
+  /** @param advice - What to do, as the last sentence of the message. */
   constructor(corruption: Corruption, advice: string = corruptAdvice) {
     const { file, offset, expected, found } = corruption;
     super({
@@ -60,11 +57,7 @@ export class StorageVersionError extends SynodError {
   /** Format version of the file. */
   readonly version: number;
 
-  /**
-   * @param file - Path of the file.
-   * @param version - Format version of the file.
-   * @param known - Version that this code reads and writes.
-   */
+  /** @param known - Version that this code reads and writes. */
   constructor(file: string, version: number, known: number) {
     super({
       code: 'STORAGE_VERSION',
@@ -80,10 +73,7 @@ export class StorageVersionError extends SynodError {
  * storage accepts nothing more and the node must stop. Opening the storage again reads what is actually on disk.
  */
 export class StorageFailedError extends SynodError {
-  /**
-   * @param what - The operation that failed.
-   * @param cause - The platform's error.
-   */
+  /** @param what - The operation that failed. */
   constructor(what: string, cause: unknown) {
     const advice = lacksDescriptors(cause)
       ? 'all file descriptors are in use: raise the limit of the process (ulimit -n) or of the system and restart the node; the disk has not failed'
@@ -102,10 +92,7 @@ export class StorageFailedError extends SynodError {
  * nothing more, and the node must stop.
  */
 export class StorageLostError extends SynodError {
-  /**
-   * @param directory - Directory of the storage.
-   * @param what - What happened to which file.
-   */
+  /** @param what - What happened to which file. */
   constructor(directory: string, what: string) {
     super({
       code: 'STORAGE_LOST',
@@ -166,10 +153,7 @@ export class StorageLockedError extends SynodError {
  * snapshot can be retried.
  */
 export class SnapshotFailedError extends SynodError {
-  /**
-   * @param what - The operation that failed.
-   * @param cause - The platform's error.
-   */
+  /** @param what - The operation that failed. */
   constructor(what: string, cause: unknown) {
     super({
       code: 'SNAPSHOT_FAILED',

@@ -33,7 +33,6 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  *
  * @remarks Deterministic: uses no clock and no random numbers, so the same file system content and calls give the same
  * result. Does not prevent a second process from opening the same files. For that, use {@link openWalDirectory}.
- * @param options - File system, incarnation and settings.
  * @returns The storage. Call `recover()` of each group before its first `save()`.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then.
  * @throws {@link StorageVersionError} when the files have a later format.

@@ -96,7 +96,6 @@ const gibibyte = 1024 * mebibyte;
 /**
  * Checks the settings and applies the defaults.
  *
- * @param options - Options given by the caller.
  * @throws InvalidArgumentError when a setting is out of range.
  */
 export function walLimits(options: WalOptions): WalLimits {

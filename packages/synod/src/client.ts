@@ -110,7 +110,6 @@ export type ClientOf<M> =
  *
  * @param url - Address of the node, such as `wss://example.org/state`, or a list of addresses. The client switches to
  * the next address when the connection is lost, or when the node has been silent or without a leader for six seconds.
- * @param options - WebSocket class.
  * @throws InvalidArgumentError when there is no address or the platform has no WebSocket.
  *
  * @example

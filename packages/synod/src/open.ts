@@ -30,7 +30,6 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
  * Opens a node of a cluster. The node becomes active as soon as it has connected to enough peers; calls wait until
  * then.
  *
- * @param options - Machine, id, directory and addresses.
  * @throws InvalidArgumentError when an option is wrong, UnprotectedNodeError when other machines could connect without
  * `token` or `tls`, TransportListenError when the port is in use,
  * StorageLockedError when another process uses the directory, IdentityMismatchError when the directory belongs to

@@ -49,7 +49,6 @@ export interface ApplicationNode {
    * Transfers the leadership, for example before maintenance of the leader. Works on every node.
    *
    * @param to - The new leader. Default: the most suitable voter.
-   * @param options - Time limit.
    * @returns The new leader.
    */
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId>;

@@ -70,10 +70,7 @@ export class Callbacks {
   readonly #hasListener: boolean;
   readonly #reports = new ThrottledCounts<string>();
 
-  /**
-   * @param onEvent - The user's listener.
-   * @throws InvalidArgumentError when it is not a function.
-   */
+  /** @throws InvalidArgumentError when it is not a function. */
   constructor(onEvent: ((event: TransportEvent) => void) | undefined) {
     if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
     this.#hasListener = onEvent !== undefined;
@@ -174,7 +171,6 @@ export function guardClock(clock: Clock, { guard }: Callbacks): Clock {
 /**
  * Creates the jitter source for one purpose.
  *
- * @param random - The random source of the transport.
  * @param label - Name of the purpose. Different names give different numbers.
  * @param callbacks - Receives the failures.
  * @returns A function that returns a number from 0 (included) to 1 (excluded). Uses `Math.random` if the source fails.

@@ -80,7 +80,6 @@ const commonNameType = '2.5.4.3';
 /**
  * Creates a self-signed certificate authority.
  *
- * @param options - Name and validity.
  * @throws InvalidArgumentError that names the invalid option.
  */
 export function createAuthority(options: AuthorityOptions): CertificateAuthority {
@@ -108,8 +107,6 @@ export function createAuthority(options: AuthorityOptions): CertificateAuthority
 /**
  * Creates a private key and a certificate for it, valid for both TLS clients and servers.
  *
- * @param authority - The authority that signs the certificate.
- * @param options - Names and validity.
  * @throws InvalidArgumentError that names the invalid option, or when the authority's key cannot be read.
  */
 export function issueCertificate(authority: CertificateAuthority, options: CertificateOptions): KeyPair {

@@ -13,7 +13,6 @@ import { SocketTransport } from './websocket-transport.js';
 /**
  * Creates a WebSocket transport. It neither listens nor connects before `start`.
  *
- * @param options - Identity, listen address and peers of this node, and settings.
  * @throws InvalidArgumentError that names the first invalid or unknown option.
  *
  * @example

@@ -213,7 +213,6 @@ const bytesMax = 2 ** 30;
 /**
  * Validates options and fills in defaults.
  *
- * @param options - The caller's value.
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
@@ -243,7 +242,6 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
 /**
  * Checks a list of peers.
  *
- * @param peers - The caller's value.
  * @param self - This node, which is left out of the result; `undefined` keeps all.
  * @param requiresTls - Whether the addresses must begin with `wss://`.
  * @returns Addresses by node id.

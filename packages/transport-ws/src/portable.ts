@@ -27,7 +27,6 @@ export interface SocketProvider {
 /**
  * Creates a transport on the given sockets. It does not authenticate peers or limit the number of connections.
  *
- * @param options - Identity and peers of this node, and settings.
  * @param sockets - Opens and accepts sockets.
  * @throws InvalidArgumentError that names the first invalid option.
  */

@@ -91,7 +91,6 @@ export interface WebSocketTransport extends Transport {
    *
    * @param method - Name of the peer's handler, 1 to 128 bytes of UTF-8.
    * @param payload - Data for the handler. Must fit into a frame with some bytes of overhead. Copied. Default: empty.
-   * @param options - Timeout and abort signal.
    * @returns The handler's answer.
    * @throws ExchangeError (as a rejection), whose `effect` tells whether the handler may have run.
    * @throws InvalidArgumentError (as a rejection) when the name or an option is invalid, or `peer` is this node.

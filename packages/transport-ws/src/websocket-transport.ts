@@ -75,10 +75,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   #closing: Promise<CloseReport> | undefined;
   #onAllClosed: (() => void) | undefined;
 
-  /**
-   * @param settings - Validated options.
-   * @param platform - Functions of the platform.
-   */
   constructor(settings: TransportSettings, peers: readonly PeerAddress[], platform: Platform) {
     this.#settings = settings;
     this.#platform = platform;

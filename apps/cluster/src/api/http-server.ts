@@ -143,7 +143,6 @@ export class HttpServer {
    * @param port - Port; 0 for any free one.
    * @param option - Option of the command line that sets the address, for errors. Default `--port`.
    * @param kind - Schemes, and the path of a Unix domain socket.
-   * @returns The port.
    * @throws ListenError when the address cannot be bound.
    */
   async listen(

@@ -85,7 +85,6 @@ async function runUp(flags: ClusterFlags): Promise<void> {
 /**
  * Waits until the cluster has a leader.
  *
- * @returns The leader's id.
  * @throws SynodError `NO_LEADER` when there is no leader in time, or too few nodes are left to elect one.
  */
 export async function waitForLeader(cluster: LocalCluster): Promise<string> {

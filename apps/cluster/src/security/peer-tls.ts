@@ -13,7 +13,6 @@ import type { PeerSecurity } from './security-options.js';
  * Returns the TLS settings of the transport.
  *
  * @param material - Current certificate. Without `ca`, the public authorities are trusted and TLS is not mutual.
- * @param addressOf - Returns the address of a peer.
  * @param onRefused - Called with the reason when the policy refuses the certificate of a peer.
  */
 export function transportTls(

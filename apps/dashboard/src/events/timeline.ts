@@ -30,7 +30,6 @@ const repeatWithinMs = 90_000;
  * interruption.
  *
  * @param items - The current timeline; not modified.
- * @param count - Number of times that the event occurred.
  */
 export function withEvent(
   items: readonly TimelineItem[],

@@ -35,11 +35,7 @@ export class AttackedCluster {
     this.#nodeUrls = [...up.output.matchAll(/node n\d\s+(http:\/\/\S+)/g)].map(([, url = '']) => url);
   }
 
-  /**
-   * Starts a cluster.
-   *
-   * @param usesTls - Whether the nodes use TLS.
-   */
+  /** Starts a cluster. */
   static async start(usesTls: boolean): Promise<AttackedCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-attacks-'));
     const port = String(await reservePorts(60));

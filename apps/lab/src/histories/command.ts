@@ -94,7 +94,6 @@ async function run(place: string, { steps, seconds, pictures }: Flags): Promise<
  * each file, `NAME: linearizable`, `not linearizable` or `unknown`, and at the end a line with the total time.
  *
  * @param place - A file or folder.
- * @param options - Limits and output functions.
  * @returns Whether there was at least one file and all files could be read.
  */
 export async function checkFiles(place: string, options: FileOptions): Promise<boolean> {
@@ -153,8 +152,6 @@ function isFileError(error: unknown): error is Error {
  *
  * @param text - A Jepsen log of a register, or a log of EDN maps of a key-value store. An empty text is an empty
  *   history.
- * @param options - Limits of the check.
- * @returns The result.
  * @throws DecodeError when the text has neither format, or a line is invalid.
  */
 function checkRecording(text: string, options: CheckOptions): Finding {

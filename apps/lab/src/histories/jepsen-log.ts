@@ -18,7 +18,6 @@ export function isJepsenLog(text: string): boolean {
  * Reads the history of a register from a Jepsen log. The line number is used as the time. Events of the nemesis and
  * lines without an event are ignored.
  *
- * @param text - The log.
  * @returns The history; a failed compare-and-set counts as answered, and a read that timed out has an unknown outcome.
  * @throws DecodeError when an event is invalid. The message gives the line number.
  */

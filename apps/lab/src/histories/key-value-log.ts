@@ -22,8 +22,6 @@ export function isKeyValueLog(text: string): boolean {
 /**
  * Reads the history of a key-value store from a log of EDN maps. The line number is used as the time.
  *
- * @param text - The log.
- * @returns The history.
  * @throws DecodeError when a line is invalid. The message gives the line number.
  */
 export function parseKeyValueLog(text: string): readonly Operation<KeyValueInput, KeyValueOutput>[] {

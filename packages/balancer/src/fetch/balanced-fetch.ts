@@ -45,7 +45,6 @@ export interface BalancedFetch {
  *
  * @param servers - Addresses of the servers, or a source that yields the whole set whenever it changes, such as
  * `client.discover()` of `@synod/etcd-client`. Requests wait up to ten seconds for its first set.
- * @param options - Strategy, health, retries, hedging.
  * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  * @example
  * ```ts
@@ -164,7 +163,6 @@ function unwrap(result: AttemptResult): Response {
 /**
  * Waits for a result with a time limit.
  *
- * @param waitMs - Time limit in milliseconds.
  * @returns The result; `undefined` when the limit has passed.
  */
 async function within(result: Promise<AttemptResult>, waitMs: number): Promise<AttemptResult | undefined> {

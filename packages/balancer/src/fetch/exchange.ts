@@ -25,7 +25,6 @@ export class Exchange {
 
   /**
    * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
-   * @param balancing - Balancer, clock, and the statuses that count as failures.
    * @param signal - The caller's signal. Some versions of `fetch` do not pass its reason on to the dispatcher.
    */
   constructor(pick: Pick<ServerEndpoint>, balancing: Balancing, signal?: AbortSignal) {
@@ -38,7 +37,6 @@ export class Exchange {
   /**
    * Records that a status line has arrived. Informational responses (1xx) are ignored, because the final one follows.
    *
-   * @param status - Status code.
    * @throws Any exception that the caller's `isFailure` throws.
    */
   statusReceived(status: number): void {

@@ -33,8 +33,6 @@ export interface BalanceInterceptor extends Dispatcher.DispatcherComposeIntercep
 /**
  * Creates an interceptor that sends each request to one of the servers, regardless of the request's origin.
  *
- * @param servers - Addresses of the servers.
- * @param options - Strategy and health.
  * @throws InvalidArgumentError when an address is not valid or is given twice.
  * @example
  * ```ts

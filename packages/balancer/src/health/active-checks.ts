@@ -71,7 +71,6 @@ export class ActiveChecks {
    * healthy and are due for a check immediately.
    *
    * @param ids - Ids of all endpoints.
-   * @param nowMs - Time in milliseconds.
    */
   update(ids: readonly string[], nowMs: number): void {
     const dueMs = this.#clock.lenientAt(nowMs);
@@ -83,11 +82,7 @@ export class ActiveChecks {
     }
   }
 
-  /**
-   * Returns the endpoints to check now. An endpoint is not returned again until {@link answered} is called for it.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Returns the endpoints to check now. An endpoint is not returned again until {@link answered} is called for it. */
   due(nowMs: number): readonly string[] {
     const steadyMs = this.#clock.lenientAt(nowMs);
     const due: string[] = [];
@@ -112,7 +107,6 @@ export class ActiveChecks {
    * Records the result of a check.
    *
    * @param good - Whether the check succeeded. A timeout is a failure.
-   * @param nowMs - Time in milliseconds.
    * @returns The new health state if this result changed it. `undefined` otherwise, and for an endpoint that is not in
    *   the set or has no check in flight.
    */

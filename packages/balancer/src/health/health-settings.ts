@@ -101,7 +101,6 @@ export type HealthSettings = Readonly<ReturnType<typeof settleHealth>>;
 /**
  * Fills in the defaults.
  *
- * @param options - Settings from the caller.
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
 export function settleHealth(options: EndpointHealthOptions) {

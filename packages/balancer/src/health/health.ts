@@ -52,11 +52,7 @@ export interface Health {
    */
   update(verdicts: HealthVerdicts, nowMs: number): void;
 
-  /**
-   * Called before each pick with the current time. It should do only the work that is due.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Called before each pick with the current time. It should do only the work that is due. */
   advance(nowMs: number): void;
 
   /**
@@ -73,19 +69,13 @@ export interface Health {
    */
   lastResort?(candidates: readonly Slot[]): Slot | undefined;
 
-  /**
-   * Called when a request is sent to an endpoint.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
-   * @param result - How the request ended.
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
-   * @param nowMs - Time in milliseconds.
    */
   ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void;
 }

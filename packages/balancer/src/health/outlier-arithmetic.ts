@@ -26,7 +26,6 @@ export interface SuccessRateSettings {
  * standard deviations of the population (gRPC A50, "Success Rate Algorithm").
  *
  * @param all - Outcomes of each endpoint.
- * @param settings - Settings of the rule.
  * @returns A rate. It can be negative: then no endpoint is an outlier. `undefined` when too few endpoints had enough
  * requests.
  */
@@ -56,7 +55,6 @@ export function successRateBound(
  *
  * @param counts - Outcomes of the endpoint.
  * @param bound - Result of {@link successRateBound}.
- * @param settings - Settings of the rule.
  */
 export function isBelowSuccessRate(
   { successes, failures }: IntervalCounts,

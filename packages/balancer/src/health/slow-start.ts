@@ -24,7 +24,6 @@ const steps = 20;
 /**
  * Fills in the defaults.
  *
- * @param options - Settings from the caller.
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
 export function settleSlowStart(options: SlowStartOptions): SlowStartSettings {
@@ -40,8 +39,6 @@ export function settleSlowStart(options: SlowStartOptions): SlowStartSettings {
  * Returns the current fraction of the weight: `max(shareLeast, (max(elapsed, 1 s) / window) ^ (1 / aggression))`, as in
  * Envoy's documentation. The fraction rises in twenty discrete steps.
  *
- * @param elapsedMs - Time since the start, in milliseconds.
- * @param settings - Settings of the slow start.
  * @returns Above 0, up to 1.
  */
 export function slowStartShare(

@@ -31,10 +31,7 @@ export class PhiAccrualDetector {
   readonly #peers = new Map<string, WatchedPeer>();
   #lastVerdictsAtMs: number | undefined;
 
-  /**
-   * @param options - Threshold, window and other settings.
-   * @throws InvalidArgumentError when an option is invalid.
-   */
+  /** @throws InvalidArgumentError when an option is invalid. */
   constructor(options: PhiOptions = {}) {
     this.#settings = parsePhiOptions(options);
   }

@@ -49,7 +49,6 @@ const inverseRootOfTwoPi = 1 / Math.sqrt(2 * Math.PI);
  *
  * @param form - Assumed distribution of the intervals.
  * @param silenceMs - Time since the last heartbeat, minus the tolerated silence; may be negative.
- * @param statistics - Statistics of the intervals so far.
  * @returns A finite number, at least 0.
  */
 export function suspicionLevel(form: PhiForm, silenceMs: number, statistics: IntervalStatistics): number {

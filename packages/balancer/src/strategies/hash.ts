@@ -11,7 +11,6 @@ const c2 = 0x1b873593;
 /**
  * Returns the hash of a string.
  *
- * @param text - Any string.
  * @param seed - 32 bits. An attacker who does not know the seed cannot construct colliding keys.
  * @returns 32 bits, as a signed number.
  */

@@ -40,10 +40,7 @@ export class LeastRequest implements Strategy {
   readonly #penalty: FailurePenalty;
   #view: EndpointView | undefined;
 
-  /**
-   * @param options - Random source, and how failures count.
-   * @throws InvalidArgumentError when `failureMs` is out of range.
-   */
+  /** @throws InvalidArgumentError when `failureMs` is out of range. */
   constructor(options: RoundRobinOptions & FailurePenaltyOptions = {}) {
     parseKnown(options, 'options', ['random', 'failureMs']);
     this.#turn = new Turn(options.random);
@@ -183,11 +180,7 @@ export class FailurePenalty {
     this.#stampsMs = numbersFor(this.#stampsMs, view);
   }
 
-  /**
-   * Returns the current count of an endpoint's failures, in requests.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Returns the current count of an endpoint's failures, in requests. */
   of(slot: Slot, nowMs: number): number {
     const penalty = this.#penalties[slot] ?? 0;
     if (penalty === 0) return 0;
@@ -197,11 +190,7 @@ export class FailurePenalty {
     return left;
   }
 
-  /**
-   * Counts a failure.
-   *
-   * @param nowMs - Time in milliseconds.
-   */
+  /** Counts a failure. */
   add(slot: Slot, nowMs: number): void {
     if (this.#failureMs === 0) return;
     this.#penalties[slot] = this.of(slot, nowMs) + 1;

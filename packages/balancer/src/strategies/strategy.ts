@@ -33,7 +33,6 @@ export interface Strategy {
   /**
    * Chooses an endpoint.
    *
-   * @param context - Context of the request.
    * @param nowMs - Time in milliseconds; never decreases.
    * @returns A slot that has a weight above 0 in the view; {@link noSlot} when there is none.
    */
@@ -42,17 +41,13 @@ export interface Strategy {
   /**
    * Called after an endpoint was chosen and the request was counted as in flight. The endpoint can also be a last resort
    * that the health policy chose, which has the weight 0 in the view.
-   *
-   * @param nowMs - Time in milliseconds.
    */
   picked?(slot: Slot, nowMs: number): void;
 
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
-   * @param result - How the request ended.
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
-   * @param nowMs - Time in milliseconds.
    */
   ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void;
 }

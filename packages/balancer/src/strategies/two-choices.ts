@@ -55,7 +55,6 @@ abstract class Sampling implements Strategy {
   #view: EndpointView | undefined;
 
   /**
-   * @param random - Random source.
    * @param choices - Number of endpoints to draw.
    * @throws InvalidArgumentError when `choices` is not an integer from 1 to 100.
    */

@@ -100,7 +100,6 @@ export function parseFunction<Value>(value: Value, subject: string): Value {
  * Checks that a value is one of a few allowed values.
  *
  * @param subject - Name of the value, for the message.
- * @param choices - The allowed values.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
  */
@@ -117,7 +116,6 @@ export function parseChoice<const Choice extends string | boolean>(
  * Checks that a value is a finite number within a range.
  *
  * @param subject - Name of the value, for the message.
- * @param least - Smallest allowed value.
  * @param most - Largest allowed value. Default: no limit.
  * @returns The same value.
  * @throws {@link InvalidArgumentError} when it is anything else.
@@ -142,7 +140,6 @@ function typedArrayNameOf(value: unknown): unknown {
 /**
  * Checks that an object has only known keys, so that a misspelled option is not ignored.
  *
- * @param options - The object.
  * @param subject - Its name in the error.
  * @param names - The allowed keys.
  * @throws {@link InvalidArgumentError} when it is not an object or has an unknown key. The message names the nearest

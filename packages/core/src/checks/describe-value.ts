@@ -6,7 +6,6 @@ const quotedUnitsMax = 100;
 /**
  * Describes a value in a few words for an error message. Never throws, whatever the value is.
  *
- * @param value - Anything.
  * @returns The value itself if it is short, such as `"abc"` or `-1`; otherwise its type, such as `an ArrayBuffer`.
  */
 export function describeValue(value: unknown): string {
@@ -31,7 +30,6 @@ export function describeValue(value: unknown): string {
 /**
  * Describes a value in full, for error messages that must show its whole content.
  *
- * @param value - Anything.
  * @returns The value as JSON. Values that JSON cannot represent, such as bigints and circular objects, are passed to
  * {@link describeValue}.
  */

@@ -26,9 +26,6 @@ export const helloRefusalCodes: readonly HelloRefusalCode[] = [
 /**
  * Checks the arguments of `Transport.send`.
  *
- * @param to - The peer.
- * @param payload - The bytes.
- * @param lane - Priority class.
  * @param payloadBytesMax - Maximum length in bytes that the transport accepts.
  * @throws InvalidArgumentError when an argument is of the wrong type or out of range.
  * @throws SynodError with the code `TOO_LARGE` when the payload is too long.
@@ -54,7 +51,6 @@ export function checkPayload(
 /**
  * Checks a lane.
  *
- * @param lane - The value to check.
  * @throws InvalidArgumentError when it is not a {@link Lane}.
  */
 export function checkLane(lane: Lane): void {
@@ -65,7 +61,6 @@ export function checkLane(lane: Lane): void {
 /**
  * Checks a handler and wraps it, so that its invalid results and exceptions never reach the transport's code.
  *
- * @param handler - Handler provided by the user.
  * @param guard - Reports failures.
  * @param required - The functions that the handler must have. Others default to doing nothing.
  * @returns A handler whose functions never throw. Only `admit` can reject. It rejects with the code `ADMISSION_FAILED`

@@ -11,7 +11,6 @@ export interface Clock {
    *
    * @param delayMs - Milliseconds from now, at least 0. A clock that uses platform timers limits the value with
    * {@link timerDelayMs}.
-   * @param callback - The function to call.
    * @returns Function that cancels the timer if it has not fired yet.
    */
   after(delayMs: number, callback: () => void): () => void;
@@ -20,8 +19,6 @@ export interface Clock {
 /**
  * Calls a function once, after the current call stack has returned. Functions are called in the order in which they
  * were deferred. `setImmediate` of Node is one implementation; a simulator provides its own.
- *
- * @param callback - The function to call.
  */
 export type Defer = (callback: () => void) => void;
 

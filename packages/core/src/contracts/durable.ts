@@ -137,11 +137,7 @@ export interface GroupStorage {
    * final: the storage has failed and the node must stop, because the content of the disk is unknown.
    */
   save(write: DurableWrite): Promise<void>;
-  /**
-   * Starts storing a snapshot.
-   *
-   * @param meta - Describes the snapshot.
-   */
+  /** Starts storing a snapshot. */
   beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
   /** Opens the newest complete snapshot, or returns `undefined` when there is none. */
   openSnapshot(): Promise<SnapshotReader | undefined>;

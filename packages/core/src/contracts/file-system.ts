@@ -42,41 +42,21 @@ export interface FileSystem {
   /**
    * Opens a file for reading and writing.
    *
-   * @param path - The file.
    * @param mode - `create` creates the file and fails if it exists; `existing` fails if it does not exist.
    */
   open(path: string, mode: 'create' | 'existing'): Promise<FileHandle>;
-  /**
-   * Returns the names in a directory, in no particular order.
-   *
-   * @param path - The directory.
-   */
+  /** Returns the names in a directory, in no particular order. */
   list(path: string): Promise<readonly string[]>;
-  /**
-   * Creates a directory and its parents; no error if it exists.
-   *
-   * @param path - The directory.
-   */
+  /** Creates a directory and its parents; no error if it exists. */
   makeDirectory(path: string): Promise<void>;
   /**
    * Renames a file, replacing any file at the new path. Atomic, but durable only after
    * {@link FileSystem.syncDirectory}.
-   *
-   * @param from - Old path.
-   * @param to - New path.
    */
   rename(from: string, to: string): Promise<void>;
-  /**
-   * Deletes a file; no error if it does not exist.
-   *
-   * @param path - The file.
-   */
+  /** Deletes a file; no error if it does not exist. */
   remove(path: string): Promise<void>;
-  /**
-   * Makes the entries of a directory durable.
-   *
-   * @param path - The directory.
-   */
+  /** Makes the entries of a directory durable. */
   syncDirectory(path: string): Promise<void>;
   /** Returns the free space in bytes. Absent in a file system that cannot tell. */
   freeBytes?(): Promise<number>;

@@ -67,7 +67,6 @@ export interface StateMachine<Result> {
    * @remarks Must not throw. If a command is invalid, report that in the result. An exception stops this node, and
    *   every other node will stop when it applies the same command.
    * @param index - Index of the command in the log; ascending, possibly with gaps.
-   * @param command - The command's bytes.
    * @returns The result for the proposer, passed by reference: do not change it afterwards. Returning a promise or an
    *   iterator stops the node, just as throwing does.
    */

@@ -67,24 +67,15 @@ export interface TransportHandler {
    * Decides whether to accept a peer that sent its hello. The transport answers the peer only after this promise
    * settles. Resolving with `undefined` tells the peer that its incarnation is durably recorded here.
    *
-   * @param hello - The peer's introduction.
    * @returns `undefined` to accept the peer, or the reason to refuse it. If the promise rejects or resolves with
    *   anything else, the connection attempt fails and the peer retries.
    */
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
   /** Called when both sides have accepted each other and the connection is open. */
   onPeerUp(peer: NodeId): void;
-  /**
-   * Called when the connection to a peer was lost. Messages in flight may be lost.
-   *
-   * @param reason - Human-readable reason.
-   */
+  /** Called when the connection to a peer was lost. Messages in flight may be lost. */
   onPeerDown(peer: NodeId, reason: string): void;
-  /**
-   * Called when a peer refused our hello. The transport still retries later.
-   *
-   * @param refusal - The reason.
-   */
+  /** Called when a peer refused our hello. The transport still retries later. */
   onRefused(peer: NodeId, refusal: HelloRefusal): void;
   /**
    * Returns the recorded incarnation of a peer, if any. A node that has lost its disk may no longer know its peers and
@@ -96,7 +87,6 @@ export interface TransportHandler {
    * Called for each payload that arrives.
    *
    * @param from - The peer, as authenticated by its hello.
-   * @param group - The group that the payload belongs to.
    * @param payload - The bytes: a view that is valid only during the call, so copy what you keep.
    */
   onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void;
@@ -122,8 +112,6 @@ export interface Transport {
    * Sends a payload or drops it. Never waits, and throws only for invalid arguments, before anything is queued.
    * Payloads sent in the same turn of the event loop are batched.
    *
-   * @param to - The peer.
-   * @param group - The group that the payload belongs to.
    * @param payload - The bytes. The caller may change or reuse them after the call.
    * @param lane - Priority class. Default `protocol`.
    * @returns `false` when it was dropped immediately, because there is no connection or the lane's queue is full.

@@ -291,11 +291,7 @@ export class ByteReader {
     return this.raw(this.varint());
   }
 
-  /**
-   * Reads a given number of bytes, as a view into the source (no copy).
-   *
-   * @param length - Number of bytes.
-   */
+  /** Reads a given number of bytes, as a view into the source (no copy). */
   raw(length: number): Bytes {
     const start = this.#advance(parseInteger(length, 'length', 0));
     const bytes = this.#bytes;
@@ -350,8 +346,6 @@ export class ByteReader {
 /**
  * Compares byte strings like memcmp: by the first differing byte; a prefix comes before longer strings.
  *
- * @param left - First byte string.
- * @param right - Second byte string.
  * @returns A negative number, 0 or a positive number, as for `Array.prototype.sort`.
  * @throws {@link InvalidArgumentError} when one of them is not a `Uint8Array`.
  */
@@ -413,7 +407,6 @@ function writeAscii(text: string, target: Uint8Array, offset: number): boolean {
 /**
  * Decodes UTF-8.
  *
- * @param bytes - The encoded text.
  * @throws {@link DecodeError} when the bytes are not well-formed UTF-8.
  * @throws {@link InvalidArgumentError} when `bytes` is not a `Uint8Array`.
  */

@@ -59,11 +59,7 @@ export class FingerprintBuilder {
     return this;
   }
 
-  /**
-   * Adds bytes.
-   *
-   * @param value - Any bytes.
-   */
+  /** Adds bytes. */
   bytes(value: Uint8Array): this {
     this.number(value.length);
     for (let position = 0; position < value.length; position++) this.#word(value[position] ?? 0);

@@ -181,7 +181,6 @@ export function reasonTooLarge(membership: Membership, dataBytesMax: number): Re
  * Returns a refusal if a node is too far behind to become a voter.
  *
  * @param lag - Number of entries that it lacks; `undefined` if the leader does not replicate to it.
- * @param lagMax - Maximum allowed lag.
  */
 export function reasonBehind(id: NodeId, lag: number | undefined, lagMax: number): Reason | undefined {
   if (lag !== undefined && lag <= lagMax) return undefined;

@@ -109,7 +109,6 @@ const mebibyte = 1024 * 1024;
 /**
  * Validates the timing and applies defaults.
  *
- * @param timing - The caller's options.
  * @throws InvalidArgumentError when a value is out of range, or an election timeout is too short for the heartbeats.
  */
 export function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): Required<EngineTiming> {
@@ -129,7 +128,6 @@ export function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): 
 /**
  * Validates the options for log retention and leadership, and applies defaults.
  *
- * @param limits - The caller's options.
  * @param electionTicks - The validated election timeout.
  * @throws InvalidArgumentError naming the first option that is out of range.
  */

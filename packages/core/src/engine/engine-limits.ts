@@ -36,7 +36,6 @@ const mebibyte = 1024 * 1024;
 /**
  * Checks the size options that a user gave an engine, and derives the others from the limits.
  *
- * @param given - Options given by the user.
  * @param limits - Limits of storage, transport and runtime; if absent, defaults apply.
  * @param batchName - The engine's own name for `batchBytesMax`.
  * @throws InvalidArgumentError when an option is out of range or conflicts with a limit. The message contains both

@@ -302,11 +302,7 @@ export interface ConsensusEngine<Message extends EngineMessage> {
 export interface MessageCodec<Message extends EngineMessage> {
   /** The engine that these messages belong to. Allows the runtime to refuse another engine's log before reading it. */
   readonly kind?: EngineKind;
-  /**
-   * Writes one message, without `from` and `to`, which are known from the connection.
-   *
-   * @param writer - Receives the bytes.
-   */
+  /** Writes one message, without `from` and `to`, which are known from the connection. */
   encode(message: Message, writer: ByteWriter): void;
   /**
    * Reads one message. Byte arrays in the result are views into the source.
@@ -326,15 +322,11 @@ export interface MessageCodec<Message extends EngineMessage> {
   /**
    * Returns the snapshot that a message offers, or `undefined` when it offers none. The snapshot must be durable at the
    * receiver before the message is passed to the engine.
-   *
-   * @param message - Any message.
    */
   offeredSnapshot(message: Message): SnapshotMeta | undefined;
   /**
    * Returns whether a message carries entries to be saved. A node whose disk is full drops such messages, as if the
    * network had lost them, to keep the remaining space for votes. Without this method it drops none.
-   *
-   * @param message - Any message.
    */
   carriesEntries?(message: Message): boolean;
 }

@@ -44,8 +44,6 @@ const entryOverheadBytes = 32;
 /**
  * Returns the size of an entry for the purpose of size limits. It is an upper bound for the size in messages and on
  * disk, so an entry within the limits can be sent and stored. Even an empty command has a size above 0.
- *
- * @param dataBytes - Length of the entry's data.
  */
 export function entryBytes(dataBytes: number): number {
   return dataBytes + entryOverheadBytes;

@@ -108,12 +108,7 @@ function greatestOrdinal({ members, ordinalMax = 0 }: Membership): number {
   return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal));
 }
 
-/**
- * Returns whether two memberships are equal.
- *
- * @param left - First membership.
- * @param right - Second membership.
- */
+/** Returns whether two memberships are equal. */
 export function sameMembership(left: Membership, right: Membership): boolean {
   return (
     left.members.length === right.members.length &&
@@ -188,11 +183,7 @@ function checkIds(ids: readonly NodeId[], what: string): void {
   }
 }
 
-/**
- * Writes a membership in the format of entries, snapshots and messages.
- *
- * @param writer - Receives the bytes.
- */
+/** Writes a membership in the format of entries, snapshots and messages. */
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
   parseObject(writer, 'writer');
   parseObject(membership, 'membership');
@@ -218,7 +209,6 @@ export function writeMembership(writer: ByteWriter, membership: Membership): voi
 /**
  * Reads a membership that {@link writeMembership} wrote.
  *
- * @param reader - Source of the bytes.
  * @throws {@link DecodeError} when the bytes are not a valid membership.
  */
 export function readMembership(reader: ByteReader): Membership {
@@ -248,7 +238,6 @@ export function readMembership(reader: ByteReader): Membership {
 /**
  * Reads one node id.
  *
- * @param reader - Source of the bytes.
  * @throws {@link DecodeError} when the string is not a valid node id.
  */
 export function readNodeId(reader: ByteReader): NodeId {

@@ -152,12 +152,7 @@ export class MemoryNetwork {
     for (const node of this.#nodes.values()) this.#connectAll(node);
   }
 
-  /**
-   * Drops all payloads in one direction while the connection appears to stay up, until {@link MemoryNetwork.heal}.
-   *
-   * @param from - The sender.
-   * @param to - The receiver.
-   */
+  /** Drops all payloads in one direction while the connection appears to stay up, until {@link MemoryNetwork.heal}. */
   mute(from: NodeId, to: NodeId): void {
     this.#muted.add(direction(from, to));
   }

@@ -156,11 +156,7 @@ export class MemoryNodeStorage implements NodeStorage {
     return reopened;
   }
 
-  /**
-   * Makes all pending and future saves fail, like a broken disk.
-   *
-   * @param reason - Reason, for the message.
-   */
+  /** Makes all pending and future saves fail, like a broken disk. */
   fail(reason: string): void {
     const failure = storageFailed(reason);
     this.#failure ??= failure;

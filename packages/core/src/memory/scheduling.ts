@@ -42,7 +42,6 @@ export class ManualClock implements Clock {
    * Calls a function once after a delay, from within {@link ManualClock.advance}.
    *
    * @param delayMs - Milliseconds from now, at least 0.
-   * @param callback - The function to call.
    * @returns Function that cancels the timer if it has not fired yet.
    */
   after(delayMs: number, callback: () => void): () => void {

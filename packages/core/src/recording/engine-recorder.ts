@@ -90,7 +90,6 @@ export class EngineRecorder<Message extends EngineMessage> {
 
   /**
    * @param engine - An engine that has the method `checkpoint`.
-   * @param options - Codec, clock and destination of the recording.
    * @throws InvalidArgumentError when the engine does not support checkpoints or an option is invalid.
    */
   constructor(engine: ConsensusEngine<Message>, options: RecorderOptions<Message>) {

@@ -31,7 +31,6 @@ export interface RecordedRun {
   /**
    * Decodes the records one by one.
    *
-   * @param codec - The engine's codec.
    * @throws DecodeError when a record is malformed.
    */
   records<Message extends EngineMessage>(codec: MessageCodec<Message>): Iterable<RunRecord<Message>>;
@@ -144,7 +143,6 @@ export interface Divergence {
  * none. Replicas record one hash per applied batch, so the cause lies after `equalIndex` and at or before `index`.
  *
  * @param runs - Runs of one group.
- * @param codec - The engine's codec.
  * @throws DecodeError when a record is malformed.
  */
 export function findDivergence<Message extends EngineMessage>(

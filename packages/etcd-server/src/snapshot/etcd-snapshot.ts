@@ -19,10 +19,6 @@ export interface EtcdSnapshot {
 
 /** A snapshot or data directory of etcd cannot be used. The code is `ETCD_DATA_UNUSABLE`. */
 export class EtcdSnapshotError extends SynodError {
-  /**
-   * @param path - The file or directory.
-   * @param cause - The reason.
-   */
   constructor(path: string, cause: unknown) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     super({ code: 'ETCD_DATA_UNUSABLE', message: `cannot use ${path}: ${reason}`, cause });
@@ -36,8 +32,6 @@ const sectorBytes = 512;
 /**
  * Produces a snapshot from which etcd can start: keys with their history, leases, users and roles. It contains the
  * state at the time of the call. The work is done in short steps, between which the store can apply commands.
- *
- * @param signal - Stops the work.
  */
 export async function createEtcdSnapshot(
   machine: KvStateMachine,

@@ -161,10 +161,7 @@ export class DeliveryReceiver {
     stale: 0,
   };
 
-  /**
-   * @param options - Epoch and limits.
-   * @throws InvalidArgumentError that names the first invalid option.
-   */
+  /** @throws InvalidArgumentError that names the first invalid option. */
   constructor(options: ReceiverOptions) {
     this.#settings = parseReceiverOptions(options);
     this.#acknowledgeEvery = this.#settings.acknowledgeEvery;

@@ -78,7 +78,6 @@ export function segmentBytes(segment: Segment): Bytes {
  * Writes a segment as one sealed frame. One datagram or message can contain several segments.
  *
  * @param segment - A segment from the effects of a sender or a receiver.
- * @param writer - The writer, to which the segment is appended.
  *
  * @example One datagram with all segments to send.
  * ```ts

@@ -95,10 +95,7 @@ export class DeliverySender {
   #isOfferPending = false;
   readonly #counts = { timeouts: 0, acknowledgements: 0, corrupt: 0, refused: 0, stale: 0 };
 
-  /**
-   * @param options - Epoch and limits.
-   * @throws InvalidArgumentError that names the first invalid option.
-   */
+  /** @throws InvalidArgumentError that names the first invalid option. */
   constructor(options: SenderOptions) {
     const settings = parseSenderOptions(options);
     this.#settings = settings;

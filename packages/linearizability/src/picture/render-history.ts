@@ -48,7 +48,6 @@ const titleCharactersMax = 2000;
  * @typeParam State - State of one partition of the model.
  * @typeParam Input - Arguments of an operation.
  * @typeParam Output - Answer of an operation.
- * @param model - The model that the history was checked against.
  * @param result - Result of {@link checkHistory}.
  * @returns A self-contained HTML page without scripts, fonts or network requests.
  * @throws InvalidArgumentError when `operationsMax` is out of range.

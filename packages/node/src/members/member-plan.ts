@@ -41,7 +41,6 @@ export interface MemberPlan {
 /**
  * Plans to add, change or replace a member. If the request is repeated after it was completed, the plan changes nothing.
  *
- * @param update - The requested change.
  * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the code
  * `NODE_NOT_FOUND` when the replaced node is not a member.
  */

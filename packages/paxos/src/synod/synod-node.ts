@@ -220,7 +220,6 @@ export class SynodNode {
   #outcomes: SynodOutcome[] = [];
 
   /**
-   * @param options - The node, its members, recovered state and limits.
    * @throws InvalidArgumentError when an option is out of range or the node is not a member.
    * @throws {@link DisjointQuorumsError} when quorums of the two phases can be disjoint.
    * @throws DecodeError when the recovered bytes are not a Synod record.

@@ -36,7 +36,6 @@ import { HostOutbox, type IncarnationMessage } from './host-payload.js';
  * Returns how many other voters must have recorded a new node's incarnation before the node may take part in consensus.
  *
  * @param others - Number of voters other than the node itself.
- * @param isVoter - Whether the node is a voter too.
  */
 export function acceptancesNeeded(others: number, isVoter: boolean): number {
   return Math.min(majority(others + (isVoter ? 1 : 0)), others);
@@ -133,7 +132,6 @@ export class Admission {
   /**
    * Records that a peer has refused this node.
    *
-   * @param refusal - Reason for the refusal.
    * @param voters - Number of voters according to this node's log.
    * @returns `lost` when this node must stop, because peers have recorded an earlier incarnation. One peer proves this
    * to a node that was never admitted. An admitted node may be refused because of a wrong record. But founders on empty

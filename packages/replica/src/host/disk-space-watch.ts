@@ -46,7 +46,6 @@ export class DiskSpaceWatch {
 
   /**
    * @param users - The replicas that use it.
-   * @param tickMs - Length of a tick in milliseconds.
    * @param emit - Receives an event when the disk is full, and when there is space again.
    * @param failed - Called when the storage fails while the disk is full.
    */
@@ -96,11 +95,7 @@ export class DiskSpaceWatch {
     user.transferLeadership().catch(() => undefined);
   }
 
-  /**
-   * Waits until `work` has finished or the disk is full. On a full disk, the work might never finish.
-   *
-   * @param clock - Clock for the checks.
-   */
+  /** Waits until `work` has finished or the disk is full. On a full disk, the work might never finish. */
   async doneOrFull(work: Promise<unknown>, clock: Clock): Promise<void> {
     let cancel: () => void = () => undefined;
     const full = new Promise<void>((resolve) => {

@@ -103,7 +103,6 @@ export interface ReplicaHost {
    * Opens this node's replica of a group. The replica recovers from storage and takes part as soon as the node is
    * admitted.
    *
-   * @param options - Engine, codec and state machine.
    * @throws InvalidArgumentError when the group is open already or an option is out of range.
    * @throws {@link IdentityMismatchError} when another engine wrote the group's log.
    * @throws {@link SkipTooLateError} when the stored snapshot already covers a command that was added to `skipCommands`.

@@ -347,7 +347,6 @@ const nodeHeadBytes = 64;
  * Returns the maximum number of groups in one message.
  *
  * @param settings - Settings that the groups share.
- * @param payloadBytesMax - Maximum payload size of the transport.
  */
 function groupsPerMessage(settings: SharedSettings, payloadBytesMax: number): number {
   return Math.min(Math.floor((payloadBytesMax - settingsBytes(settings)) / groupBytes), 10_000);
@@ -407,7 +406,6 @@ const names: ReadonlySet<string> = new Set(pairs.flatMap(({ sent, taken }) => [s
  * be raised one node at a time. But no node may send more than another one accepts: an entry that the leader has
  * accepted and a follower cannot store would block the group permanently or stop the follower.
  *
- * @param settings - Limits of the replica.
  * @param longestRecovered - Length of the longest entry data in its log.
  */
 export function sharedSizes(
@@ -431,11 +429,7 @@ function isSharedSize(name: string): boolean {
   return names.has(name);
 }
 
-/**
- * Returns a description if one node may send more than another one accepts; otherwise `undefined`.
- *
- * @param receiver - The receiving node.
- */
+/** Returns a description if one node may send more than another one accepts; otherwise `undefined`. */
 function sizeProblem(
   sender: NodeId,
   ofSender: SharedSettings,

@@ -79,7 +79,6 @@ import { WriteCounts } from './write-counts.js';
 /**
  * Opens one node of a cluster and starts its transport. The caller then opens the node's groups.
  *
- * @param options - Id, storage, transport and other options.
  * @throws DataLostError or IncarnationLostError when an earlier run has found that the storage lacks
  * acknowledged data.
  * @throws InvalidArgumentError when an option is out of range. If the transport cannot start, rejects with the

@@ -154,7 +154,6 @@ class DiskFile implements FileHandle {
  * Creates a directory and its parents if they are missing. `fs.mkdir` with `recursive` does the same, but hangs
  * if the parent does not allow subdirectories to be created, as with `/proc/data` (seen in Node.js 20).
  *
- * @param directory - Path of the directory.
  * @throws The platform's error when the path is not a directory or cannot be created.
  */
 export async function createDirectory(directory: string): Promise<void> {

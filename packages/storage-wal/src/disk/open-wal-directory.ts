@@ -19,7 +19,6 @@ import { WatchedDirectory } from './watched-directory.js';
  * Opens the storage in a directory, creating both if they do not exist.
  *
  * @param directory - The directory. A file `lock` in it ensures that only one process has it open.
- * @param settings - Limits and event listener.
  * @returns The storage. Closing it releases the lock. If its files are deleted, moved or replaced while it is open,
  * saves and `failed` reject with a {@link StorageLostError}.
  * @throws {@link StorageLockedError} when another process has it open.

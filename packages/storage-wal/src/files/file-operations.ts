@@ -13,7 +13,6 @@ export const temporarySuffix = '.tmp';
 /**
  * Replaces the content of a file durably and atomically: after a crash it has either the old or the new content.
  *
- * @param fileSystem - File system of the storage.
  * @param contents - The complete new content.
  */
 export async function replaceFile(fileSystem: FileSystem, path: string, contents: Uint8Array): Promise<void> {
@@ -27,11 +26,7 @@ export async function replaceFile(fileSystem: FileSystem, path: string, contents
   await fileSystem.syncDirectory(directoryOf(path));
 }
 
-/**
- * Reads a whole file.
- *
- * @param fileSystem - File system of the storage.
- */
+/** Reads a whole file. */
 export async function readWhole(fileSystem: FileSystem, path: string): Promise<Uint8Array> {
   return await withFile(fileSystem, path, 'existing', async (file) => file.read(0, await file.size()));
 }
@@ -64,8 +59,6 @@ export function directoryOf(path: string): string {
 /**
  * Lists directories that may be missing: an inspection must not create them, so a missing directory counts as empty.
  *
- * @param fileSystem - File system of the storage.
- * @param directory - Path of the directory.
  * @returns The names, sorted; empty when the directory does not exist.
  */
 export async function listIfExists(fileSystem: FileSystem, directory: string): Promise<readonly string[]> {

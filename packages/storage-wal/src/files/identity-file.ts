@@ -47,11 +47,7 @@ export const identityPath = 'identity';
 const format: FileFormat = { kind: 'synod-identity', version: 2 };
 const peersMax = 65_536;
 
-/**
- * Encodes the content of the file.
- *
- * @param identity - The content.
- */
+/** Encodes the content of the file. */
 export function encodeIdentity(identity: Identity): Uint8Array {
   return sealHeader(format, (writer) => {
     writeIncarnation(writer, identity.own);
@@ -125,7 +121,6 @@ export class IncarnationFile implements IncarnationRegister {
   #closed = false;
 
   /**
-   * @param fileSystem - File system of the storage.
    * @param identity - Current content of the file.
    * @param marks - Current content of the marks.
    * @param storage - The storage that owns this file. Changes are refused once the storage has failed. Conversely, the

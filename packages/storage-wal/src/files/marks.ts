@@ -56,7 +56,6 @@ export async function retire(fileSystem: FileSystem, reason: string): Promise<vo
 /**
  * Reads the mark.
  *
- * @param fileSystem - File system of the storage.
  * @param names - Names in the root directory of the storage.
  * @returns The reason, or `undefined` if the storage is not retired. The storage counts as retired even if the file is
  * damaged.

@@ -33,10 +33,7 @@ export class Reserve {
   /** Whether the next snapshots did not fit into the free space at the last measurement. */
   lacksSnapshotSpace = false;
 
-  /**
-   * @param fileSystem - File system of the storage.
-   * @param bytes - Number of bytes to reserve; 0 disables the reserve.
-   */
+  /** @param bytes - Number of bytes to reserve; 0 disables the reserve. */
   constructor(fileSystem: FileSystem, bytes: number) {
     this.#fileSystem = fileSystem;
     this.#bytes = bytes;

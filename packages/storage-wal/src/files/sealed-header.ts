@@ -29,7 +29,6 @@ export interface FileFormat {
 /**
  * Encodes and seals a header.
  *
- * @param format - Type and version of the file.
  * @param write - Writes the fields after type and version.
  */
 export function sealHeader(format: FileFormat, write: (writer: ByteWriter) => void): Uint8Array {
@@ -44,7 +43,6 @@ export function sealHeader(format: FileFormat, write: (writer: ByteWriter) => vo
  * Decodes a header.
  *
  * @param bytes - Start of the file.
- * @param format - Expected type and version.
  * @param file - Path of the file, for errors.
  * @param read - Reads all fields after type and version.
  * @returns The result of `read`, and the offset after the header.
@@ -110,7 +108,6 @@ const incarnationLength = 16;
 /**
  * Writes an incarnation as 16 bytes.
  *
- * @param writer - Receives the bytes.
  * @param incarnation - 32 lower-case hexadecimal digits.
  * @throws InvalidArgumentError when it is not a valid incarnation.
  */
@@ -125,11 +122,7 @@ export function writeIncarnation(writer: ByteWriter, incarnation: Incarnation): 
   }
 }
 
-/**
- * Reads an incarnation.
- *
- * @param reader - Source of the bytes.
- */
+/** Reads an incarnation. */
 export function readIncarnation(reader: ByteReader): Incarnation {
   let digits = '';
   for (const byte of reader.raw(incarnationLength)) digits += byte.toString(16).padStart(2, '0');

@@ -252,7 +252,6 @@ function verdictOf(findings: readonly WalFinding[]): WalInspection['verdict'] {
 /**
  * Returns the position of the first damage in the log.
  *
- * @param findings - All findings.
  * @returns `undefined` when no segment is damaged.
  */
 export function firstDamage(findings: readonly WalFinding[]): SegmentPosition | undefined {
@@ -351,11 +350,7 @@ function byWeight(findings: readonly WalFinding[]): readonly WalFinding[] {
   );
 }
 
-/**
- * Describes a torn write.
- *
- * @param tornTail - Location of the torn write.
- */
+/** Describes a torn write. */
 function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
   return {
     kind: 'tornTail',
@@ -373,7 +368,6 @@ function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
 /**
  * Describes acknowledged data that is damaged or missing.
  *
- * @param corruption - Location and description of the damage.
  * @param bytes - Length of the damaged range in bytes, if known.
  */
 function corruptionFinding({ file, offset, expected, found }: Corruption, bytes?: number): WalFinding {
@@ -385,7 +379,6 @@ function corruptionFinding({ file, offset, expected, found }: Corruption, bytes?
 /**
  * Describes a file that is no longer needed.
  *
- * @param file - Path of the file.
  * @param found - Description of the file.
  */
 function leftoverFinding(file: string): WalFinding {

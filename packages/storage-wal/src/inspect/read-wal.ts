@@ -37,7 +37,6 @@ export interface WalContents {
  * Reads a closed storage, for backups and other tools.
  *
  * @remarks A torn write is ignored, but not deleted. All live entries are loaded into memory.
- * @returns The content.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing, {@link StorageVersionError} when a file
  * has a later format.
  *

@@ -21,11 +21,8 @@ export type SectionVisitor =
 /**
  * Reads one segment from start to end.
  *
- * @param fileSystem - File system of the storage.
- * @param sequence - Number of the segment.
  * @param incarnation - Incarnation with which its frames were sealed.
  * @param visit - Called for each batch and each invalid range.
- * @returns Statistics of the segment.
  */
 export async function walkSegment(
   fileSystem: FileSystem,
@@ -71,7 +68,6 @@ export async function walkSegment(
 /**
  * Returns the incarnation in a segment's header, for a storage whose identity file cannot be read.
  *
- * @param sequence - Number of the segment.
  * @returns `undefined` when the header is damaged.
  */
 export async function incarnationOfSegment(

@@ -35,8 +35,6 @@ export class GroupSnapshots {
   #completing: Promise<void> = Promise.resolve();
 
   /**
-   * @param fileSystem - File system of the storage.
-   * @param limits - Limits and event listener.
    * @param newest - The newest stored snapshot, if any.
    * @param releaseSpace - Releases reserved space when the disk is full; resolves to `true` if any space was released.
    */
@@ -60,11 +58,7 @@ export class GroupSnapshots {
     return this.#newest;
   }
 
-  /**
-   * Starts to write a snapshot.
-   *
-   * @param meta - Description of the snapshot.
-   */
+  /** Starts to write a snapshot. */
   async begin(meta: SnapshotMeta): Promise<SnapshotWriter> {
     if (!Number.isSafeInteger(meta.index) || meta.index < 1) {
       throw new InvalidArgumentError(`the index of the snapshot is ${meta.index}: it must be at least 1`);

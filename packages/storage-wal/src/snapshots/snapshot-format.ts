@@ -82,11 +82,7 @@ function fileName({ index, term }: LogPosition): string {
   return `${index}-${term}.snapshot`;
 }
 
-/**
- * Encodes a snapshot header.
- *
- * @param header - Content of the header.
- */
+/** Encodes a snapshot header. */
 export function encodeSnapshotHeader(header: SnapshotHeader): Uint8Array {
   return sealHeader(format, (writer) => {
     writer.varint(header.group);
@@ -147,7 +143,6 @@ export function trailerSalt(header: Uint8Array): number {
  * Writes the trailer's payload.
  *
  * @param writer - Receives the bytes, within the trailer's frame.
- * @param bytesTotal - Total length of all chunks in bytes.
  */
 export function writeTrailer(writer: ByteWriter, bytesTotal: number): void {
   writer.u8(trailerMark);
@@ -174,9 +169,7 @@ export function readTrailer(payload: Uint8Array): number {
 /**
  * Returns the expected length of a snapshot file in bytes.
  *
- * @param headerBytes - Length of the header in bytes.
  * @param chunkBytes - Length of each chunk except the last, in bytes.
- * @param bytesTotal - Total length of all chunks in bytes.
  */
 export function snapshotFileBytes(headerBytes: number, chunkBytes: number, bytesTotal: number): number {
   const chunks = Math.ceil(bytesTotal / chunkBytes);

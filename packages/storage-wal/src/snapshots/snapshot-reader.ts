@@ -47,7 +47,6 @@ interface SnapshotEnds {
 /**
  * Reads and checks header, trailer and length of a snapshot's file.
  *
- * @param handle - The open file.
  * @param file - Path of the file. Must match the group, index and term in the header.
  * @throws {@link StorageCorruptError} when they are damaged or inconsistent.
  */
@@ -194,7 +193,6 @@ export interface RecoveredSnapshots {
  * it is durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would
  * silently lose the changes made between the two snapshots.
  *
- * @param fileSystem - File system of the storage.
  * @throws {@link StorageCorruptError} when one is damaged.
  */
 export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {

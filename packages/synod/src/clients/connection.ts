@@ -96,10 +96,7 @@ export class ClientConnection {
   #status: string | undefined;
   #isClosed = false;
 
-  /**
-   * @param urls - Addresses of one or more nodes. After a failure the next one is tried.
-   * @param createSocket - Opens a WebSocket.
-   */
+  /** @param urls - Addresses of one or more nodes. After a failure the next one is tried. */
   constructor(urls: readonly string[], createSocket: (url: string) => ClientSocket) {
     if (urls.length === 0)
       throw new InvalidArgumentError('the list of addresses is empty: pass at least one');

@@ -44,7 +44,6 @@ const pageBytesMax = 256 * 1024;
  * Returns the next events from a position on; none if the consumer has seen them all.
  *
  * @param log - What the application has selected as the log.
- * @param epoch - The current epoch.
  * @throws SynodError with the code `EVENTS_TRIMMED` or `EVENTS_RESTORED`, and InvalidArgumentError.
  */
 export function pageOf(log: unknown, cursor: EventCursor, epoch: number): LoggedEvent<unknown>[] {

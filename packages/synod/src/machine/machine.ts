@@ -223,7 +223,6 @@ export type Calls<Commands> = {
  * Defines a state machine. Its handlers run on every node and must be deterministic: use the context instead of clocks
  * and random numbers, and do not use variables outside of the state.
  *
- * @param definition - Initial state, commands and timers.
  * @throws InvalidArgumentError when a part is missing or of a wrong type.
  *
  * @example Locks that expire.

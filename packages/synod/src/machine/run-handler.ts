@@ -62,7 +62,6 @@ export interface HandlerChecks {
  * Runs a handler.
  *
  * @param state - The state, which stays as it is.
- * @returns Its effects.
  * @throws whatever the handler throws; {@link NotDeterministicError} when it is asynchronous; and PlainDataError.
  */
 export function runHandler(

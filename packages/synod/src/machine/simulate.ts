@@ -81,7 +81,6 @@ const lateTimersMax = 1000;
  *
  * Needs the package `@synod/simulator`, which is not installed with `synod`: `npm install --save-dev @synod/simulator`.
  *
- * @param options - What clients call, and what must always be true.
  * @throws {@link SimulatorMissingError} when `@synod/simulator` is not installed.
  * @throws an Error with the smallest series of faults that shows the problem.
  *

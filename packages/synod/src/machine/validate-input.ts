@@ -7,7 +7,6 @@ import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } f
 /**
  * Validates and copies an input.
  *
- * @param input - The caller's value.
  * @returns A copy of the value that the schema returns, with its defaults and conversions. The result is a promise only
  * if the schema is asynchronous.
  * @throws {@link InvalidInputError} naming all problems, and PlainDataError.

@@ -62,7 +62,6 @@ export interface Node<State, Commands> extends ApplicationNode {
    * Reads from the state. The answer is linearizable, on every node.
    *
    * @param select - Returns what to read, as plain data. Must be synchronous and must not change the state.
-   * @param options - Time limit, signal, and how old the answer may be.
    * @returns A copy of what `select` returns.
    *
    * @example
@@ -80,7 +79,6 @@ export interface Node<State, Commands> extends ApplicationNode {
    *
    * @param select - Returns the value to watch, as plain data, as for {@link Node.read}. It runs again when a part of the
    * state that it has read changes.
-   * @param options - Signal, and how old the value may be.
    *
    * @example
    * ```ts

@@ -110,7 +110,6 @@ export class OpenCalls {
    *
    * @param command - The command. Its input must not change afterwards. If the input is a promise, this call and all
    * later ones wait for it.
-   * @param timeoutMs - Time limit.
    * @param onApplied - Called while the entry with the command is applied.
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal, onApplied?: () => void): Promise<unknown> {

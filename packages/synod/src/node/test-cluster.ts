@@ -47,7 +47,6 @@ export interface TestCluster<State, Commands> {
    * Opens another node, which joins the cluster as a learner. `members.promote` makes it a voter.
    *
    * @param id - Its id, which must not have been used before.
-   * @returns The node.
    */
   join(id: NodeId): Promise<Node<State, Commands>>;
   /**
@@ -73,7 +72,6 @@ export interface TestCluster<State, Commands> {
  * Opens a cluster in this process, for tests. It resolves when there is a leader, which takes some milliseconds.
  * Elections after a failure take at most about 100 ms.
  *
- * @param options - Number of nodes, and engine.
  * @throws InvalidArgumentError when an option is out of range.
  *
  * @example

@@ -49,11 +49,7 @@ export class StateTree {
     this.onChange?.(list, undefined);
   }
 
-  /**
-   * Writes the current state. The state may change while the pieces are read.
-   *
-   * @param root - The root of the tree.
-   */
+  /** Writes the current state. The state may change while the pieces are read. */
   snapshot(root: Keyed): Iterable<Uint8Array> {
     const capture = new Capture();
     this.#captures = [...this.#captures, capture].slice(-capturesMax);

@@ -32,7 +32,6 @@ export interface EngineUnderTest<Message extends EngineMessage> {
   /**
    * Makes an engine.
    *
-   * @param start - Id, membership and recovered state.
    * @param limits - Limits; all others have their default.
    */
   createEngine(start: EngineStart, limits: ConformanceLimits): ConsensusEngine<Message>;

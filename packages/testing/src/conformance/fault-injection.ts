@@ -64,8 +64,6 @@ export interface FaultInjectionResult {
 /**
  * Injects faults into a new cluster, then removes them all: the cluster must converge.
  *
- * @param seed - Seed of the run.
- * @param options - The cluster, and what happens besides faults.
  * @throws ConformanceError or InvariantViolation when a property does not hold.
  */
 export function injectFaults<Message extends EngineMessage>(

@@ -19,8 +19,6 @@ export interface TransportClusterUnderTest {
   /**
    * Creates and starts the transport of one node. All nodes of the cluster must find each other, including nodes that
    * start later or restart.
-   *
-   * @param incarnation - Incarnation of the node's storage.
    */
   startNode(id: NodeId, handler: TransportHandler, incarnation: Incarnation): Promise<Transport>;
 }

@@ -59,10 +59,7 @@ export class SimulatedDrive {
   #crashAt = Number.POSITIVE_INFINITY;
   #failure: { readonly operation: DriveOperation; after: number; readonly code: string } | undefined;
 
-  /**
-   * @param options - Properties of the drive.
-   * @throws InvalidArgumentError when `blockBytes` is not a positive integer.
-   */
+  /** @throws InvalidArgumentError when `blockBytes` is not a positive integer. */
   constructor(options: DriveOptions = {}) {
     parseKnown(options, 'options', ['random', 'blockBytes', 'pace']);
     const { random = new Random(0), blockBytes = 512, pace = atOnce } = options;
@@ -126,7 +123,6 @@ export class SimulatedDrive {
    * partly; after a failed sync, any part of the unsynced data may be lost.
    *
    * @param nth - The first call that fails, from 1.
-   * @param code - Code of the error.
    */
   failFrom(operation: DriveOperation, nth: number, code: string): void {
     this.#failure = { operation, after: nth, code };
@@ -180,11 +176,7 @@ export class SimulatedDrive {
     return file.read(0, file.length);
   }
 
-  /**
-   * Replaces the bytes of a file durably, bypassing the simulated process.
-   *
-   * @param bytes - The new content.
-   */
+  /** Replaces the bytes of a file durably, bypassing the simulated process. */
   damage(path: string, bytes: Uint8Array): void {
     this.#contents.file(path).replace(bytes);
   }

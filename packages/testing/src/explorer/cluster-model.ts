@@ -88,11 +88,7 @@ export type ClusterAction =
 
 /** A model of a cluster. */
 export interface ClusterModel extends Model<ClusterState, ClusterAction> {
-  /**
-   * Describes an action.
-   *
-   * @param action - An action of this model.
-   */
+  /** Describes an action. */
   describe(action: ClusterAction): string;
   /** Number of distinct node states and messages so far. */
   readonly parts: { readonly nodes: number; readonly messages: number };
@@ -108,7 +104,6 @@ export interface ClusterModel extends Model<ClusterState, ClusterAction> {
  * - Time passes only through elections and heartbeats.
  * - There are no snapshots, reads or membership changes.
  *
- * @param budget - Limits of the exploration.
  * @throws InvalidArgumentError when the budget is out of range.
  */
 export function clusterModel<Message extends EngineMessage>(

@@ -58,11 +58,7 @@ export interface Model<State, Action> {
 export interface ExploreOptions {
   /** Maximum number of unique states. An exploration that reaches this limit is incomplete. Default 50 000 000. */
   readonly statesMax?: number;
-  /**
-   * Called from time to time with the progress.
-   *
-   * @param progress - Current counts.
-   */
+  /** Called from time to time with the progress. */
   readonly onProgress?: (progress: ExploreProgress) => void;
 }
 
@@ -103,7 +99,6 @@ export interface Exploration<Action> extends ExploreProgress {
 /**
  * Explores all states of a model.
  *
- * @param options - Limits.
  * @returns The counts, and the shortest counterexample if there is one.
  *
  * @example Two clocks that must never both show three.

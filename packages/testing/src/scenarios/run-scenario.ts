@@ -31,7 +31,6 @@ const timeoutTicksMax = 10_000;
  * Runs a scenario.
  *
  * @param text - The scenario file.
- * @param engine - The engine to run it with.
  * @returns The file with the actual results: equal to `text` when nothing has changed.
  * @throws {@link ScenarioError} when a directive is invalid, a claim is false, or safety is violated. The message
  * contains the line and the last output.

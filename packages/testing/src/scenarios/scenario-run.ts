@@ -36,7 +36,6 @@ export interface ScenarioEngine<Message extends EngineMessage> {
   /**
    * Creates an engine.
    *
-   * @param start - Id and recovered state of the node.
    * @param options - The engine's own options, from the `name=value` arguments of the `cluster` directive.
    */
   create(start: EngineStart, options: ReadonlyMap<string, string>): ConsensusEngine<Message>;

@@ -7,7 +7,6 @@ import type { MembershipPlan } from './scripts/script.js';
 /**
  * Returns one of several items, each with the same probability.
  *
- * @param random - Source of randomness.
  * @param items - At least one item.
  */
 export function pick<Item>(random: Random, items: readonly Item[]): Item {

@@ -54,7 +54,6 @@ export interface EngineSimulationReport extends BatchTotals {
  * Runs an engine and a state machine with a fast model of the runtime, one run for each seed, and stops at the first
  * run that violates a rule.
  *
- * @param options - Engine, state machine, seeds, duration and faults.
  * @throws InvalidArgumentError when the range of seeds is invalid.
  *
  * @example

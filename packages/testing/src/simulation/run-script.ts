@@ -61,8 +61,6 @@ const restTicksMax = 4_000;
 /**
  * Runs a script.
  *
- * @param subject - Engine, state machine and clients.
- * @param options - Callbacks.
  * @returns The result. A violation is reported in the result instead of being thrown.
  */
 export function runScript<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output>(
@@ -210,7 +208,6 @@ export type RecordingOptions = Pick<RecorderOptions<EngineMessage>, 'write' | 'c
  * Runs a script and records each engine's initial state and all its inputs, in the format of `@synod/core/recording`,
  * which real nodes also write. A recording can be replayed without the simulator.
  *
- * @param subject - Engine, state machine and clients.
  * @param recording - Destination of the recording.
  * @returns The report, which is the same as without a recording.
  *

@@ -33,7 +33,6 @@ type Accepts = (script: Script) => boolean;
  * Reduces the script of a failed run.
  *
  * @param failing - The report of a run with a violation.
- * @param options - Limits.
  */
 export function shrink<Message extends EngineMessage, Machine extends StateMachine<Output>, Input, Output>(
   failing: RunReport,

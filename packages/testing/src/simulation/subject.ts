@@ -51,7 +51,6 @@ export interface CheckedEngine<Message extends EngineMessage> {
    * Returns the ballot in which a node voted for a stored entry. Implemented by engines that decide each slot
    * separately (Paxos). The simulator then checks votes and promises instead of log matching.
    *
-   * @param hardState - The hard state on the node's disk.
    * @returns `undefined` if the slot is decided and the disk no longer stores the vote's ballot.
    */
   voteBallot?(hardState: Uint8Array | undefined, entry: Entry): Term | undefined;
@@ -142,18 +141,9 @@ export interface Workload<Machine extends StateMachine<Output>, Input, Output> {
    * @param turn - The client that sends it.
    */
   next(turn: ClientTurn): Input;
-  /**
-   * Returns the command for a request, or `undefined` for a read-only request.
-   *
-   * @param input - The request.
-   */
+  /** Returns the command for a request, or `undefined` for a read-only request. */
   encode(input: Input): Uint8Array | undefined;
-  /**
-   * Answers a read-only request. Called on any node after a linearizable read barrier.
-   *
-   * @param machine - The node's state machine.
-   * @param input - The request.
-   */
+  /** Answers a read-only request. Called on any node after a linearizable read barrier. */
   read?(machine: Machine, input: Input): Output;
   /**
    * What a client does when it gets no answer: `repeat` sends the same bytes again, which the state machine must

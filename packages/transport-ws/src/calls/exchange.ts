@@ -95,11 +95,7 @@ export class Exchange {
     return this.#finishing;
   }
 
-  /**
-   * Fails all open calls, because the connection ended.
-   *
-   * @param failure - Why.
-   */
+  /** Fails all open calls, because the connection ended. */
   end(failure: Failure): void {
     this.outgoing.end(failure);
     this.#incoming.end(failure);

@@ -57,11 +57,7 @@ export class IncomingCalls {
     this.#open.get(id)?.abort(indefiniteFailure('CANCELLED', 'the caller cancelled the call'));
   }
 
-  /**
-   * Aborts all calls, because the connection ended.
-   *
-   * @param failure - Why.
-   */
+  /** Aborts all calls, because the connection ended. */
   end(failure: Failure): void {
     for (const call of this.#open.values()) call.abort(failure);
   }

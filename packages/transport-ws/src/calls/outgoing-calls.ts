@@ -54,7 +54,6 @@ export class OutgoingCalls {
    * @param method - Name of the handler.
    * @param payload - Data for the handler. Copied.
    * @param deadlineMs - Deadline, on the transport's clock.
-   * @param signal - Cancels the call when aborted.
    */
   call(
     method: string,
@@ -142,7 +141,6 @@ export class OutgoingCalls {
  * Returns the deadline for a call.
  *
  * @param now - The current time of the clock.
- * @param defaultMs - Default timeout, in milliseconds.
  */
 export function deadlineOf(options: CallOptions, now: number, defaultMs: number): number {
   const { timeoutMs, deadline } = options;

@@ -137,11 +137,7 @@ export function sealWelcome(settings?: LinkSettings): Uint8Array {
   });
 }
 
-/**
- * Encodes a refusal; a long reason is truncated.
- *
- * @param refusal - Why.
- */
+/** Encodes a refusal; a long reason is truncated. */
 export function sealRefusal(refusal: HelloRefusal): Uint8Array {
   return seal((writer) => {
     writer.u8(frameKind.refuse);
@@ -188,7 +184,6 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
 /**
  * Sanitizes a string so that it can be logged on one line. Used for text sent to or received from a peer.
  *
- * @param text - Any text.
  * @returns At most 250 characters, without control characters.
  */
 export function printable(text: string): string {

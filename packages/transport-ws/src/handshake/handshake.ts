@@ -138,11 +138,7 @@ export class Handshake {
     return role === 'dialer' && wantedId !== undefined ? [this.#hello(wantedId)] : nothing;
   }
 
-  /**
-   * Handles one message from the peer. Invalid content never causes an exception.
-   *
-   * @param bytes - The message.
-   */
+  /** Handles one message from the peer. Invalid content never causes an exception. */
   receive(bytes: Uint8Array): HandshakeStep {
     try {
       const frame = openHandshakeFrame(bytes);

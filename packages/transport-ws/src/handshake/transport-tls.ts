@@ -69,10 +69,7 @@ export class TlsIdentity {
   /** Called with the new options, for the listener. */
   onRenewed: ((options: SecureContextOptions) => void) | undefined;
 
-  /**
-   * @param tls - Keys and certificates.
-   * @throws InvalidArgumentError when they cannot be read, do not match or do not name this node.
-   */
+  /** @throws InvalidArgumentError when they cannot be read, do not match or do not name this node. */
   constructor(tls: TransportTls, id: NodeId) {
     this.#id = id;
     this.#tls = tls;

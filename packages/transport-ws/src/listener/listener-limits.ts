@@ -14,7 +14,6 @@ export class TokenBucket {
   /**
    * @param perSecond - Tokens that are added each second.
    * @param burst - Capacity of the bucket, which starts full.
-   * @param nowMs - The current time.
    */
   constructor(perSecond: number, burst: number, nowMs: number) {
     this.#perSecond = perSecond;
@@ -96,7 +95,6 @@ export class HandshakeRate {
    * Checks a new connection against the limits.
    *
    * @param address - IP address of the client.
-   * @param nowMs - The current time.
    * @returns `undefined` to accept the connection, or why it is rejected.
    */
   tryAccept(address: string, nowMs: number): 'RATE_LIMITED_ADDRESS' | 'RATE_LIMITED' | undefined {
@@ -106,11 +104,7 @@ export class HandshakeRate {
     return 'RATE_LIMITED';
   }
 
-  /**
-   * Exempts an address from the shared limit, because a peer has connected from it.
-   *
-   * @param address - Its IP address.
-   */
+  /** Exempts an address from the shared limit, because a peer has connected from it. */
   trust(address: string): void {
     const key = addressKey(address);
     this.#trusted.delete(key);
@@ -166,7 +160,6 @@ export class PendingHandshakes {
   readonly #connections = new Map<string, { readonly socket: Socket; readonly cancel: () => void }>();
 
   /**
-   * @param connectionsMax - Maximum number of connections.
    * @param timeoutMs - Time limit for a connection to send a valid hello, in milliseconds.
    * @param onRejected - Called for each connection that is closed, with the reason.
    */

@@ -44,7 +44,6 @@ export class Listener implements TransportListener {
   #unmount: (() => void) | undefined;
 
   /**
-   * @param settings - Address and limits.
    * @param pendingHandshakes - Limits unauthenticated connections.
    * @param owner - Receives new sockets and failures.
    * @param tls - TLS settings, or `undefined` for plain TCP.
@@ -261,11 +260,6 @@ export class TransportListenError extends SynodError {
   /** The configured port. */
   readonly port: number;
 
-  /**
-   * @param host - The configured host.
-   * @param port - The configured port.
-   * @param cause - The platform's error.
-   */
   constructor(host: string, port: number, cause: Error) {
     const platformCode = 'code' in cause ? String(cause.code) : cause.message;
     super({

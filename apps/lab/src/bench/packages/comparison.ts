@@ -21,7 +21,6 @@ export interface Comparison {
   /**
    * Prepares the jobs.
    *
-   * @param loadPeer - Loads the installed peers.
    * @param closed - Aborts after the last job, for releasing sockets.
    */
   jobs(loadPeer: NodeJS.Require, closed: AbortSignal): Jobs | Promise<Jobs>;

@@ -24,7 +24,6 @@ const cpuSecondsMax = 60;
  * Searches for a bug.
  *
  * @param given - Options of the runs. Those of the bug take precedence.
- * @param firstSeed - The seed to start with.
  */
 export async function searchBug(bug: PlantedBug, given: RunOptions, firstSeed = 1): Promise<SearchResult> {
   const simulation = simulationFor({ ...given, ...bug.options });

@@ -32,7 +32,6 @@ export interface PlantedBug {
 /**
  * Returns a bug by its name.
  *
- * @param bank - The bugs to search.
  * @throws Error listing all bugs when there is none with this name.
  */
 export function bugNamed<Bug extends { readonly name: string }>(name: string, bank: readonly Bug[]): Bug {

@@ -30,11 +30,7 @@ type Envelope =
   | { readonly type: 'putDone'; readonly client: number }
   | { readonly type: 'getDone'; readonly client: number; readonly value: number };
 
-/**
- * Describes a message.
- *
- * @param envelope - The message.
- */
+/** Describes a message. */
 function describeEnvelope(envelope: Envelope): string {
   switch (envelope.type) {
     case 'synod': {

@@ -52,11 +52,7 @@ interface Memory {
   sequence: number;
 }
 
-/**
- * Creates the clients of one run.
- *
- * @param createMachine - Creates the state machine of each replica.
- */
+/** Creates the clients of one run. */
 export function kvWorkload(
   createMachine: () => KvStateMachine = () => new KvStateMachine(),
 ): RuntimeWorkload<KvStateMachine, KvResult> {

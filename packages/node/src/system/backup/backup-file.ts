@@ -22,8 +22,6 @@ const readBytes = 1 << 18;
  * Writes a backup to a file and validates it while writing.
  *
  * @param file - Path of the file; it must not exist.
- * @param bytes - The backup.
- * @returns The backup's header, trailer and length.
  * @throws InvalidArgumentError when the file exists.
  * @throws {@link BackupDamagedError} when the bytes are not a complete, valid backup. In that case the file is deleted.
  */
@@ -44,8 +42,6 @@ export async function writeBackupFile(file: string, bytes: Chunks): Promise<Back
  * Creates a file and writes the bytes to it. Only the owner can read the file, because the data can include
  * secrets. If writing fails, the file is removed.
  *
- * @param file - Path of the file.
- * @param bytes - The content.
  * @throws InvalidArgumentError when the file exists.
  */
 export async function writeNewFile(file: string, bytes: Chunks): Promise<void> {
@@ -64,7 +60,6 @@ export async function writeNewFile(file: string, bytes: Chunks): Promise<void> {
 /**
  * Returns the bytes of a backup file.
  *
- * @param file - Path of the file.
  * @throws InvalidArgumentError when it does not exist.
  */
 export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
@@ -80,7 +75,6 @@ export async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> 
 /**
  * Validates every byte of a backup, and passes its state to a state machine.
  *
- * @param kind - Kind of that state machine.
  * @throws {@link BackupDamagedError} when the backup is damaged.
  * @throws InvalidArgumentError when it comes from another kind of state machine.
  */
@@ -133,7 +127,6 @@ export async function syncDirectory(directory: string): Promise<void> {
 /**
  * Checks that a path does not exist.
  *
- * @param file - The path.
  * @throws InvalidArgumentError when it exists.
  */
 export async function checkAbsent(file: string): Promise<void> {

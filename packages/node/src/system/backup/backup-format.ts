@@ -89,10 +89,7 @@ export class BackupDamagedError extends SynodError {
   /** File offset at which the first damage begins. */
   readonly offset: number;
 
-  /**
-   * @param offset - File offset at which the first damage begins.
-   * @param reason - What is wrong there.
-   */
+  /** @param offset - File offset at which the first damage begins. */
   constructor(offset: number, reason: string) {
     const message = `the backup is damaged at offset ${offset}: ${reason}. Use another backup`;
     super({ code: 'BACKUP_DAMAGED', message });
@@ -250,7 +247,6 @@ export class BackupReader {
   /**
    * Decodes the next bytes. The buffer can be reused afterwards.
    *
-   * @param bytes - Any number of bytes.
    * @throws {@link BackupDamagedError} when they are not valid at this position.
    */
   write(bytes: Uint8Array): void {

@@ -65,8 +65,6 @@ const ordinalsPerRound = 1_024;
  * Creates the directories of a new cluster. They are renamed to their final name once all of them are complete and
  * durable.
  *
- * @param options - Target directory and identity.
- * @param kind - Kind of the state machine.
  * @param load - Returns the initial state. Called after the options have been checked.
  * @param addFiles - Adds files to the directory before it is renamed.
  * @throws InvalidArgumentError when the target directory exists and is not empty.
@@ -106,10 +104,6 @@ export async function createNodeDirectories<State extends InitialState>(
 /**
  * Stores the initial state of one founding member. Each founder must get the same state. A directory that already has a
  * log is not changed.
- *
- * @param directory - Data directory of the node.
- * @param founders - The founding members.
- * @param engine - Engine of the cluster.
  */
 export async function seedNode(
   directory: string,

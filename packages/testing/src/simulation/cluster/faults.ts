@@ -289,8 +289,6 @@ function withTarget(fault: PlainFault, it: NodeId): PlainFault {
  * Returns the trigger that an event matches, if any. A trigger is a situation in which a failure is likely to reveal a
  * bug. Faults at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit
  * that window every time.
- *
- * @param isLeader - Whether the node of this engine is the leader.
  */
 function triggerOf(event: EngineEvent, isLeader: boolean): Trigger | undefined {
   switch (event.type) {

@@ -80,7 +80,6 @@ const busyConditions = {
  * Draws the script of a seed.
  *
  * @param seed - A non-negative integer.
- * @param options - Length, faults and size of the run.
  */
 export function drawScript(seed: number, options: ScriptOptions = {}): Script {
   parseKnown(options, 'options', ['ticks', 'faults', 'nodes', 'requestsMax']);
