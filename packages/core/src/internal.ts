@@ -5,24 +5,12 @@
  * @packageDocumentation
  */
 
-export { type AbortSource, onAbort } from './abort-listeners.js';
-export {
-  isBytes,
-  nearestName,
-  parseArray,
-  parseBytes,
-  parseChoice,
-  parseFunction,
-  parseFunctions,
-  parseKnown,
-  parseNumber,
-  parseObject,
-  parseString,
-} from './checks/arguments.js';
-export { type CallbackFailure, CallbackGuard, describeAsyncValue } from './checks/callback-guard.js';
+export * from './abort-listeners.js';
+export * from './checks/arguments.js';
+export * from './checks/callback-guard.js';
 export { CheckedStateMachine } from './checks/checked-state-machine.js';
-export { describeContent, describeThrown, describeValue } from './checks/describe-value.js';
-export { checkLane, checkPayload, guardHandler, helloRefusalCodes } from './checks/transport-checks.js';
+export * from './checks/describe-value.js';
+export * from './checks/transport-checks.js';
 export { timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
 export { BytePool } from './encoding/bytes.js';
 export { type EngineSizes, entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
@@ -30,6 +18,6 @@ export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
-export { type Deferred, deferred, sleep } from './promises.js';
+export * from './promises.js';
 export { naturalLogarithm } from './random.js';
-export { addWork, finishSteps, isStepFull, listOf, nextStep, sortInSteps } from './steps.js';
+export * from './steps.js';

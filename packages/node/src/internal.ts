@@ -1,15 +1,5 @@
 /** Backups, for the other packages of Synod. Not a public interface: it can change in any release. */
-export {
-  type Chunks,
-  checkAbsent,
-  partialSuffix,
-  readBackup,
-  readBackupFile,
-  readBackupHeader,
-  syncDirectory,
-  writeBackupFile,
-  writeNewFile,
-} from './system/backup/backup-file.js';
+export * from './system/backup/backup-file.js';
 export {
   BackupDamagedError,
   type BackupHeader,

@@ -5,14 +5,8 @@
  * @packageDocumentation
  */
 export { isServing, readNodeStatus } from './documents/node-status.js';
-export { causes, describeCauses } from './events/causes.js';
-export {
-  EventFeed,
-  EventStreamDecoder,
-  eventStreamLimits,
-  type FeedEvent,
-  streamEvents,
-} from './events/event-feed.js';
+export * from './events/causes.js';
+export * from './events/event-feed.js';
 export { isNoteworthy } from './events/frequent-events.js';
 export {
   formatJson,
@@ -26,36 +20,18 @@ export {
   noticeInLine,
   noticeOf,
 } from './events/log-lines.js';
-export { describeEntry, LogTail } from './events/log-tail.js';
+export * from './events/log-tail.js';
 export { lostDiskExitCode } from './explain/advice.js';
 export type { Observation } from './explain/cluster-view.js';
 export { explainer } from './explain/observe-cluster.js';
-export { ClientAccess, checkHost, checkListedHost, checkRebinding } from './http/client-access.js';
+export * from './http/client-access.js';
 export type { DownloadLimits } from './http/downloads.js';
 export { type BodyBudget, HttpRequest, readTimeoutMs } from './http/http-request.js';
-export {
-  errorDocument,
-  fieldOf,
-  parseJson,
-  RestError,
-  readErrorDocument,
-  restErrorOf,
-  startingError,
-} from './http/rest-errors.js';
-export {
-  findRoute,
-  get,
-  type HttpAnswer,
-  type HttpHandler,
-  type HttpReply,
-  type HttpRoute,
-  json,
-  sendAnswer,
-  sendError,
-} from './http/routes.js';
+export * from './http/rest-errors.js';
+export * from './http/routes.js';
 export { serverMetrics } from './metrics/node-metrics.js';
 export { descriptorLimit } from './metrics/process-meter.js';
-export { backupRoute, metricsAnswer, operatorRoutes, recordingRoute } from './operator-routes.js';
+export * from './operator-routes.js';
 export { NodeRecording, type RecordingEvent, recordBytesMaxDefault } from './recording/node-recording.js';
 export {
   type RecordingFile,
@@ -64,4 +40,4 @@ export {
 } from './recording/recording-files.js';
 export { parseTokens } from './request-handler.js';
 export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';
-export { RecentTraffic } from './signals/recent-traffic.js';
+export * from './signals/recent-traffic.js';

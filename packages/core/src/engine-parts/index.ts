@@ -6,15 +6,9 @@
  */
 
 export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
-export { type CheckpointFormat, readCheckpoint, writeCheckpoint } from './checkpoint.js';
-export { checkInput, type FieldChecks, field, messageCheck } from './inputs.js';
-export {
-  isBoundByLease,
-  Lease,
-  type LeaseHolder,
-  leaseStatus,
-  leaseTicksLeft,
-} from './lease.js';
+export * from './checkpoint.js';
+export * from './inputs.js';
+export * from './lease.js';
 export {
   type EffectiveMembership,
   encodeMembership,
@@ -26,36 +20,9 @@ export {
   reasonInvalid,
   reasonTooLarge,
 } from './memberships.js';
-export {
-  type ElectionTimer,
-  type LeaseBound,
-  resetElectionClock,
-  resolveLogAndLeadership,
-  resolveTiming,
-  type SharedLimits,
-  type SharedSettings,
-  withTiming,
-} from './options.js';
-export { Outbox } from './outbox.js';
-export { type FollowerReader, ReadBarriers, type ReadBatch, type Reader } from './read-barriers.js';
-export {
-  type EngineView,
-  explainPassive,
-  type LeaderView,
-  leaderHint,
-  readByLeader,
-  reasonNotLeader,
-  receiveReadAnswer,
-  refuseExcessRead,
-  refuseRead,
-  tickForwardedReads,
-} from './requests.js';
-export { type Founders, resolveFounders, resolveStart, type StartOptions } from './start.js';
-export {
-  abortTransfer,
-  endTransfer,
-  mostAdvancedVoter,
-  startTransfer,
-  type Transfer,
-  type TransferView,
-} from './transfer.js';
+export * from './options.js';
+export * from './outbox.js';
+export * from './read-barriers.js';
+export * from './requests.js';
+export * from './start.js';
+export * from './transfer.js';
