@@ -19,5 +19,5 @@ export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js'
 export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
 export * from './promises.js';
-export { naturalLogarithm } from './random.js';
+export { mixBits, naturalLogarithm } from './random.js';
 export * from './steps.js';

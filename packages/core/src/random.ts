@@ -136,11 +136,16 @@ function seedState(seed: number): Uint32Array {
   let mixed = seed | 0;
   for (let word = 0; word < 4; word++) {
     mixed = (mixed + 0x9e3779b9) | 0;
-    let value = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
-    value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
-    state[word] = (value ^ (value >>> 16)) >>> 0;
+    state[word] = mixBits(mixed);
   }
   return state;
+}
+
+/** The finalizer of MurmurHash3: a permutation of the 32-bit integers in which each bit affects all bits. Signed. */
+export function mixBits(word: number): number {
+  let mixed = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
+  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
+  return mixed ^ (mixed >>> 16);
 }
 
 /** 1/23, 1/21 and so on down to 1/3, for Horner's method. */

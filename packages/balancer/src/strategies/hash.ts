@@ -5,6 +5,8 @@
  * allocates unsigned numbers above 2^31 on the heap.
  */
 
+import { mixBits } from '@synod/core/internal';
+
 const c1 = 0xcc9e2d51;
 const c2 = 0x1b873593;
 
@@ -22,7 +24,7 @@ export function hashText(text: string, seed: number): number {
     hash = (Math.imul((hash << 13) | (hash >>> 19), 5) + 0xe6546b64) | 0;
   }
   if (text.length % 2 === 1) hash ^= scramble(text.charCodeAt(text.length - 1));
-  return finish(hash ^ (2 * text.length));
+  return mixBits(hash ^ (2 * text.length));
 }
 
 /**
@@ -35,7 +37,7 @@ export function hashText(text: string, seed: number): number {
 export function hashNumber(number: number, seed: number): number {
   let hash = (seed | 0) ^ scramble(number | 0);
   hash = (Math.imul((hash << 13) | (hash >>> 19), 5) + 0xe6546b64) | 0;
-  return finish(hash ^ 4);
+  return mixBits(hash ^ 4);
 }
 
 /**
@@ -71,17 +73,10 @@ export function hashEndpoint(id: string, seed: number): EndpointHash {
  * @returns 32 bits, as a signed number.
  */
 export function hashPair(number: number, { first, second }: EndpointHash): number {
-  return finish(hashNumber(number, first) ^ second);
+  return mixBits(hashNumber(number, first) ^ second);
 }
 
 function scramble(block: number): number {
   const mixed = Math.imul(block, c1);
   return Math.imul((mixed << 15) | (mixed >>> 17), c2);
-}
-
-function finish(hash: number): number {
-  let mixed = hash ^ (hash >>> 16);
-  mixed = Math.imul(mixed, 0x85ebca6b);
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
 }

@@ -7,7 +7,9 @@
  * all elements is one multiplication (Karp and Rabin, "Efficient randomized pattern-matching algorithms", 1987). A change
  * subtracts the old terms and adds the new ones, in the container and then in each of its ancestors.
  */
+
 import { crc32 } from 'node:zlib';
+import { mixBits } from '@synod/core/internal';
 import {
   type Container,
   hasKey,
@@ -306,10 +308,7 @@ function orderTerm(previous: number, key: number): number {
 
 /** Combines two hashes with the finalizer of MurmurHash3. If exactly one of them changes, the result changes. */
 function term(key: number, value: number): number {
-  let hash = (Math.imul(key, 0x9e3779b1) + value) | 0;
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return hash ^ (hash >>> 16);
+  return mixBits((Math.imul(key, 0x9e3779b1) + value) | 0);
 }
 
 /** The largest prime below 2 ** 32, and the base of the polynomial with its inverse. */

@@ -3,6 +3,7 @@
  * domain), one lane for each word.
  */
 
+import { mixBits } from '@synod/core/internal';
 /** Computes the hash of a sequence of words. */
 export class StateHash {
   /** Lower half; final after {@link StateHash.finish}. */
@@ -50,17 +51,11 @@ export class StateHash {
     let high = this.high ^ this.#words;
     low = (low + high) | 0;
     high = (high + low) | 0;
-    low = scatter(low);
-    high = scatter(high);
+    low = mixBits(low);
+    high = mixBits(high);
     low = (low + high) | 0;
     this.low = low;
     this.high = (high + low) | 0;
     return this;
   }
-}
-
-function scatter(word: number): number {
-  let mixed = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
 }
