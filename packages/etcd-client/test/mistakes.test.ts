@@ -1,7 +1,9 @@
 /** Wrong arguments are refused before anything is sent, with a message that says what to do. */
+
 import { expect, test } from 'vitest';
-import { failureOf } from '../src/connection/failures.js';
+import { timeoutOf } from '../src/connection/failures.js';
 import { connect } from '../src/index.js';
+import { frozenMessage } from '../src/wire/rpc.js';
 
 const url = 'http://127.0.0.1:1';
 const client = connect(url);
@@ -70,8 +72,9 @@ test.each([
   ['connect ECONNREFUSED 127.0.0.1:1', /start the server, or correct the endpoints$/],
   ['the embedded node n1: no answer', /that they can reach each other$/],
   ['etcdserver: no leader', /that they can reach each other$/],
-  ['the embedded node n1: the store is frozen: connect to etcd', /connect to etcd$/],
+  [`the embedded node n1: ${frozenMessage}: connect to etcd`, /connect to etcd$/],
   ['the connection was closed', /check the endpoints and certificates/],
 ])('the advice after a timeout fits the cause: %s', (problem, advice) => {
-  expect(failureOf('TIMED_OUT', problem).message).toMatch(advice);
+  const channel = { isInProcess: problem.startsWith('the embedded node') };
+  expect(timeoutOf(problem, channel).message).toMatch(advice);
 });

@@ -1,4 +1,5 @@
 /** Calls to a cluster: the choice of the server, retries that cannot apply a write twice, time limits, and the login. */
+
 import { Balancer, type Endpoint, EndpointHealth, type Pick, RoundRobin } from '@synod/balancer';
 import { type Deferred, deferred, describeThrown, invariant, onAbort } from '@synod/core/internal';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
@@ -8,7 +9,7 @@ import type { MessageName, Wire } from '../wire/messages.js';
 import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
 import { RpcError, status } from '../wire/rpc.js';
 import { MessageFactory, type Method, methods } from '../wire/schema.js';
-import { failureOf, judge, type Verdict } from './failures.js';
+import { failureOf, judge, timeoutOf, type Verdict } from './failures.js';
 import { type ClientOptions, type ClientSettings, resolveSettings } from './settings.js';
 
 /** A method, named as its messages are: `Range` has a `RangeRequest` and a `RangeResponse`. */
@@ -117,7 +118,8 @@ export class Connection {
     for (let failures = 0; ; ) {
       this.#throwIfEnded(signal, 'none');
       const remainingMs = deadlineMs - performance.now();
-      if (remainingMs <= 0) throw failureOf('TIMED_OUT', `${name} failed for ${timeoutMs} ms (${problem})`);
+      if (remainingMs <= 0)
+        throw timeoutOf(`${name} failed for ${timeoutMs} ms (${problem})`, this.#route.endpoint.channel);
       const metadata = name === 'Authenticate' ? this.#anonymous : this.#metadata;
       if (metadata === undefined) {
         problem = (await this.#awaitLogin(remainingMs, signal)) ?? problem;
@@ -142,8 +144,12 @@ export class Connection {
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
       if (!isCutShort || failures === 0) problem = `${channel.name}: ${error.message}`;
       const canRetry = isCutShort || this.#recover(verdict, route, metadata);
-      if (!canRetry || effect === 'unknown')
-        throw failureOf(isTimeout ? 'TIMED_OUT' : verdict.code, `${name} failed (${problem})`, effect, error);
+      if (!canRetry || effect === 'unknown') {
+        const message = `${name} failed (${problem})`;
+        throw isTimeout
+          ? timeoutOf(message, channel, effect, error)
+          : failureOf(verdict.code, message, effect, error);
+      }
       if (++failures >= this.#channels.length)
         await waitAtMost(Math.min(backoffMs(failures), deadlineMs - performance.now()), signal);
     }

@@ -1,7 +1,9 @@
 /** What a failed attempt means: whether it may have had an effect, and whether to try again. The texts are etcd's. */
+
 import type { Effect } from '@synod/core';
 import { EtcdError, type EtcdErrorCode } from '../errors.js';
-import { type RpcError, status } from '../wire/rpc.js';
+import type { Channel } from '../wire/channel.js';
+import { frozenMessage, type RpcError, status } from '../wire/rpc.js';
 
 /** The meaning of a failed attempt. */
 export interface Verdict {
@@ -56,18 +58,28 @@ const advice: Partial<Record<EtcdErrorCode, string>> = {
 export function failureOf(
   code: EtcdErrorCode,
   problem: string,
-  effect: Effect = 'none',
+  effect: Effect,
   cause?: RpcError,
+  remedy = advice[code],
 ): EtcdError {
-  const remedy = code === 'TIMED_OUT' ? adviceOnTimeout(problem) : advice[code];
   return new EtcdError(code, remedy === undefined ? problem : `${problem}: ${remedy}`, effect, cause);
 }
 
+/** Returns the error for a call whose time limit has passed. */
+export function timeoutOf(
+  problem: string,
+  { isInProcess }: Pick<Channel, 'isInProcess'>,
+  effect: Effect = 'none',
+  cause?: RpcError,
+): EtcdError {
+  return failureOf('TIMED_OUT', problem, effect, cause, adviceOnTimeout(problem, isInProcess));
+}
+
 /** Chooses the advice by the last failure before the time limit. A frozen store gives its own. */
-function adviceOnTimeout(problem: string): string | undefined {
-  if (problem.includes('the store is frozen')) return undefined;
+function adviceOnTimeout(problem: string, isInProcess = false): string | undefined {
+  if (problem.includes(frozenMessage)) return undefined;
   if (problem.includes('ECONNREFUSED')) return 'start the server, or correct the endpoints';
-  if (/no leader|the embedded node/.test(problem))
+  if (isInProcess || problem.includes('no leader'))
     return 'check that a majority of the servers runs, and that they can reach each other';
   return 'check the endpoints and certificates, and that a majority of the servers runs';
 }

@@ -6,6 +6,8 @@ import type { Method } from './schema.js';
 export interface Channel {
   /** Name of the server in error messages, such as its URL. */
   readonly name: string;
+  /** Whether the server runs in this process, so that no address or certificate can be wrong. */
+  readonly isInProcess?: boolean;
   /**
    * Starts a call with one request and any number of responses. The request side of a bidirectional call is closed
    * after the request; that of a watch may stay open. Never throws, and calls `receiver` only after it has returned.

@@ -21,6 +21,9 @@ export const status = {
   unauthenticated: 16,
 } as const;
 
+/** Describes a frozen store. gRPC has no status code for that, so clients recognize this text. */
+export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
+
 /** A failed call. The client receives the code and the message. */
 export class RpcError extends Error {
   override readonly name = 'RpcError';

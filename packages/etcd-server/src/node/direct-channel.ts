@@ -34,6 +34,7 @@ const canceled = new RpcError(status.canceled, 'context canceled');
 export function directChannel(name: string, running: () => OpenStore | undefined): Channel {
   return {
     name,
+    isInProcess: true,
     start(request, receiver) {
       const call = new DirectCall(request, receiver);
       // A new turn of the event loop, so that a caller that reads in a loop cannot starve the node's timers and sockets.

@@ -1,4 +1,5 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics and backups. */
+import { frozenMessage } from '@synod/etcd-client/wire';
 import type { KvStateMachine } from '@synod/kv';
 import { type BackupHeader, takeBackup } from '@synod/node/internal';
 import type { Replica } from '@synod/replica';
@@ -12,7 +13,7 @@ import {
 } from '@synod/telemetry';
 import { RestError, startingError } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
-import { frozenMessage, isFrozen } from '../replication/freezing.js';
+import { isFrozen } from '../replication/freezing.js';
 import { inSlices } from '../slices.js';
 import { describeCommand } from './command-summary.js';
 

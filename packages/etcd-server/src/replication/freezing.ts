@@ -5,14 +5,13 @@
  *
  * Freezing sets the common fence, so a command that was checked before the store was frozen is refused if it is applied later.
  */
+
 import { SynodError } from '@synod/core';
+import { frozenMessage } from '@synod/etcd-client/wire';
 import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 const name = 'frozen';
-
-/** Describes the state, for errors and for the status. */
-export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
 
 /** Returns whether the store is frozen, as far as this node knows. */
 export function isFrozen(machine: KvStateMachine): boolean {
