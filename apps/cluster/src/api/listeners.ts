@@ -57,14 +57,8 @@ export function detectTls(socket: Socket, timeoutMs: number, onDetected: (isTls:
 
 /** The error for an address that cannot be bound. Its message names the option that sets the address. */
 export class ListenError extends SynodError {
-  /** Whether another program is using the port. */
-  readonly isPortInUse: boolean;
-
-  /** @param option - Option of the command line that sets the address. */
   constructor(host: string, port: number, cause: Error, option = '--port') {
-    const code = 'code' in cause ? cause.code : undefined;
-    super({ code: 'LISTEN_FAILED', message: listenMessage(host, port, code, cause, option), cause });
-    this.isPortInUse = code === 'EADDRINUSE';
+    super({ code: 'LISTEN_FAILED', message: listenMessage(host, port, cause, option), cause });
   }
 }
 
@@ -79,7 +73,8 @@ export function withListenOption(error: unknown, option: string): unknown {
   return new ListenError(error.host, error.port, error.cause, option);
 }
 
-function listenMessage(host: string, port: number, code: unknown, cause: Error, option: string): string {
+function listenMessage(host: string, port: number, cause: Error, option: string): string {
+  const code = 'code' in cause ? cause.code : undefined;
   if (code === 'EADDRINUSE') {
     return `port ${port} on ${host} is in use: stop the program that uses it, or choose another port with ${option}`;
   }
