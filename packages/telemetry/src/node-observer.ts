@@ -129,11 +129,12 @@ export class NodeObserver {
 
   /**
    * Returns the options with which `openNode` lets this observer see the engine and all events.
-   *
+   * @param listener - Receives each event after the observer.
    * @throws InvalidArgumentError when the directory of the recording cannot be used.
    */
   async hooks(
     platform: Platform,
+    listener?: NodeOptions<unknown>['onEvent'],
   ): Promise<{ readonly [Name in 'wrapEngine' | 'onEvent']: NonNullable<NodeOptions<unknown>[Name]> }> {
     const { id, cluster, traces, stateHash, describeCommand } = this.#options;
     const log = new LogTail(describeCommand ?? ((command) => `a command of ${command.length} bytes`));
@@ -148,7 +149,10 @@ export class NodeObserver {
       );
     const tracing = traces === true ? await import('./tracing.js') : undefined;
     return {
-      onEvent: (event) => this.#observe(event),
+      onEvent: (event) => {
+        this.#observe(event);
+        return listener?.(event);
+      },
       wrapEngine: (created, { codec, commitIndexOf }, _start, { timing, peers }) => {
         const subject = { cluster, codec, commitIndexOf, ...(stateHash && { stateHash }) };
         const engine = log.watch(this.recorder?.watch(created, subject, timing) ?? created);

@@ -170,17 +170,9 @@ async function openObservedStore(options: EmbedOptions, settings: EtcdSettings):
   const prepared = await prepareApplicationNode(options, { machineKind: storeKind, limits });
   const { platform, timing } = prepared;
   try {
-    const hooks = await observer.hooks(platform);
+    const hooks = await observer.hooks(platform, prepared.onEvent);
     const store = await openStore(
-      {
-        ...prepared,
-        wrapEngine: hooks.wrapEngine,
-        onSubmit: (outcome) => observer.traceWrite(outcome),
-        onEvent: (event) => {
-          hooks.onEvent(event);
-          return prepared.onEvent?.(event);
-        },
-      },
+      { ...prepared, ...hooks, onSubmit: (outcome) => observer.traceWrite(outcome) },
       { machine, settings: { ...settings, electionTimeoutMs: timing.tickMs * timing.electionTicks } },
     );
     observer.attach(store.node);

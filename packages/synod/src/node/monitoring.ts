@@ -48,14 +48,7 @@ export class Monitoring {
     try {
       const { NodeObserver } = await import('@synod/telemetry');
       this.#early = new NodeObserver({ ...this.#options, record, traces });
-      const hooks = await this.#early.hooks(platform);
-      return {
-        wrapEngine: hooks.wrapEngine,
-        onEvent: (event) => {
-          hooks.onEvent(event);
-          return onEvent?.(event);
-        },
-      };
+      return await this.#early.hooks(platform, onEvent);
     } catch (error) {
       await Promise.all([platform.transport.close(), platform.storage.close()]);
       throw error;
