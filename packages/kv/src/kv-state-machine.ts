@@ -59,7 +59,7 @@ import { resultToStore, SessionTable, type StoredResult } from './store/session-
 import { digestOf, type RestoredState, SnapshotReader, type State, snapshotOf } from './store/snapshot.js';
 import { type KvContents, StoreBuilder, setupRecords } from './store/store-builder.js';
 import { hasOperation } from './store/transaction-plan.js';
-import { type BlockStore, memoryBlocks } from './versions/segment.js';
+import { type BlockStore, memoryBlocks, versionsOf } from './versions/segment.js';
 import { isLarge } from './versions/versioned-keys.js';
 
 /** Options of a store. */
@@ -361,7 +361,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const frozen = keys.log.freeze();
     return {
       *[Symbol.iterator]() {
-        for (const encoded of frozen) {
+        for (const encoded of versionsOf(frozen)) {
           const kv = readKeyValue(new ByteReader(encoded));
           if (kv.modRevision <= revision) yield kv;
         }
@@ -478,7 +478,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Returns the current state as bytes, in chunks of at most 64 KiB that the caller may keep.
+   * Returns the current state as bytes, in chunks of at most 64 KiB that the caller may keep, but must not modify.
    *
    * @remarks Taken immediately and without copying the keys. Commands that are applied while the snapshot is read do
    * not affect it.

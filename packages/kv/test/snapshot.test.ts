@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { DecodeError, encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import {
@@ -63,12 +64,16 @@ describe('snapshots', () => {
     expect(() => restoreFrom(new KvStateMachine({ keyBytesMax: 9 }), bytes)).toThrow(LimitsDifferError);
   });
 
-  it('have a stable encoding, because they are stored on disk', async () => {
+  it('have a stable encoding, and those of format 2 can be restored', async () => {
     const store = storeWithAllRecordKinds();
     store.put('leased', '', { lease: -2n });
     store.apply(encodeSetAlarm({ member: 2n ** 64n - 1n, type: 'NOSPACE' }, true));
     const lines = hex(joined(store.machine.snapshot())).replace(/.{1,64}/g, '$&\n');
-    await expect(lines).toMatchFileSnapshot('golden/snapshot-v2.hex');
+    await expect(lines).toMatchFileSnapshot('golden/snapshot-v3.hex');
+    const format2 = readFileSync(new URL('golden/snapshot-v2.hex', import.meta.url), 'utf8');
+    const restored = new KvStateMachine();
+    restoreFrom(restored, Buffer.from(format2.replaceAll('\n', ''), 'hex'));
+    expect(restored.hash()).toBe(store.machine.hash());
   });
 
   it('restore keys, revision and sessions, so that a retry is still recognized', () => {
@@ -96,12 +101,22 @@ describe('snapshots', () => {
     store.put('large', new Uint8Array(150_000).fill(7));
     const chunks = [...store.machine.snapshot()];
     expect(Math.max(...chunks.map((chunk) => chunk.length))).toBe(64 * 1024);
-    expect(chunks.length).toBe(Math.ceil(joined(chunks).length / (64 * 1024)));
+    // The header, the small versions, three parts of the large one, and the end.
+    expect(chunks.length).toBe(6);
     for (const size of [7, 4096, 1_000_000]) {
       const restored = new KvStateMachine();
       restoreFrom(restored, joined(chunks), size);
       expect(restored.hash()).toBe(store.machine.hash());
     }
+  });
+
+  it('share the memory of the store, and are refused if that was damaged', () => {
+    const store = new TestStore();
+    store.put('large', new Uint8Array(30_000));
+    const value = store.machine.get('large')?.value;
+    expect([...store.machine.snapshot()].some((chunk) => chunk.buffer === value?.buffer)).toBe(true);
+    value?.fill(1, 0, 1);
+    expect(() => restoreFrom(new KvStateMachine(), joined(store.machine.snapshot()))).toThrow(/digest/);
   });
 
   it('can be read more than once', () => {
@@ -191,8 +206,8 @@ describe('damaged snapshots', () => {
     const machine = new KvStateMachine();
     expect(() => restoreFrom(machine, encodeUtf8('something else'))).toThrow(/not a snapshot of a key-value/);
     const later = whole.slice();
-    later[8] = 3;
-    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 3 is unknown/);
+    later[8] = 4;
+    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 4 is unknown/);
   });
 
   it('with other limits are refused with LimitsDifferError, unless they are damaged', () => {

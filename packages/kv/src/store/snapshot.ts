@@ -1,10 +1,13 @@
 /**
- * Snapshot format, version 2: an eight-byte format name, a one-byte format version, then records. Each record is
+ * Snapshot format, version 3: an eight-byte format name, a one-byte format version, then records. Each record is
  * preceded by its length (32 bits, not counting the length field itself) and begins with its kind. The records come in
  * this order: the header; the sessions (least recently used first); the commands that set up leases, metadata and
- * alarms; the key versions (ordered by revision); and an end record with the digest of the state. Format version 1,
- * which can still be read, has only the current keys after the sessions. The numeric codes in this file are stored on
- * disk: add new ones, but never change existing ones.
+ * alarms; the key versions (ordered by revision); and an end record with the digest of the state. The digest covers the
+ * hash of each key version, which the store has kept, so writing a snapshot does not read the values.
+ *
+ * Older formats can still be read. In format 2, the digest covers the bytes of the key versions instead. Format 1 has
+ * only the current keys after the sessions. The numeric codes in this file are stored on disk: add new ones, but never
+ * change existing ones.
  */
 import {
   ByteReader,
@@ -19,10 +22,11 @@ import {
 import { isStepFull } from '@synod/core/internal';
 import { copyKeyValue, type KeyValue, readKeyValue } from '../key-value.js';
 import { type KvLimits, LimitsDifferError, limitNumbers } from '../limits.js';
+import { type VersionRun, versionRecordKind, versionsOf } from '../versions/segment.js';
 import type { KeyValueStore } from './key-value-store.js';
 import type { GrantedLease } from './lease-table.js';
 import { readStoredResult, type Session, SessionTable, writeStoredResult } from './session-table.js';
-import { StateDigest } from './state-digest.js';
+import { hashOf, StateDigest } from './state-digest.js';
 import { type KvContents, StoreBuilder, setupRecords } from './store-builder.js';
 
 /** The whole state of a store at one moment. */
@@ -33,20 +37,21 @@ export interface State extends Required<Omit<KvContents, 'versions'>> {
   /** Least recently used first. */
   readonly sessions: readonly Session[];
   readonly keyCount: number;
-  /** Encoded, in the order of their revisions. */
-  readonly versions: Iterable<Uint8Array>;
+  /** In the order of their revisions. */
+  readonly versions: Iterable<VersionRun>;
 }
 
 /** First bytes of every snapshot. */
 const snapshotName = encodeUtf8('synod-kv');
 
 /** The byte after the name. */
-const snapshotFormat = 2;
+const snapshotFormat = 3;
 
 /** First byte of every record. */
-const recordKinds = { header: 1, session: 2, key: 3, end: 4, setup: 5, version: 6 } as const;
+const recordKinds = { header: 1, session: 2, key: 3, end: 4, setup: 5, version: versionRecordKind } as const;
 
-// Maximum length of a snapshot chunk in bytes.
+/** Shorter parts of a snapshot are joined, and longer ones are split. */
+const chunkBytesMin = 16 * 1024;
 const chunkBytesMax = 64 * 1024;
 
 /** Computes the digest of a state, in the order of a snapshot's records. */
@@ -71,6 +76,10 @@ class StateDigestBuilder {
     this.#digest.bytes(body);
   }
 
+  version(hash: number): void {
+    this.#digest.word(hash);
+  }
+
   /** Only in format 1. */
   key(kv: KeyValue): void {
     this.#digest.bytes(kv.key);
@@ -91,16 +100,18 @@ export function* digestOf(state: State): Steps<Fingerprint> {
   const builder = new StateDigestBuilder();
   builder.header([...limitNumbers(state.limits), ...headerNumbers(state)]);
   for (const session of state.sessions) builder.session(session);
-  for (const [kind, bodies] of encodedRecords(state)) {
-    for (const body of bodies) {
-      builder.record(kind, body);
-      if (isStepFull(body.length)) yield;
-    }
+  for (const body of setupRecords(state)) {
+    builder.record(recordKinds.setup, body);
+    if (isStepFull(body.length)) yield;
+  }
+  for (const encoded of versionsOf(state.versions)) {
+    builder.version(hashOf(encoded));
+    if (isStepFull(encoded.length)) yield;
   }
   return builder.digest();
 }
 
-/** Encodes a state as a snapshot, in chunks of 64 KiB (the last may be smaller). The caller may keep the chunks. */
+/** Encodes a state as a snapshot, in chunks of at most 64 KiB. Large runs of versions are not copied. */
 export function* snapshotOf(state: State): Generator<Bytes> {
   const writer = new ByteWriter();
   const digest = new StateDigestBuilder();
@@ -122,33 +133,36 @@ export function* snapshotOf(state: State): Generator<Bytes> {
     writeStoredResult(writer, session.result);
     digest.session(session);
     finish(writer, start);
-    if (writer.length >= chunkBytesMax) yield* wholeChunks(writer);
+    if (writer.length >= chunkBytesMin) yield* flush(writer);
   }
-  for (const [kind, bodies] of encodedRecords(state)) {
-    for (const body of bodies) {
-      start = begin(writer, kind);
-      writer.raw(body);
-      digest.record(kind, body);
-      finish(writer, start);
-      if (writer.length >= chunkBytesMax) yield* wholeChunks(writer);
-    }
+  for (const body of setupRecords(state)) {
+    start = begin(writer, recordKinds.setup);
+    writer.raw(body);
+    digest.record(recordKinds.setup, body);
+    finish(writer, start);
+    if (writer.length >= chunkBytesMin) yield* flush(writer);
+  }
+  for (const { records, hashes } of state.versions) {
+    for (const hash of hashes) digest.version(hash);
+    const isLarge = records.length >= chunkBytesMin;
+    if (!isLarge) writer.raw(records);
+    if (isLarge || writer.length >= chunkBytesMin) yield* flush(writer);
+    if (isLarge) yield* chunksOf(records as Bytes);
   }
   start = begin(writer, recordKinds.end);
   writer.string(digest.digest());
   finish(writer, start);
-  yield* wholeChunks(writer);
-  if (writer.length > 0) yield writer.copy();
+  yield* flush(writer);
 }
 
-// Yields all complete chunks, and keeps the rest in the writer.
-function* wholeChunks(writer: ByteWriter): Generator<Bytes> {
-  const written = writer.copy();
-  let start = 0;
-  for (; start + chunkBytesMax <= written.length; start += chunkBytesMax) {
-    yield written.subarray(start, start + chunkBytesMax);
-  }
+function* flush(writer: ByteWriter): Generator<Bytes> {
+  yield* chunksOf(writer.copy());
   writer.clear();
-  writer.raw(written.subarray(start));
+}
+
+function* chunksOf(bytes: Bytes): Generator<Bytes> {
+  for (let start = 0; start < bytes.length; start += chunkBytesMax)
+    yield bytes.subarray(start, start + chunkBytesMax);
 }
 
 function headerNumbers(state: State): readonly number[] {
@@ -158,13 +172,6 @@ function headerNumbers(state: State): readonly number[] {
     state.keyCount,
     state.compactRevision,
     state.metadataVersion,
-  ];
-}
-
-function encodedRecords(state: State): readonly [kind: number, bodies: Iterable<Uint8Array>][] {
-  return [
-    [recordKinds.setup, setupRecords(state)],
-    [recordKinds.version, state.versions],
   ];
 }
 
@@ -359,7 +366,8 @@ export class SnapshotReader {
   #bodyOf(reader: ByteReader, kind: number): Bytes {
     expectKind(reader, kind);
     const body = reader.raw(reader.remaining);
-    this.#digest.record(kind, body);
+    if (kind === recordKinds.version && this.#format > 2) this.#digest.version(hashOf(body));
+    else this.#digest.record(kind, body);
     return body;
   }
 

@@ -13,10 +13,16 @@ export class StateDigest {
   #left = 0x2f6b9a31;
   #right = 0x58c1e3d7;
 
+  /** @param word - An integer of 32 bits. */
+  word(word: number): void {
+    this.#left = mixLeft(this.#left, word);
+    this.#right = mixRight(this.#right, word);
+  }
+
   /** @param value - A non-negative safe integer. */
   number(value: number): void {
-    this.#fold(value | 0);
-    this.#fold(Math.floor(value / 0x1_0000_0000) | 0);
+    this.word(value | 0);
+    this.word(Math.floor(value / 0x1_0000_0000) | 0);
   }
 
   /** @param bytes - Added together with their length, so that the boundaries between consecutive arrays matter. */
@@ -33,17 +39,12 @@ export class StateDigest {
     }
     this.#left = left;
     this.#right = right;
-    if (wholeWords < bytes.length) this.#fold(lastWord(bytes, wholeWords));
+    if (wholeWords < bytes.length) this.word(lastWord(bytes, wholeWords));
   }
 
   /** Returns the digest of all values added so far: 16 hexadecimal digits. */
   digest(): Fingerprint {
     return hex(finish(this.#left)) + hex(finish(this.#right ^ this.#left));
-  }
-
-  #fold(word: number): void {
-    this.#left = mixLeft(this.#left, word);
-    this.#right = mixRight(this.#right, word);
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * A part of the version log: encoded versions in one block of bytes, and a table with one row of numbers per version.
- * There is no object per version, so the garbage collector has little to do.
+ * There is no object per version, so the garbage collector has little to do. Each version is stored as the record that
+ * a snapshot has for it, so a snapshot need not encode or copy anything.
  */
 import { ByteReader, ByteWriter } from '@synod/core';
 
@@ -44,21 +45,41 @@ export const columns = {
   skip: 4,
   /** Hash of all keys that exist after this version is written. */
   hash: 5,
+  /** Hash of the encoded version. */
+  ownHash: 6,
   /** Offset in the block at which the version ends. */
-  end: 6,
+  end: 7,
 } as const;
 
 /** A column of the table. */
 export type Column = (typeof columns)[keyof typeof columns];
 
-/** Size at which a segment is sealed, in bytes of its block and its table. */
-export const segmentBytes = 64 * 1024;
+/** Consecutive versions. */
+export interface VersionRun {
+  /** Their snapshot records. */
+  readonly records: Uint8Array;
+  /** The hash of each, from the time when it was written. */
+  readonly hashes: readonly number[];
+}
 
-const width = 7;
-const rowBytes = width * Float64Array.BYTES_PER_ELEMENT;
+/** Size of a full block. */
+export const segmentBytes = 64 * 1024;
+/** Kind of the snapshot record that holds a version. */
+export const versionRecordKind = 6;
+
+/** A record begins with its length (32 bits) and its kind. */
+const recordHeadBytes = 5;
+/** Size that a version's row and record head count as. Part of the replicated state, so it must not change. */
+const rowBytes = 56;
+const rowsMax = 1024;
+/** The table has two parts, because the columns from `hash` on need only 32 bits. */
+const wideColumns = columns.hash;
+const narrowColumns = 3;
 
 /** Versions in the order of their ids. Rows are only appended, and only their expiry is changed later. */
 export class Segment {
+  /** Id of the first version. Searches read it from here, which is faster than from the table. */
+  firstId = 0;
   /** Number of rows. */
   length = 0;
   /** Size of all versions, including their rows. */
@@ -71,7 +92,8 @@ export class Segment {
   isShared = false;
   /** Lowest expiry of the versions that are not discarded. */
   #nextExpiry = Number.POSITIVE_INFINITY;
-  #table = new Float64Array(16 * width);
+  #wide = new Float64Array(0);
+  #narrow = new Uint32Array(0);
   readonly #writer: ByteWriter;
   #block: Block | undefined;
 
@@ -80,15 +102,20 @@ export class Segment {
     this.#writer = new ByteWriter(capacity);
   }
 
+  /** Returns whether an encoded version fits. */
+  hasRoomFor(encoded: Uint8Array): boolean {
+    return this.length < rowsMax && this.#writer.length + recordHeadBytes + encoded.length <= segmentBytes;
+  }
+
   /** Appends an encoded version and returns its row. */
-  append(encoded: Uint8Array): number {
+  append(encoded: Uint8Array, id: number): number {
     const row = this.length++;
-    if (row * width === this.#table.length) {
-      const grown = new Float64Array(this.#table.length * 4);
-      grown.set(this.#table);
-      this.#table = grown;
-    }
+    if (row * narrowColumns === this.#narrow.length) this.#resizeTable(Math.max(16, 4 * row));
+    this.#writer.u32(1 + encoded.length);
+    this.#writer.u8(versionRecordKind);
     this.#writer.raw(encoded);
+    this.firstId ||= id;
+    this.set(row, columns.id, id);
     this.set(row, columns.end, this.#writer.length);
     this.set(row, columns.expiry, Number.POSITIVE_INFINITY);
     this.bytes += encoded.length + rowBytes;
@@ -97,10 +124,9 @@ export class Segment {
 
   /** Appends a version that is copied from another segment. */
   copy(source: Segment, sourceRow: number): void {
-    const row = this.append(source.read(sourceRow));
-    for (let column = 0; column < columns.end; column++) {
-      this.#table[row * width + column] = source.#table[sourceRow * width + column] ?? 0;
-    }
+    const row = this.append(source.read(sourceRow), source.get(sourceRow, columns.id));
+    for (let column = 0; column < columns.end; column++)
+      this.set(row, column as Column, source.get(sourceRow, column as Column));
     this.expire(row, source.get(sourceRow, columns.expiry));
     this.hasTombstones ||= source.hasTombstones;
   }
@@ -108,8 +134,9 @@ export class Segment {
   /** Moves the bytes to a block store. Nothing may be appended afterwards. */
   seal(blocks: BlockStore): void {
     const bytes = this.#writer.take();
-    this.#block = blocks.write(bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice());
-    this.#table = this.#table.slice(0, this.length * width);
+    const isNearlyFull = 32 * bytes.length >= 31 * bytes.buffer.byteLength;
+    this.#block = blocks.write(isNearlyFull ? bytes : bytes.slice());
+    this.#resizeTable(this.length);
   }
 
   /** Frees the block, unless a snapshot may read it. */
@@ -118,40 +145,40 @@ export class Segment {
   }
 
   get(row: number, column: Column): number {
-    return this.#table[row * width + column] ?? 0;
+    if (column < wideColumns) return this.#wide[row * wideColumns + column] ?? 0;
+    return this.#narrow[row * narrowColumns + column - wideColumns] ?? 0;
   }
 
   set(row: number, column: Column, value: number): void {
-    this.#table[row * width + column] = value;
+    if (column < wideColumns) this.#wide[row * wideColumns + column] = value;
+    else this.#narrow[row * narrowColumns + column - wideColumns] = value;
   }
 
   /** Returns an encoded version. */
   read(row: number): Uint8Array {
-    const start = this.#startOf(row);
-    const end = this.get(row, columns.end);
-    return this.#block?.read(start, end) ?? this.#writer.view().subarray(start, end);
+    return this.#readBlock(this.#startOf(row) + recordHeadBytes, this.get(row, columns.end));
   }
 
   /**
-   * Returns the encoded versions up to a row that a compaction at a revision keeps. Reads the block only once, and
-   * only if it has such a version.
+   * Iterates over the versions up to a row that a compaction at a revision keeps. Reads the block only once, and only
+   * if it has such a version.
    */
-  readKept(lastRow: number, compactRevision: number): Uint8Array[] {
-    const versions: Uint8Array[] = [];
-    let reader: ByteReader | undefined;
+  *readKept(lastRow: number, compactRevision: number): Generator<VersionRun> {
+    let block: Uint8Array | undefined;
     for (let row = 0; row <= lastRow; row++) {
-      if (this.get(row, columns.expiry) <= compactRevision) continue;
-      reader ??= new ByteReader(this.#block?.read(0, this.get(lastRow, columns.end)) ?? this.#writer.view());
       const start = this.#startOf(row);
-      if (reader.position < start) reader.raw(start - reader.position);
-      versions.push(reader.raw(this.get(row, columns.end) - start));
+      const hashes: number[] = [];
+      for (; row <= lastRow && this.get(row, columns.expiry) > compactRevision; row++)
+        hashes.push(this.get(row, columns.ownHash));
+      if (hashes.length === 0) continue;
+      block ??= this.#readBlock(0, this.get(lastRow, columns.end));
+      yield { records: block.subarray(start, this.#startOf(row)), hashes };
     }
-    return versions;
   }
 
   /** Returns the size of a version, including its row. The same on every node. */
   sizeOf(row: number): number {
-    return this.get(row, columns.end) - this.#startOf(row) + rowBytes;
+    return this.get(row, columns.end) - this.#startOf(row) - recordHeadBytes + rowBytes;
   }
 
   /** Returns the last row whose number in `column` is at most `value`, or -1. The column must be in ascending order. */
@@ -188,5 +215,28 @@ export class Segment {
 
   #startOf(row: number): number {
     return row === 0 ? 0 : this.get(row - 1, columns.end);
+  }
+
+  #readBlock(start: number, end: number): Uint8Array {
+    return this.#block?.read(start, end) ?? this.#writer.view().subarray(start, end);
+  }
+
+  #resizeTable(rows: number): void {
+    const [wide, narrow] = [this.#wide, this.#narrow];
+    this.#wide = new Float64Array(rows * wideColumns);
+    this.#wide.set(wide.subarray(0, this.#wide.length));
+    this.#narrow = new Uint32Array(rows * narrowColumns);
+    this.#narrow.set(narrow.subarray(0, this.#narrow.length));
+  }
+}
+
+/** Iterates over the encoded versions of some runs. */
+export function* versionsOf(runs: Iterable<VersionRun>): Generator<Uint8Array> {
+  for (const { records } of runs) {
+    for (const reader = new ByteReader(records); reader.remaining > 0; ) {
+      const length = reader.u32();
+      reader.u8();
+      yield reader.raw(length - 1);
+    }
   }
 }

@@ -5,7 +5,7 @@
  * space at different times, so no result may depend on how much has been reclaimed.
  */
 import type { Steps } from '@synod/core';
-import { type BlockStore, type Column, columns, Segment, segmentBytes } from './segment.js';
+import { type BlockStore, type Column, columns, Segment, segmentBytes, type VersionRun } from './segment.js';
 
 /** Position of a version. Valid until space is reclaimed, or for as long as the log is pinned. */
 export interface Position {
@@ -44,13 +44,12 @@ export class VersionLog {
   /** Appends an encoded version with the next id. */
   append(encoded: Uint8Array, revision: number): Position {
     let segment = this.#segments.at(-1);
-    if (segment === undefined || segment.bytes >= segmentBytes) {
+    if (segment === undefined || !segment.hasRoomFor(encoded)) {
       segment?.seal(this.#blocks);
       segment = new Segment(segment === undefined ? 0 : segmentBytes);
       this.#segments.push(segment);
     }
-    const row = segment.append(encoded);
-    segment.set(row, columns.id, ++this.lastId);
+    const row = segment.append(encoded, ++this.lastId);
     segment.set(row, columns.revision, revision);
     this.bytes += segment.sizeOf(row);
     return { segment, row };
@@ -70,8 +69,12 @@ export class VersionLog {
 
   /** Finds a version, even a discarded one, unless its space was reclaimed. */
   locate(id: number): Position | undefined {
-    const found = this.lastAtMost(columns.id, id);
-    return found?.segment.get(found.row, columns.id) === id ? found : undefined;
+    const segment = this.#segments[this.#search(columns.id, id)];
+    if (segment === undefined) return undefined;
+    // Ids are consecutive unless the segment was rewritten.
+    let row = Math.min(id - segment.firstId, segment.length - 1);
+    if (segment.get(row, columns.id) !== id) row = segment.search(columns.id, id);
+    return segment.get(row, columns.id) === id ? { segment, row } : undefined;
   }
 
   /**
@@ -116,8 +119,8 @@ export class VersionLog {
     }
   }
 
-  /** Returns the kept versions, encoded. Later writes and compactions do not affect the result. */
-  freeze(): Iterable<Uint8Array> {
+  /** Returns the kept versions. Later writes and compactions do not affect the result. */
+  freeze(): Iterable<VersionRun> {
     const { lastId, compactRevision } = this;
     const segments = this.#segments.slice();
     for (const segment of segments) segment.isShared = true;
@@ -196,7 +199,8 @@ export class VersionLog {
     let high = this.#segments.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#segments[middle]?.get(0, column) ?? 0) <= value) low = middle + 1;
+      const segment = this.#segments[middle] as Segment;
+      if ((column === columns.id ? segment.firstId : segment.get(0, column)) <= value) low = middle + 1;
       else high = middle;
     }
     return low - 1;

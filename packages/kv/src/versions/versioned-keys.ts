@@ -204,26 +204,29 @@ export class VersionedKeys {
     scratch.clear();
     writeKeyValue(scratch, kv);
     const position = this.log.append(scratch.view(), kv.modRevision);
+    const ownHash = hashOf(scratch.view());
     if (previous !== undefined) link(position, previous);
     if (previous !== undefined && before !== undefined) {
       this.log.expire(previous, kv.modRevision);
-      this.#account(before, previous.segment.read(previous.row), -1);
+      // Hashed again, so that a value that was damaged in memory makes this node's digest differ.
+      this.#account(before, hashOf(previous.segment.read(previous.row)), -1);
     }
     if (kv.version > 0) {
-      this.#account(kv, scratch.view(), 1);
+      this.#account(kv, ownHash, 1);
     } else {
       // A watch may start at the compact revision, and must see the deletions of that revision.
       this.log.expire(position, kv.modRevision + 1);
       position.segment.hasTombstones = true;
     }
     position.segment.set(position.row, columns.hash, this.hash);
+    position.segment.set(position.row, columns.ownHash, ownHash);
     return before;
   }
 
-  #account(kv: KeyValue, encoded: Uint8Array, sign: 1 | -1): void {
-    addWork(encoded.length);
+  #account(kv: KeyValue, hash: number, sign: 1 | -1): void {
+    addWork(kv.key.length + kv.value.length);
     this.bytes += sign * (kv.key.length + kv.value.length);
-    this.hash = (this.hash + sign * hashOf(encoded)) >>> 0;
+    this.hash = (this.hash + sign * hash) >>> 0;
   }
 
   #changeAt(position: Position, log?: LogView): Change {
