@@ -48,14 +48,22 @@ export function encodedSize<Name extends MessageName>(name: Name, message: Wire<
   return writeWhole(messageType(name), message).length;
 }
 
-/** Encodes a message with the prefix of gRPC. */
-export function encodeFrame(type: MessageType, message: object): Buffer {
+/**
+ * Encodes a message with the prefix of gRPC.
+ *
+ * @param copy - Copies the result out of a buffer that the next call overwrites.
+ */
+export function encodeFrame(
+  type: MessageType,
+  message: object,
+  copy: (frame: Buffer) => Buffer = Buffer.from,
+): Buffer {
   const writer = writeWhole(type, message);
   const at = writer.reserve(prefixBytes);
   const frame = writer.buffer.subarray(at);
   frame[0] = 0;
   frame.writeUInt32BE(frame.length - prefixBytes, 1);
-  return writer === idleWriter ? Buffer.from(frame) : frame;
+  return writer === idleWriter ? copy(frame) : frame;
 }
 
 function writeWhole(type: MessageType, message: object): BackwardWriter {

@@ -6,6 +6,7 @@ import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './http2-stream.js';
 import { encodeFrameInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
+import { borrowCopy } from './spare-buffers.js';
 
 const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };
 const encodedResponseHeaders = encodeHeaders(responseHeaders);
@@ -56,7 +57,7 @@ export class GrpcCall extends ServerCall {
   }
 
   protected encode(response: object): Buffer {
-    return encodeFrame(this.route.response, response);
+    return encodeFrame(this.route.response, response, borrowCopy);
   }
 
   protected encodeInSteps(response: object, pieces: Pieces): Steps<void> {

@@ -1,5 +1,6 @@
 /** Frames of HTTP/2 (RFC 9113 §4, §6), and a writer that sends many of them in one system call. */
 import type { Socket } from 'node:net';
+import { borrow, borrowedBytesMin, recycle } from './spare-buffers.js';
 
 /** Frame types (§6). */
 export const frameTypes = {
@@ -58,6 +59,8 @@ export class FrameWriter {
     readonly payload: Uint8Array;
   }[] = [];
   #bytes = 0;
+  /** Messages whose last frame is queued. They are recycled once the frames have been copied. */
+  readonly finished: Uint8Array[] = [];
   #hasSentHeaders = false;
   /** The payload of a ping that has not been answered yet. */
   #ping: Uint8Array | undefined;
@@ -119,7 +122,7 @@ export class FrameWriter {
   }
 
   flush(): void {
-    const bytes = Buffer.allocUnsafe(this.#bytes);
+    const bytes = borrow(this.#bytes);
     let at = 0;
     for (const frame of this.#frames) {
       bytes.writeUInt32BE((frame.payload.length << 8) | frame.type, at);
@@ -128,9 +131,13 @@ export class FrameWriter {
       bytes.set(frame.payload, at + frameHeaderBytes);
       at += frameHeaderBytes + frame.payload.length;
     }
+    while (this.finished.length > 0) recycle(this.finished.pop() as Uint8Array);
     this.#frames = [];
     this.#bytes = 0;
     if (at === 0 || !this.#socket.writable) return;
-    this.#socket.write(bytes, this.#onWritten);
+    this.#socket.write(bytes, (error) => {
+      if (!error && at >= borrowedBytesMin) recycle(bytes);
+      this.#onWritten();
+    });
   }
 }

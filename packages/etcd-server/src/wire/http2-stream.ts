@@ -1,6 +1,7 @@
 /** One HTTP/2 stream of a server: its response, under flow control (RFC 9113 §5). */
 import { EventEmitter } from 'node:events';
 import { errorCodes, type FrameWriter, frameTypes } from './http2-frames.js';
+import { borrowedBytesMin } from './spare-buffers.js';
 
 /** The part of a session that its streams use. */
 export interface StreamOwner {
@@ -119,6 +120,7 @@ export class Http2Stream extends EventEmitter {
       this.credit -= length;
       if (length < bytes.length) next.bytes = bytes.subarray(length);
       else {
+        if (next.size >= borrowedBytesMin) writer.finished.push(bytes);
         this.writableLength -= next.size;
         this.#queue.shift()?.onWritten?.();
       }

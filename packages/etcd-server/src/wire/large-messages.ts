@@ -9,6 +9,7 @@ import {
   prefixBytes,
 } from '@synod/etcd-client/wire';
 import { encodeJson } from './json.js';
+import { borrowCopy } from './spare-buffers.js';
 
 /** The encoding so far. */
 export class Pieces {
@@ -89,7 +90,7 @@ function* writeProtobuf(type: MessageType, message: Message, pieces: Pieces): St
         const [position, start] = [pieces.add(''), pieces.bytes];
         yield* writeProtobuf(part.type, part.message, pieces);
         pieces.add(Buffer.from([...varintOf(field.tag), ...varintOf(pieces.bytes - start)]), position);
-      } else pieces.add(encodeFrame(type, only(field, part.values)).subarray(prefixBytes));
+      } else pieces.add(encodeFrame(type, only(field, part.values), borrowCopy).subarray(prefixBytes));
       yield;
     }
   }

@@ -28,6 +28,18 @@ describe('interoperability', () => {
     expect(value.equals(Reflect.get(Object(response?.prevKv), 'value'))).toBe(true);
   });
 
+  test('concurrent_large_unary, with responses that reuse buffers', async () => {
+    const client = await clientOf(echo);
+    const callers = Array.from({ length: 8 }, async (_, caller) => {
+      for (const size of [5000, 9000, 300_000, 9000, 300_000, 5000]) {
+        const value = Buffer.alloc(size, `${caller} ${size}`);
+        const response = await client.unary('KV/Put', { value });
+        expect(value.equals(Reflect.get(Object(response?.prevKv), 'value'))).toBe(true);
+      }
+    });
+    await Promise.all(callers);
+  });
+
   test('client_streaming and empty_stream', async () => {
     const client = await clientOf({
       Watch: {
