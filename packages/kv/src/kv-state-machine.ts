@@ -24,8 +24,9 @@ import {
 } from '@synod/core/internal';
 import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
-import { type Command, CommandRefusal, readCommandInSteps } from './commands/command-reader.js';
+import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
+import { hasDuplicateKey } from './commands/duplicate-keys.js';
 import { type RefusalCode, refusalReason } from './commands/refusal.js';
 import {
   CommandRefusedError,
@@ -33,7 +34,6 @@ import {
   type RangeResponse,
   type RefusedResult,
   readTransaction,
-  type SessionResult,
   type TransactionResult,
 } from './commands/result.js';
 import type {
@@ -54,7 +54,7 @@ import {
 } from './key-value.js';
 import { type KvLimits, limitNames, resolveLimits } from './limits.js';
 import { KeyValueStore, reclaimStepBytes } from './store/key-value-store.js';
-import { executeRange, resolveSort } from './store/range-query.js';
+import { executeRange, readOneKey, resolveSort } from './store/range-query.js';
 import { resultToStore, SessionTable, type StoredResult } from './store/session-table.js';
 import { digestOf, type RestoredState, SnapshotReader, type State, snapshotOf } from './store/snapshot.js';
 import { type KvContents, StoreBuilder, setupRecords } from './store/store-builder.js';
@@ -116,14 +116,22 @@ export interface KvStats {
   readonly sessions: number;
 }
 
-/** A command after decoding. */
+/** A command after decoding, and before the search for duplicate keys. */
 interface Decoded {
+  readonly command: Uint8Array;
   readonly tag: CommandTag | undefined;
   readonly read: Command | RefusedResult;
 }
 
 /** Larger commands, and transactions with a longer list, are applied in steps. */
 const shortMax = { bytes: 8192, operations: 4 };
+const rangeNumbers = [
+  'limit',
+  'minModRevision',
+  'maxModRevision',
+  'minCreateRevision',
+  'maxCreateRevision',
+] as const;
 
 /**
  * A replicated key-value store. Pass it to a replica as its state machine, propose commands made by the encoders of
@@ -156,7 +164,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** The digest from before the command that is being applied in steps, if there is one. */
   #digestBefore: string | undefined;
   /** The last command that {@link applyInSteps} has left to {@link apply}, so that it is not decoded twice. */
-  #short: (Decoded & { readonly command: Uint8Array }) | undefined;
+  #short: Decoded | undefined;
 
   /**
    * @param options - Limits, which must be the same on every node, and local options.
@@ -230,18 +238,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
   apply(index: LogIndex, command: Uint8Array): KvResult {
     const short = this.#short;
     this.#short = undefined;
-    const decoded = short?.command === command ? short : finishSteps(this.#read(command, this.#limits));
-    return finishSteps(this.#apply(index, decoded));
+    const decoded = short?.command === command ? short : this.#decode(command);
+    return this.#applySimple(decoded) ?? finishSteps(this.#apply(index, decoded));
   }
 
   /** Like {@link apply}, for a replica. Returns `undefined` for a short command, which must be passed to `apply` next. */
   applyInSteps(index: LogIndex, command: Uint8Array): Steps<KvResult> | undefined {
-    if (command.length <= shortMax.bytes) {
-      const { tag, read } = finishSteps(this.#read(command, this.#limits));
-      this.#short = this.#isShort(read) ? { tag, read, command } : undefined;
-      if (this.#short !== undefined) return undefined;
-    }
-    return this.#applyLong(index, command);
+    const decoded = command.length <= shortMax.bytes ? this.#decode(command) : undefined;
+    this.#short = decoded !== undefined && this.#isShort(decoded.read) ? decoded : undefined;
+    return this.#short === undefined ? this.#applyLong(index, command) : undefined;
   }
 
   /** Returns whether a command with this tag is refused with `METADATA_CHANGED`, now and at any later time. */
@@ -260,7 +265,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   check(command: Uint8Array, limits?: Partial<KvLimits>): RefusedResult | undefined {
     const resolved = limits === undefined ? this.#limits : resolveLimits(limits, this.#limits);
-    const { read } = finishSteps(this.#read(command, resolved));
+    const read = finishSteps(this.#checkKeys(this.#decode(command, resolved)));
     return read.type === 'refused' ? read : undefined;
   }
 
@@ -292,7 +297,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * ```
    */
   range(request: RangeRequest): RangeResponse {
-    return finishSteps(this.rangeInSteps(request));
+    const range = this.#checkedRange(request);
+    if (isOneKey(range)) return readOneKey(this.#store.keys, range, this.revision);
+    return finishSteps(executeRange(this.#store.keys, range, this.revision));
   }
 
   /**
@@ -301,10 +308,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   *rangeInSteps(request: RangeRequest): Steps<RangeResponse> {
     const { keys, revision } = this.#store;
-    this.#readable(request.revision ?? 0);
-    const range = checkedRange(request);
-    const steps = executeRange(keys, range, revision);
-    return yield* isOneKey(range) ? steps : keys.log.pinned(steps);
+    const range = this.#checkedRange(request);
+    if (isOneKey(range)) return readOneKey(keys, range, revision);
+    return yield* keys.log.pinned(executeRange(keys, range, revision));
   }
 
   /**
@@ -320,7 +326,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Like {@link query}, in steps. The whole transaction sees one state, whatever is applied between the steps. */
   *queryInSteps(transaction: Transaction): Steps<TransactionResult> {
-    const { read } = yield* this.#read(encodeTransaction(transaction), this.#limits);
+    const read = yield* this.#checkKeys(this.#decode(encodeTransaction(transaction)));
     if (read.type === 'refused') throw this.#error(read.code);
     invariant(read.type === 'transaction', 'an encoded transaction must be decoded as a transaction');
     if (hasOperation(read.transaction, 'put') || hasOperation(read.transaction, 'deleteRange')) {
@@ -540,13 +546,28 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   *#applyLong(index: LogIndex, command: Uint8Array): Steps<KvResult> {
     this.#digestBefore = this.digest();
-    const decoded = yield* this.#read(command, this.#limits);
-    const result = yield* this.#apply(index, decoded, true);
+    const result = yield* this.#apply(index, this.#decode(command), true);
     this.#digestBefore = undefined;
     return result;
   }
 
-  *#apply(index: LogIndex, { tag, read }: Decoded, isLong = false): Steps<KvResult> {
+  /** Applies a command without generators if {@link KeyValueStore.executeSimple} can. Otherwise changes nothing. */
+  #applySimple({ tag, read }: Decoded): KvResult | undefined {
+    if (read.type !== 'transaction' || read.sequence !== undefined) return undefined;
+    if (tag !== undefined && this.#refusalOfTag(tag, read) !== undefined) return undefined;
+    const store = this.#store;
+    const { bytes } = store.keys.log;
+    const result = store.executeSimple(read.transaction);
+    if (result === undefined) return undefined;
+    this.#reportChanges();
+    this.#changes++;
+    if (store.needsMaintenance) finishSteps(store.maintain(store.keys.log.bytes - bytes));
+    return this.#reportResult(tag, result);
+  }
+
+  *#apply(index: LogIndex, decoded: Decoded, isLong = false): Steps<KvResult> {
+    const { tag } = decoded;
+    const read = yield* this.#checkKeys(decoded);
     const { revision, keys } = this.#store;
     const { deletions } = keys;
     const { lastId, bytes } = keys.log;
@@ -557,23 +578,25 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#changes += keys.log.lastId - lastId;
     this.#deletions += keys.deletions - deletions;
     yield* this.#store.maintain(read.type === 'compact' ? 2 * reclaimStepBytes : keys.log.bytes - bytes);
-    if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
-    return result;
+    return this.#reportResult(tag, result);
   }
 
-  *#read(command: Uint8Array, limits: KvLimits): Steps<Decoded> {
+  #decode(command: Uint8Array, limits = this.#limits): Decoded {
     let tag: CommandTag | undefined;
     try {
       const parts = splitTag(command);
       tag = parts.tag;
-      return { tag, read: yield* readCommandInSteps(parts.body, limits) };
+      return { command, tag, read: readFields(parts.body, limits) };
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      return {
-        tag,
-        read: this.#refused(error instanceof CommandRefusal ? error.refusal : 'MALFORMED_COMMAND', limits),
-      };
+      const code = error instanceof CommandRefusal ? error.refusal : 'MALFORMED_COMMAND';
+      return { command, tag, read: this.#refused(code, limits) };
     }
+  }
+
+  *#checkKeys({ read }: Decoded): Steps<Decoded['read']> {
+    const isRefused = read.type === 'transaction' && (yield* hasDuplicateKey(read.transaction));
+    return isRefused ? this.#refused('DUPLICATE_KEY') : read;
   }
 
   #refusalOfTag(tag: CommandTag, read: Decoded['read']): RefusedResult | undefined {
@@ -590,18 +613,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (read.type === 'transaction') {
       return yield* read.sequence === undefined ? this.#run(read) : this.#runInSession(read, read.sequence);
     }
-    if (read.type === 'openSession') return this.#openSession(index);
+    if (read.type === 'openSession') {
+      this.#sessions.open(index);
+      return { type: 'session', id: index };
+    }
     if (read.type === 'closeSession') {
       return this.#sessions.close(read.session)
         ? { type: 'session', id: read.session }
         : this.#refused('SESSION_EXPIRED');
     }
     return read.type === 'refused' ? read : yield* this.#control(index, read);
-  }
-
-  #openSession(index: LogIndex): SessionResult {
-    this.#sessions.open(index);
-    return { type: 'session', id: index };
   }
 
   *#runInSession(
@@ -646,9 +667,24 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
   }
 
+  #reportResult(tag: CommandTag | undefined, result: KvResult): KvResult {
+    if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
+    return result;
+  }
+
   /** Calls all listeners. Their errors must not affect this node. */
   #notify(call: (listener: KvListener) => unknown): void {
     for (const listener of this.#listeners) this.#guard.run('listener', () => call(listener));
+  }
+
+  #checkedRange(request: RangeRequest): RangeRequest<Uint8Array> {
+    const { key, rangeEnd } = request;
+    this.#readable(request.revision ?? 0);
+    for (const name of rangeNumbers) parseInteger(request[name] ?? 0, name, 0);
+    if (request.sort !== undefined) resolveSort(request.sort);
+    const [first, end] = [keyOf(key), rangeEnd === undefined ? undefined : bytesOf(rangeEnd)];
+    if (first === key && end === rangeEnd) return request as RangeRequest<Uint8Array>;
+    return { ...request, key: first, rangeEnd: end ?? new Uint8Array(0) };
   }
 
   #readable(revision: number): number {
@@ -690,17 +726,4 @@ function isShortList(items: readonly (Compare<Uint8Array> | Operation<Uint8Array
 
 function* upTo(revision: number, versions: Iterable<KeyValue>): Generator<KeyValue> {
   for (const kv of versions) if (kv.modRevision <= revision) yield kv;
-}
-
-const noRangeEnd = new Uint8Array(0);
-
-function checkedRange(request: RangeRequest): RangeRequest<Uint8Array> {
-  const { key, rangeEnd = noRangeEnd, ...rest } = request;
-  parseInteger(request.limit ?? 0, 'limit', 0);
-  parseInteger(request.minModRevision ?? 0, 'minModRevision', 0);
-  parseInteger(request.maxModRevision ?? 0, 'maxModRevision', 0);
-  parseInteger(request.minCreateRevision ?? 0, 'minCreateRevision', 0);
-  parseInteger(request.maxCreateRevision ?? 0, 'maxCreateRevision', 0);
-  if (request.sort !== undefined) resolveSort(request.sort);
-  return { key: keyOf(key), rangeEnd: bytesOf(rangeEnd), ...rest };
 }

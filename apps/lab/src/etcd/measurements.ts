@@ -225,7 +225,11 @@ export async function measureGrowth(
   try {
     for (const keys of [keyCount, options.keys]) {
       clusters.push(await EtcdCluster.start(kind, options));
-      const { seconds } = await runLoad(clusters.at(-1)?.urls ?? [], { workload: 'fill', keys, inFlight: 16 });
+      const { seconds } = await runLoad(clusters.at(-1)?.urls ?? [], {
+        workload: 'fill',
+        keys,
+        inFlight: 16,
+      });
       console.error(`${kind}: wrote ${keys.toLocaleString('en-US')} keys in ${show(seconds)} s`);
     }
     for (let round = 0, count = 10_000; round <= options.rounds; round++) {
@@ -235,7 +239,9 @@ export async function measureGrowth(
         seconds.push((await runLoad(clusters[position]?.urls ?? [], load)).seconds);
       }
       const [small = 0, large = 0] = seconds;
-      console.error(`${kind}, round ${round}: ${show(count / small)} puts/s with ${few} keys, ${show(count / large)} with ${many}`);
+      console.error(
+        `${kind}, round ${round}: ${show(count / small)} puts/s with ${few} keys, ${show(count / large)} with ${many}`,
+      );
       if (round > 0) results.add(`puts per second with ${many} keys / with ${few}`, kind, small / large);
     }
   } finally {

@@ -112,6 +112,8 @@ export interface CommandTag {
 /** Bits that say which optional fields follow. */
 const tagFlags = { ifMetadataVersion: 1, quotaBytes: 2, fences: 4 };
 const shared = new ByteWriter(1024);
+/** The fences that were decoded last. Most commands have the same ones. */
+let lastFences = { encoded: Uint8Array.of(0), names: [] as readonly string[] };
 
 /**
  * Adds a tag to a command. Every node reports the result to its listeners, so a follower learns the result of a command
@@ -159,13 +161,21 @@ export function splitTag(bytes: Uint8Array): { tag: CommandTag | undefined; body
     request,
     ifMetadataVersion: bits & tagFlags.ifMetadataVersion ? reader.varint() : undefined,
     quotaBytes: bits & tagFlags.quotaBytes ? reader.varint() : undefined,
-    fences: bits & tagFlags.fences ? readFences(reader) : undefined,
+    fences: bits & tagFlags.fences ? readFences(reader, bytes) : undefined,
   };
   return { tag, body: reader.raw(reader.remaining) };
 }
 
-function readFences(reader: ByteReader): string[] {
-  const fences: string[] = [];
-  for (let left = reader.count(reader.remaining, 'fences'); left > 0; left--) fences.push(reader.string());
-  return fences;
+function readFences(reader: ByteReader, bytes: Uint8Array): readonly string[] {
+  const start = reader.position;
+  const { encoded } = lastFences;
+  let same = 0;
+  while (same < encoded.length && encoded[same] === bytes[start + same]) same++;
+  if (same === encoded.length) reader.raw(same);
+  else {
+    const names: string[] = [];
+    for (let left = reader.count(reader.remaining, 'fences'); left > 0; left--) names.push(reader.string());
+    lastFences = { encoded: new Uint8Array(bytes.subarray(start, reader.position)), names };
+  }
+  return lastFences.names;
 }

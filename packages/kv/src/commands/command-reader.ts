@@ -2,7 +2,7 @@
  * Decodes commands. A command comes from a client, so every limit is checked before anything is allocated. The state
  * machine converts each decoding error to a refusal code, so an invalid command has the same result on every node.
  */
-import { ByteReader, DecodeError, type Steps } from '@synod/core';
+import { ByteReader, DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/internal';
 import { readLease } from '../key-value.js';
 import type { KvLimits } from '../limits.js';
@@ -22,7 +22,7 @@ import {
   sortTargets,
 } from './command-format.js';
 import { type ControlCommand, readControlCommand } from './control-command.js';
-import { hasDuplicateKey, isSingleOperation } from './duplicate-keys.js';
+import { hasDuplicateKey } from './duplicate-keys.js';
 import { type RefusalCode, refusalReason } from './refusal.js';
 import type {
   CloseSessionCommand,
@@ -57,17 +57,18 @@ export class CommandRefusal extends DecodeError {
  * @throws CommandRefusal when a limit or rule is violated; DecodeError when the bytes are malformed.
  */
 export function readCommand(bytes: Uint8Array, limits: KvLimits): Command {
-  return finishSteps(readCommandInSteps(bytes, limits));
+  const command = readFields(bytes, limits);
+  if (command.type === 'transaction' && finishSteps(hasDuplicateKey(command.transaction)))
+    throw new CommandRefusal('DUPLICATE_KEY', limits);
+  return command;
 }
 
-/** Like {@link readCommand}, in steps. */
-export function* readCommandInSteps(bytes: Uint8Array, limits: KvLimits): Steps<Command> {
+/** Like {@link readCommand}, without the search for duplicate keys, which can take long. */
+export function readFields(bytes: Uint8Array, limits: KvLimits): Command {
   if (bytes.length > limits.requestBytesMax) throw new CommandRefusal('REQUEST_TOO_LARGE', limits);
   const reader = new CommandReader(bytes, limits);
   const command = reader.command();
   reader.end();
-  if (command.type !== 'transaction' || isSingleOperation(command.transaction)) return command;
-  if (yield* hasDuplicateKey(command.transaction)) throw new CommandRefusal('DUPLICATE_KEY', limits);
   return command;
 }
 
@@ -128,8 +129,9 @@ class CommandReader extends ByteReader {
   }
 
   #operations(count: number, nestedListMax: number, depth: number): Operation<Uint8Array>[] {
-    const operations: Operation<Uint8Array>[] = [];
-    for (let read = 0; read < count; read++) operations.push(this.#operation(nestedListMax, depth));
+    // The first push would allocate room for 17 operations.
+    const operations = count > 0 ? [this.#operation(nestedListMax, depth)] : [];
+    while (operations.length < count) operations.push(this.#operation(nestedListMax, depth));
     return operations;
   }
 

@@ -5,17 +5,18 @@
 import type { Steps } from '@synod/core';
 import { isStepFull, unreachable } from '@synod/core/internal';
 import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-command.js';
+import { isSingleOperation } from '../commands/duplicate-keys.js';
 import type { RefusalCode } from '../commands/refusal.js';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
-import { type KeyText, successorOf } from '../key-range.js';
+import { isOneKey, type KeyText, successorOf, textOf } from '../key-range.js';
 import type { KvLimits } from '../limits.js';
 import type { BlockStore } from '../versions/segment.js';
 import { VersionedKeys } from '../versions/versioned-keys.js';
 import { LeaseTable } from './lease-table.js';
 import { hashOfText } from './state-digest.js';
-import { hasOperation, Planner } from './transaction-plan.js';
-import { TransactionRun } from './transaction-run.js';
+import { chosen, hasOperation, isTrueFor, Planner, refusalOfPut } from './transaction-plan.js';
+import { executePut, TransactionRun } from './transaction-run.js';
 
 /** Revision of an empty store, as in etcd. */
 export const firstRevision = 1;
@@ -65,6 +66,25 @@ export class KeyValueStore {
     return { type: 'transaction', succeeded, revision, responses, responsesOmitted: false };
   }
 
+  /**
+   * Like {@link execute}, for the most common transactions: at most one compare of one key, and then one put. These
+   * need no plan, and generators would allocate more memory than the work itself.
+   *
+   * @returns `undefined`, without any change, for other transactions and for those that must be refused.
+   */
+  executeSimple(transaction: Required<Transaction<Uint8Array>>): TransactionResult | undefined {
+    const { compares } = transaction;
+    const compare = compares[0];
+    if (this.alarms.length > 0 || !isSingleOperation(transaction)) return undefined;
+    if (compare !== undefined && (compares.length > 1 || !isOneKey(compare))) return undefined;
+    const succeeded =
+      compare === undefined || isTrueFor(this.keys.get(textOf(compare.key), this.revision), compare);
+    const put = chosen(transaction, succeeded)[0];
+    if (put?.type !== 'put' || refusalOfPut(this, put, this.revision) !== undefined) return undefined;
+    const responses = [executePut(this, put, this.revision + 1)];
+    return { type: 'transaction', succeeded, revision: ++this.revision, responses, responsesOmitted: false };
+  }
+
   /** Executes a control command, or returns the reason to refuse it. */
   *control(index: number, command: ControlCommand): Steps<RefusalCode | undefined> {
     switch (command.type) {
@@ -96,6 +116,11 @@ export class KeyValueStore {
       default:
         return unreachable(command);
     }
+  }
+
+  /** Whether {@link maintain} may have anything to do. */
+  get needsMaintenance(): boolean {
+    return this.keys.log.historyBytes > this.historyLimit || this.keys.log.mayReclaim;
   }
 
   /**

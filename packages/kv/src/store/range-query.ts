@@ -27,14 +27,9 @@ export function* executeRange(
   revision: number,
   listed = 0,
 ): Steps<RangeResponse> {
+  if (isOneKey(request)) return readOneKey(keys, request, revision);
   const at = request.revision || revision;
   const decode = request.keysOnly === true ? withoutValue : versionAt;
-  if (isOneKey(request)) {
-    const found = keys.find(textOf(request.key), at);
-    const kv = found === undefined || request.countOnly === true ? undefined : decode(found);
-    const kvs = kv !== undefined && matchesFilter(kv, request) ? [kv] : [];
-    return { type: 'range', revision, kvs, more: false, count: found === undefined ? 0 : 1 };
-  }
   const count = yield* keys.count(intervalOf(request), at);
   if (request.countOnly === true) return { type: 'range', revision, kvs: [], more: false, count };
   const limit = request.limit || Number.POSITIVE_INFINITY;
@@ -53,6 +48,19 @@ export function* executeRange(
   }
   const kvs = listOf(found.length, (index) => decode(found[index] as Position), isLazy);
   return { type: 'range', revision, kvs, more, count };
+}
+
+/** Like {@link executeRange}, for a request without a range end. */
+export function readOneKey(
+  keys: VersionedKeys,
+  request: RangeRequest<Uint8Array>,
+  revision: number,
+): RangeResponse {
+  const decode = request.keysOnly === true ? withoutValue : versionAt;
+  const found = keys.find(textOf(request.key), request.revision || revision);
+  const kv = found === undefined || request.countOnly === true ? undefined : decode(found);
+  const kvs = kv !== undefined && matchesFilter(kv, request) ? [kv] : [];
+  return { type: 'range', revision, kvs, more: false, count: found === undefined ? 0 : 1 };
 }
 
 /** Returns whether a request may need to read more keys than its limit, because it sorts or filters. */

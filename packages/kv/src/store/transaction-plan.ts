@@ -79,7 +79,7 @@ export class Planner {
       else if (operation.type === 'range') refusal = yield* this.#refusalOfRange(operation);
       else {
         this.#budget.write(operation);
-        if (operation.type === 'put') refusal = this.#refusalOfPut(operation);
+        if (operation.type === 'put') refusal = refusalOfPut(this.#store, operation, this.#revision);
         else if (operation.prevKv === true) yield* this.#budget.scan(operation);
       }
       if (refusal !== undefined || this.#budget.isExceeded) return refusal ?? 'TOO_MANY_KEYS';
@@ -95,14 +95,18 @@ export class Planner {
     if (refusal === undefined) yield* this.#budget.read(range);
     return refusal;
   }
+}
 
-  // No other operation of the transaction may change the same key, so the put will see the current state.
-  #refusalOfPut(put: PutOperation<Uint8Array>): RefusalCode | undefined {
-    const { lease = 0n } = put;
-    if (lease !== 0n && !this.#store.leases.granted.has(lease)) return 'LEASE_NOT_FOUND';
-    if (put.ignoreValue !== true && put.ignoreLease !== true) return undefined;
-    return this.#store.keys.find(textOf(put.key), this.#revision) === undefined ? 'KEY_NOT_FOUND' : undefined;
-  }
+/** Returns the reason to refuse a put. No other operation of its transaction changes the same key. */
+export function refusalOfPut(
+  store: PlannedStore,
+  put: PutOperation<Uint8Array>,
+  revision: number,
+): RefusalCode | undefined {
+  const { lease = 0n } = put;
+  if (lease !== 0n && !store.leases.granted.has(lease)) return 'LEASE_NOT_FOUND';
+  if (put.ignoreValue !== true && put.ignoreLease !== true) return undefined;
+  return store.keys.find(textOf(put.key), revision) === undefined ? 'KEY_NOT_FOUND' : undefined;
 }
 
 /**
@@ -122,7 +126,8 @@ function* isTrue(keys: VersionedKeys, revision: number, compare: Compare<Uint8Ar
   return all ?? isTrueFor(undefined, compare);
 }
 
-function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
+/** Evaluates a compare for one key, which may be absent. */
+export function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
   if (compare.target === 'lease') return isResult(Number((kv?.lease ?? 0n) - compare.value), compare.result);
   if (compare.target !== 'value')
     return isResult((kv?.[compare.target] ?? 0) - compare.value, compare.result);

@@ -97,9 +97,13 @@ export class Segment {
   readonly #writer: ByteWriter;
   #block: Block | undefined;
 
-  /** @param capacity - Initial size of the buffer in bytes. */
-  constructor(capacity = segmentBytes) {
+  /**
+   * @param capacity - Initial size of the buffer in bytes.
+   * @param rows - Initial size of the table.
+   */
+  constructor(capacity: number, rows = 0) {
     this.#writer = new ByteWriter(capacity);
+    this.#resizeTable(rows);
   }
 
   /** Returns whether an encoded version fits. */
@@ -134,9 +138,8 @@ export class Segment {
   /** Moves the bytes to a block store. Nothing may be appended afterwards. */
   seal(blocks: BlockStore): void {
     const bytes = this.#writer.take();
-    const isNearlyFull = 32 * bytes.length >= 31 * bytes.buffer.byteLength;
-    this.#block = blocks.write(isNearlyFull ? bytes : bytes.slice());
-    this.#resizeTable(this.length);
+    this.#block = blocks.write(isNearlyFull(bytes.length, bytes.buffer.byteLength) ? bytes : bytes.slice());
+    if (!isNearlyFull(this.length * narrowColumns, this.#narrow.length)) this.#resizeTable(this.length);
   }
 
   /** Frees the block, unless a snapshot may read it. */
@@ -228,6 +231,10 @@ export class Segment {
     this.#narrow = new Uint32Array(rows * narrowColumns);
     this.#narrow.set(narrow.subarray(0, this.#narrow.length));
   }
+}
+
+function isNearlyFull(used: number, capacity: number): boolean {
+  return 32 * used >= 31 * capacity;
 }
 
 /** Iterates over the encoded versions of some runs. */

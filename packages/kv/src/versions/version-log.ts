@@ -41,12 +41,17 @@ export class VersionLog {
     this.#blocks = blocks;
   }
 
+  /** Whether {@link reclaim} may find anything. */
+  get mayReclaim(): boolean {
+    return this.#reclaimFrom < this.#segments.length - 1;
+  }
+
   /** Appends an encoded version with the next id. */
   append(encoded: Uint8Array, revision: number): Position {
     let segment = this.#segments.at(-1);
     if (segment === undefined || !segment.hasRoomFor(encoded)) {
       segment?.seal(this.#blocks);
-      segment = new Segment(segment === undefined ? 0 : segmentBytes);
+      segment = segment === undefined ? new Segment(0) : new Segment(segmentBytes, segment.length + 1);
       this.#segments.push(segment);
     }
     const row = segment.append(encoded, ++this.lastId);
