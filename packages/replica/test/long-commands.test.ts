@@ -41,6 +41,30 @@ it('reads, snapshots and later commands wait for the last step, while the event 
   expect([8, 10]).toContain((await read).value);
 });
 
+it('a requested snapshot is taken after the last step', async () => {
+  const { replica, counter, control } = await openWithLongCommand();
+  const snapshot = vi.spyOn(counter, 'snapshot');
+  const long = replica.propose(add(7));
+  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  const taken = replica.takeSnapshot();
+  expect(await stateOf(taken)).toBe('pending');
+  control.isHeld = false;
+  await Promise.all([long, taken]);
+  expect(snapshot).toHaveBeenCalledOnce();
+});
+
+it('closing ends the command that has begun, and no other', async () => {
+  const { replica, counter, control } = await openWithLongCommand();
+  const calls = Promise.allSettled([replica.propose(add(7)), replica.propose(add(2))]);
+  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  const closed = replica.close();
+  expect(await calls).toMatchObject(Array(2).fill({ reason: { effect: 'unknown' } }));
+  expect(await stateOf(closed)).toBe('pending');
+  control.isHeld = false;
+  await closed;
+  expect(counter.total).toBe(8);
+});
+
 it('an exception in a step stops the replica, and names the entry', async () => {
   const { replica, control } = await openWithLongCommand(() => {
     throw new Error('division by zero');

@@ -75,6 +75,7 @@ export interface StateMachine<Result> {
    * Applies a command that may take long, so that the node can send heartbeats between the steps. Called before each
    * command, and must have the same effect and result as {@link StateMachine.apply}, which a runtime may call instead.
    * Until the last step has ended, the node runs no query, takes no snapshot or digest, and starts no other command.
+   * A node that is closed meanwhile runs the remaining steps first.
    *
    * @returns The steps, or `undefined` for a short command, which is then passed to `apply`.
    */

@@ -6,6 +6,7 @@
 import {
   ByteReader,
   type Clock,
+  type Defer,
   type Entry,
   InvalidArgumentError,
   type LogIndex,
@@ -15,7 +16,7 @@ import {
   type Steps,
   type Term,
 } from '@synod/core';
-import { type CheckedStateMachine, invariant, nextStep } from '@synod/core/internal';
+import { type CheckedStateMachine, type Deferred, deferred, invariant, nextStep } from '@synod/core/internal';
 import { copyMembership, type Proposals } from '../calls/proposals.js';
 import type { ReplicaSettings } from '../limits.js';
 import type { ReplicaStatus } from './replica.js';
@@ -23,6 +24,12 @@ import type { ReplicaStatus } from './replica.js';
 type ApplyItem =
   | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
   | { readonly type: 'install'; readonly meta: SnapshotMeta };
+
+/** A command that the state machine has begun to apply in steps. */
+interface LongCommand<Result> {
+  readonly steps: Steps<Result>;
+  readonly ended: Deferred<void>;
+}
 
 /** Callbacks from the apply loop into the replica. */
 export interface ApplyHooks {
@@ -64,8 +71,7 @@ export class ApplyLoop<Result> {
    * Whether a command is being applied. Functions that the state machine calls at this time must not read the state.
    */
   #isApplying = false;
-  /** The remaining steps of the command that is being applied, if the state machine applies it in steps. */
-  #steps: Steps<Result> | undefined;
+  #long: LongCommand<Result> | undefined;
   #isStopped = false;
   /** Last index in the queue. */
   #queuedIndex: LogIndex = 0;
@@ -115,6 +121,11 @@ export class ApplyLoop<Result> {
     return !this.isRestoring && !this.#isApplying;
   }
 
+  /** While a command is applied in steps, a promise for its end. */
+  get longCommand(): Promise<void> | undefined {
+    return this.#long?.ended.promise;
+  }
+
   /** Whether the state machine is being restored from a snapshot. */
   get isRestoring(): boolean {
     return this.#restoring !== undefined;
@@ -130,9 +141,21 @@ export class ApplyLoop<Result> {
     if (this.#skip?.index === index) this.#skip.isAgreed = true;
   }
 
-  /** Stops the loop permanently. */
-  stop(): void {
+  /**
+   * Stops the loop permanently. Resolves when the state machine has ended a command that it is applying in steps,
+   * because its owner may still read it.
+   */
+  async stop(defer: Defer): Promise<void> {
     this.#isStopped = true;
+    while (this.#long !== undefined) {
+      // Wait first, because the state machine may have closed the replica from within a step.
+      await new Promise<void>((resume) => defer(resume));
+      try {
+        if (this.#long) this.#runSteps(this.#long, this.#clock.now() + this.#settings.applySliceMs);
+      } catch {
+        // The replica has stopped already. Steps that have thrown are done, so the next round ends the command.
+      }
+    }
   }
 
   /** Queues a snapshot to be restored. */
@@ -186,7 +209,7 @@ export class ApplyLoop<Result> {
         if (this.#mustWaitToSkip(entry)) return this.#preferSnapshot();
         // End the slice after a command that began in an earlier one. Reads and snapshots could otherwise wait for as
         // long as such commands follow each other.
-        left = this.#steps === undefined ? left - 1 : 0;
+        left = this.#long === undefined ? left - 1 : 0;
         if (!this.#apply(entry, endMs)) return !this.#isStopped;
         item.next++;
         // The state machine has closed the replica during the call.
@@ -227,17 +250,29 @@ export class ApplyLoop<Result> {
   }
 
   #applyCommand(entry: Entry, endMs: number): boolean {
-    if (this.#steps === undefined) this.#hooks.beforeCommand(entry.index, entry.data);
-    this.#isApplying = true;
-    this.#steps ??= this.#machine.applyInSteps(entry);
-    let step = this.#steps && nextStep(this.#steps);
-    for (; this.#steps !== undefined && step?.done !== true; step = nextStep(this.#steps))
-      if (this.#isStopped || this.#clock.now() >= endMs) return false;
-    const result = step?.done === true ? step.value : this.#machine.apply(entry);
-    this.#steps = undefined;
+    this.#long ??= this.#begin(entry);
+    const end = this.#long ? this.#runSteps(this.#long, endMs) : { value: this.#machine.apply(entry) };
+    if (end === undefined) return false;
     this.#isApplying = false;
-    this.#proposals.commandApplied(entry, result);
+    this.#proposals.commandApplied(entry, end.value);
     return true;
+  }
+
+  /** Returns `undefined` for a command that is applied in one call. */
+  #begin(entry: Entry): LongCommand<Result> | undefined {
+    this.#hooks.beforeCommand(entry.index, entry.data);
+    this.#isApplying = true;
+    const steps = this.#machine.applyInSteps(entry);
+    return steps && { steps, ended: deferred() };
+  }
+
+  /** Returns the command's result, or `undefined` if the time slice has ended before its last step. */
+  #runSteps({ steps, ended }: LongCommand<Result>, endMs: number): { readonly value: Result } | undefined {
+    let step = nextStep(steps);
+    for (; step.done !== true; step = nextStep(steps)) if (this.#clock.now() >= endMs) return undefined;
+    this.#long = undefined;
+    ended.resolve();
+    return step;
   }
 
   /** Returns whether a command is to be skipped but the other nodes have not agreed yet. */

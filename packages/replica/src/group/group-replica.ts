@@ -22,7 +22,7 @@ import {
   type Transport,
   votersOf,
 } from '@synod/core';
-import { type CheckedStateMachine, deferred, describeValue, sleep } from '@synod/core/internal';
+import { type CheckedStateMachine, deferred, describeValue } from '@synod/core/internal';
 import { LeaderWatch } from '../calls/leader-watch.js';
 import { copyMembership, Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';
@@ -291,8 +291,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   async takeSnapshot(): Promise<void> {
     // A snapshot that is in progress may lack the latest commands.
     await this.#taker.idle();
-    while (this.#state === 'running' && !this.#applyLoop.isReadable && !this.#applyLoop.isRestoring)
-      await sleep(this.#parts.clock, this.#parts.tickMs);
+    while (this.#applyLoop.longCommand !== undefined) await this.#applyLoop.longCommand;
     this.shortenLog();
     await this.#taker.idle();
   }
@@ -614,13 +613,13 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
     this.#parts.stopped(what, error);
   }
 
-  /** Stops all components and ends all calls. Resolves when the snapshots in progress have left the storage. */
+  /** Stops all components and ends all calls. Resolves when no command and no snapshot is in progress. */
   #stop(error: ClosedError | ReplicaFailedError, reason: string): Promise<unknown> {
     this.#driver.stop();
-    this.#applyLoop.stop();
+    const applied = this.#applyLoop.stop(this.#parts.defer);
     for (const calls of [this.#proposals, this.#reads, this.#leader]) calls.endAll(error);
     this.#sender.stop();
-    return Promise.all([this.#receiver.stop(), this.#taker.abandon(reason)]);
+    return Promise.all([applied, this.#receiver.stop(), this.#taker.abandon(reason)]);
   }
 
   async #close(): Promise<void> {
