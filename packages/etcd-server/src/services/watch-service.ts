@@ -1,5 +1,6 @@
 /** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
 
+import { sleep } from '@synod/core/internal';
 import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
 import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
@@ -13,6 +14,10 @@ const watchesMax = 500_000;
 /** Limits on the total size of the watched keys, and of the responses queued for slow clients. Both use heap memory. */
 const keyBytesMax = 128 * 2 ** 20;
 const queuedBytesMax = 256 * 2 ** 20;
+/** A client has at least this long to read queued events that have been compacted. */
+const compactedGraceMs = 30_000;
+/** The pause after a complete pass over the history, as a multiple of its duration, and its maximum. */
+const pause = { factor: 4, msMax: 200 };
 /**
  * The status codes that refuse a single watch instead of ending the stream. Each code maps to the name that etcd writes
  * in the cancel reason.
@@ -32,6 +37,8 @@ export class WatchService {
   readonly #scheduled = new Set<WatchStream>();
   #turn: NodeJS.Immediate | undefined;
   #progressMs: number;
+  /** The compact revision at the last check of the queues. */
+  #compacted = { revision: 0, atMs: 0 };
   #watches = 0;
   #keyBytes = 0;
 
@@ -80,8 +87,12 @@ export class WatchService {
     return this.#watches;
   }
 
-  /** Sends progress notifications when they are due. */
+  /** Ends the streams that have stalled, and sends progress notifications when they are due. */
   tick(nowMs: number): void {
+    if (nowMs - this.#compacted.atMs >= compactedGraceMs) {
+      for (const stream of this.#streams) stream.resetIfBehind(this.#compacted.revision);
+      this.#compacted = { revision: this.#backend.machine.compactRevision, atMs: nowMs };
+    }
     if (nowMs - this.#progressMs < this.#backend.settings.progressIntervalMs) return;
     this.#progressMs = nowMs;
     for (const stream of this.#streams) void inSlices(stream.notifyProgress());
@@ -107,7 +118,13 @@ export class WatchService {
   async #catchUp(): Promise<void> {
     const streams = [...this.#scheduled];
     this.#scheduled.clear();
-    await inSlices(WatchStream.catchUp(this.#backend.machine, streams));
+    const { clock } = this.#backend.kv.node.platform;
+    const startMs = clock.now();
+    const isComplete = await inSlices(WatchStream.catchUp(this.#backend.machine, streams));
+    // Node.js accepts one connection in each turn of the event loop. Without a pause, clients that reconnect together
+    // would arrive a few at a time, and the history would be read for each few.
+    const pauseMs = Math.min(pause.factor * (clock.now() - startMs), pause.msMax);
+    if (isComplete && pauseMs >= 1) await sleep(clock, pauseMs);
     this.#turn = this.#scheduled.size > 0 ? setImmediate(() => void this.#catchUp()) : undefined;
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Notifies subscribers of changes to the keys that they watch. A revision is reported as the store applies it. If that
- * takes more than one step, the rest is reported in slices, and the later revisions are then read from the history.
+ * takes more than one step, the rest is reported in slices. The later revisions then wait in a backlog, where a compaction
+ * does not affect them. Those that do not fit into it are read from the history.
  */
 import type { Steps } from '@synod/core';
 import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/internal';
@@ -25,12 +26,19 @@ interface ChangedKey {
   readonly position: number;
 }
 
+/** Limit of the backlog, and the most that a revision counts towards it. */
+const backlogBytesMax = 64 * 2 ** 20;
+const revisionBytesMax = 2 ** 22;
+
 /** The subscribers of one node. */
 export class ChangeFeed {
   readonly #machine: KvStateMachine;
   readonly #start: (steps: Steps<void>) => void;
   readonly #subscribers = new Set<Subscriber>();
   readonly #index = new IntervalIndex();
+  /** The changes of revisions that wait to be reported. */
+  readonly #backlog = new Map<number, readonly Change[]>();
+  #backlogBytes = 0;
   #unsubscribe: (() => void) | undefined;
   /** The last revision that was reported to all subscribers. */
   #reported = 0;
@@ -76,9 +84,13 @@ export class ChangeFeed {
   }
 
   #report(applied: RevisionChanges | undefined): void {
-    if (this.#isReporting) return;
-    this.#isReporting = true;
-    this.#start(this.#reportUntilCurrent(applied));
+    if (!this.#isReporting) {
+      this.#isReporting = true;
+      this.#start(this.#reportUntilCurrent(applied));
+    } else if (applied !== undefined && this.#backlogBytes < backlogBytesMax) {
+      this.#backlog.set(applied.revision, applied.changes);
+      this.#backlogBytes += sizeOf(applied.changes);
+    }
   }
 
   *#reportUntilCurrent(applied: RevisionChanges | undefined): Steps<void> {
@@ -90,21 +102,44 @@ export class ChangeFeed {
       }
       while (this.#isRestored || this.#reported < machine.revision) {
         const next = this.#reported + 1;
-        if (!this.#isRestored && next >= machine.compactRevision) {
+        const changes = this.#backlog.get(next);
+        if (this.#isRestored || (changes === undefined && next < machine.compactRevision)) {
+          yield* this.#reportGap(next);
+        } else if (changes === undefined) {
           this.#reported = yield* this.#index.reportFromHistory(machine, next);
-          continue;
-        }
-        this.#isRestored = false;
-        this.#reported = machine.revision;
-        for (const subscriber of [...this.#subscribers]) {
-          if (this.#subscribers.has(subscriber)) subscriber.onGap(next);
-          if (isStepFull()) yield;
+        } else {
+          this.#backlog.delete(next);
+          this.#backlogBytes -= sizeOf(changes);
+          yield* this.#index.report({ revision: next, changes });
+          this.#reported = next;
         }
       }
     } finally {
       this.#isReporting = false;
     }
   }
+
+  *#reportGap(revision: number): Steps<void> {
+    this.#isRestored = false;
+    this.#reported = this.#machine.revision;
+    this.#backlog.clear();
+    this.#backlogBytes = 0;
+    for (const subscriber of [...this.#subscribers]) {
+      if (this.#subscribers.has(subscriber)) subscriber.onGap(revision);
+      if (isStepFull()) yield;
+    }
+  }
+}
+
+/** Estimates the memory of the changes of a revision. */
+function sizeOf(changes: readonly Change[]): number {
+  let bytes = 0;
+  for (const change of changes) {
+    const { key, value } = change.type === 'put' ? change.kv : { key: change.key, value: [] };
+    bytes += 1024 + key.length + value.length + (change.prevKv?.value.length ?? 0);
+    if (bytes >= revisionBytesMax) return revisionBytesMax;
+  }
+  return bytes;
 }
 
 /** Longer prefixes are truncated, which limits the lookups per search. */

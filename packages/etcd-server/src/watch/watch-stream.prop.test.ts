@@ -51,7 +51,7 @@ class Follower {
   #index = 0;
   /** The unfinished steps of the feed and of the pass over the history. */
   reporting: Steps<void> | undefined;
-  pass: Steps<void> | undefined;
+  pass: Steps<boolean> | undefined;
   readonly context: WatchContext = {
     machine: this.machine,
     feed: new ChangeFeed(this.machine, (steps) => {
@@ -172,6 +172,32 @@ test('a large revision reaches many watches in limited steps', () => {
   expect(responsesOf(() => node.report())).toBeLessThan(5);
   node.finish();
   for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test.each([
+  { value: 'x', canceled: 0 },
+  { value: large, canceled: 201 },
+])('a compaction overtakes a lagging feed only if its backlog is full: $canceled watches', (expected) => {
+  const node = new Follower();
+  for (let count = 0; count < 200; count++) node.watch('a', '', 0);
+  node.watch('b', '', 0);
+  node.apply(encodePut({ key: 'a', value: large }));
+  for (let count = 0; count < 200; count++) node.apply(encodePut({ key: 'b', value: expected.value }));
+  node.apply(encodeCompact(node.machine.revision));
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+  expect(node.responses.filter(({ canceled }) => canceled)).toHaveLength(expected.canceled);
+});
+
+test('a stalled stream ends once its queued events are older than a revision', () => {
+  const node = new Follower();
+  node.isFull = true;
+  node.watch('a', '', 0);
+  node.apply(encodePut({ key: 'a', value: 'x' }));
+  node.stream.resetIfBehind(2);
+  expect(node.end).not.toHaveBeenCalled();
+  node.stream.resetIfBehind(3);
+  expect(node.end.mock.calls).toMatchObject([[{ code: 14 }]]);
 });
 
 test('streams that resume together read the history once, and decode only the changes of their keys', () => {

@@ -78,8 +78,12 @@ export class WatchStream implements Holder {
     this.#sink = sink;
   }
 
-  /** Sends the history to the unsynced watches of some streams, and reads it only once. Passes must not overlap. */
-  static *catchUp(machine: KvStateMachine, streams: readonly WatchStream[]): Steps<void> {
+  /**
+   * Sends the history to the unsynced watches of some streams, and reads it only once. Passes must not overlap.
+   *
+   * @returns Whether the pass has read to the end. It ends earlier if all its clients have to read first.
+   */
+  static *catchUp(machine: KvStateMachine, streams: readonly WatchStream[]): Steps<boolean> {
     const pass = new IntervalIndex();
     const members = new Map<WatchStream, Watch[]>();
     let next = machine.revision + 1;
@@ -100,7 +104,9 @@ export class WatchStream implements Holder {
     }
     while (next <= machine.revision && next >= machine.compactRevision && !pass.isEmpty)
       next = 1 + (yield* pass.reportFromHistory(machine, next));
+    const isComplete = next > machine.revision;
     for (const [stream, watches] of members) yield* stream.#endPass(watches, next);
+    return isComplete;
   }
 
   create(interval: KeyInterval, request: Wire<'WatchCreateRequest'>): void {
@@ -203,6 +209,15 @@ export class WatchStream implements Holder {
   /** Ends the stream to free its queue. The client resumes its watches on a new stream. */
   reset(): void {
     this.#sink.end(tooManyResponses);
+  }
+
+  /**
+   * Ends the stream if its queue has events from before a revision. Events refer to the memory of the store, so after a
+   * compaction they keep much more memory than the budget counts.
+   */
+  resetIfBehind(revision: number): void {
+    const isOld = ({ events }: Wire<'WatchResponse'>) => (events?.[0]?.kv?.modRevision ?? revision) < revision;
+    if (this.#queue.some(isOld)) this.reset();
   }
 
   #clearQueue(): void {
