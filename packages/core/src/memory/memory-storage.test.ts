@@ -148,6 +148,16 @@ describe('MemoryNodeStorage', () => {
     expect(storage.reopen().group(0).recover().snapshot).toEqual(meta(3, 2));
   });
 
+  it('reads any range of a snapshot of several megabytes', async () => {
+    const group = new MemoryNodeStorage(incarnation).group(0);
+    const writer = await group.beginSnapshot(meta(1));
+    const bytes = Buffer.alloc(3_500_000, 'eleven byte');
+    for (const chunk of [bytes.subarray(0, 700_000), bytes.subarray(700_000)]) await writer.write(chunk);
+    await writer.commit();
+    const read = await (await group.openSnapshot())?.read(5, bytes.length);
+    expect(read && bytes.subarray(5).equals(read)).toBe(true);
+  });
+
   it('deletes an aborted snapshot and rejects further writes to it', async () => {
     const group = new MemoryNodeStorage(incarnation).group(0);
     const writer = await group.beginSnapshot(meta(1));

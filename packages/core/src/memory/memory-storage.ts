@@ -211,21 +211,32 @@ export class MemoryNodeStorage implements NodeStorage {
 
   #beginSnapshot(disk: GroupDisk, meta: SnapshotMeta): SnapshotWriter {
     if (this.#failure !== undefined) throw this.#failure;
-    let written: ByteWriter | undefined = new ByteWriter();
+    // Pages, because copying a large snapshot into one buffer would block the thread.
+    let written: ByteWriter[] | undefined = [];
+    let bytesTotal = 0;
     const ended = () =>
       new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
     return {
       write: async (chunk) => {
         if (written === undefined) throw ended();
-        written.raw(chunk);
+        for (const { page, start, end, done } of pagesOf(bytesTotal, chunk.length)) {
+          written[page] ??= new ByteWriter();
+          written[page].raw(chunk.subarray(done, done + end - start));
+        }
+        bytesTotal += chunk.length;
       },
       commit: () => {
-        const bytes = written?.copy();
+        const pages = written;
         written = undefined;
-        if (bytes === undefined) return Promise.reject(ended());
+        if (pages === undefined) return Promise.reject(ended());
         return this.#submit(() => {
-          const read = async (offset: number, length: number) => bytes.slice(offset, offset + length);
-          disk.snapshot = { meta, bytesTotal: bytes.length, read, close: async () => {} };
+          const read = async (offset: number, length: number) => {
+            const bytes = new Uint8Array(Math.max(0, Math.min(length, bytesTotal - offset)));
+            for (const { page, start, end, done } of pagesOf(offset, bytes.length))
+              bytes.set(pages[page]?.view().subarray(start, end) ?? [], done);
+            return bytes;
+          };
+          disk.snapshot = { meta, bytesTotal, read, close: async () => {} };
           disk.state.snapshot = meta;
         });
       },
@@ -262,4 +273,15 @@ function storageFailed(reason: string): SynodError {
     message: `memory storage accepts no writes: ${reason}`,
     effect: 'unknown',
   });
+}
+
+/** Splits a range of a snapshot at the ends of its pages. `done` is the length of the earlier parts. */
+function* pagesOf(offset: number, length: number) {
+  const pageBytes = 2 ** 20;
+  for (let done = 0; done < length; ) {
+    const start = (offset + done) % pageBytes;
+    const end = Math.min(pageBytes, start + length - done);
+    yield { page: Math.floor((offset + done) / pageBytes), start, end, done };
+    done += end - start;
+  }
 }
