@@ -1,4 +1,5 @@
 /** The keys under a prefix, with typed values. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseFunction, parseInteger, parseObject } from '@synod/core/internal';
 import {
@@ -18,6 +19,8 @@ import { type Mirror, openMirror } from './mirror.js';
 import { type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
 import { type Condition, type Operation, parseConditions, revisionIs, type Write } from './transaction.js';
 import { type Batch, watchRange } from './watch.js';
+
+const eventsPerTurn = 4096;
 
 /** A key with its value. A revision is a number that the store increases with every write. */
 export interface Entry<Value> {
@@ -278,7 +281,10 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
       signal,
     })) {
       const changes: Change<Value>[] = [];
-      for (const event of events) changes.push(await this.#changeOf(event));
+      for (const event of events) {
+        // An embedded store shares this thread, and one revision can delete millions of keys.
+        if (changes.push(await this.#changeOf(event)) % eventsPerTurn === 0) await nextTurn();
+      }
       yield { revision, changes };
     }
   }

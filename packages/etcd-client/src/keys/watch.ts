@@ -41,7 +41,14 @@ export async function* watchRange(connection: Connection, plan: WatchPlan): Asyn
     try {
       // etcd accepts a watch that starts at the compacted revision, but omits the deletions of that revision (etcd#18089).
       // Starting one revision earlier turns this loss into an error.
-      const createRequest = { startRevision: Math.max(1, next - 1), progressNotify: true, filters, ...range };
+      const createRequest = {
+        startRevision: Math.max(1, next - 1),
+        progressNotify: true,
+        fragment: true,
+        filters,
+        ...range,
+      };
+      const batches: Batch[] = [];
       for await (const response of connection.stream('Watch', { createRequest }, signal)) {
         if (response.compactRevision > 0)
           throw discontinued(
@@ -63,7 +70,9 @@ export async function* watchRange(connection: Connection, plan: WatchPlan): Asyn
         }
         seen.clusterId ||= response.header?.clusterId ?? 0n;
         seen.revision = Math.max(seen.revision, revisionOf(response));
-        for (const batch of byRevision(response.events)) {
+        addEvents(batches, response.events);
+        // A fragment can end within a revision.
+        for (const batch of response.fragment ? [] : batches.splice(0)) {
           if (batch.revision < next) continue;
           next = batch.revision + 1;
           yield batch;
@@ -102,15 +111,16 @@ function discontinued(problem: string): EtcdError {
   return new EtcdError('COMPACTED', `${problem}: list the keys and watch from there, or use mirror()`);
 }
 
-/** A response contains whole revisions, because the watch does not allow fragments. */
-function byRevision(events: readonly { readonly type: number; readonly kv: Stored | undefined }[]): Batch[] {
-  const batches: Batch[] = [];
+/** Groups events by revision. Large revisions arrive in fragments, so that none blocks the thread of an embedded store. */
+function addEvents(
+  batches: Batch[],
+  events: readonly { readonly type: number; readonly kv: Stored | undefined }[],
+): void {
   for (const { type, kv } of events) {
     if (kv === undefined) continue;
     if (batches.at(-1)?.revision !== kv.modRevision) batches.push({ revision: kv.modRevision, events: [] });
     batches.at(-1)?.events.push({ isDelete: type === deleteEvent, kv });
   }
-  return batches;
 }
 
 /**
