@@ -18,6 +18,7 @@ export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseInteger, parseNodeId } from './ids.js';
+export * from './large-map.js';
 export * from './promises.js';
 export { mixBits, naturalLogarithm } from './random.js';
 export * from './steps.js';

@@ -49,7 +49,7 @@ export function finishSteps<Value>(steps: Steps<Value>): Value {
 export function* sortInSteps<Item extends object>(
   items: Item[],
   compare: (left: Item, right: Item) => number,
-  bytesOf: (item: Item) => number,
+  bytesOf: (item: Item) => number = () => 0,
 ): Steps<Item[]> {
   let [from, to] = [items, items.slice()];
   for (let width = 1; width < items.length; width *= 2, [from, to] = [to, from]) {

@@ -6,7 +6,7 @@ import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 /** Options of {@link inSlices}. */
 export interface SliceOptions {
   /** Abandons the work. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * Set for work that builds a large result. Only a few such results are built at once, and responses have priority,
    * because the results of reads stay in memory until they are encoded.

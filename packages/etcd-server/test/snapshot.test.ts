@@ -102,7 +102,7 @@ test('damaged, truncated and missing files are refused', async () => {
 });
 
 test('a cycle of pages and the database of another program are refused', async () => {
-  const bytes = await databaseOf(bucketsOf(storeWith(50)));
+  const bytes = await databaseOf(await bucketsOf(storeWith(50)));
   let page = bytes;
   while (page.readUInt16LE(header.type) !== pageTypes.branch) page = page.subarray(4096);
   page.writeBigUInt64LE(page.readBigUInt64LE(header.id), header.bytes + branch.child);
@@ -111,7 +111,7 @@ test('a cycle of pages and the database of another program are refused', async (
 });
 
 test('a key whose lease is missing is kept without a lease', async () => {
-  const machine = load(await databaseOf({ ...bucketsOf(storeWith(5)), lease: () => [] }));
+  const machine = load(await databaseOf({ ...(await bucketsOf(storeWith(5))), lease: () => [] }));
   expect(machine.get('k3')).toMatchObject({ lease: 0n });
 });
 

@@ -25,7 +25,7 @@ import {
 import { encodeTransaction } from './commands/command.js';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
-import type { Alarm, ControlCommand } from './commands/control-command.js';
+import type { Alarm, ControlCommand, Lease } from './commands/control-command.js';
 import { hasDuplicateKey } from './commands/duplicate-keys.js';
 import { type RefusalCode, refusalReason } from './commands/refusal.js';
 import {
@@ -376,8 +376,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Returns the ids of all leases, in the order in which they were granted. */
-  leaseIds(): Iterable<bigint> {
-    return this.#store.leases.granted.keys();
+  *leaseIds(): Iterable<bigint> {
+    for (const [id] of this.#store.leases.granted) yield id;
+  }
+
+  /** Returns all leases, in the same order. Later commands do not affect the result. */
+  leases(): Lease[] {
+    return this.#store.leases.granted.values();
   }
 
   /** Returns the granted time to live of a lease in seconds, or `undefined` if the lease does not exist. */
@@ -710,7 +715,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       compactRevision: this.compactRevision,
       historyLimit,
       alarms,
-      leases: [...leases.granted.values()],
+      leases: leases.granted.values(),
       metadata: [...metadata.entries],
       metadataVersion: metadata.version,
       sessions: this.#sessions.list(),

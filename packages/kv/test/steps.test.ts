@@ -9,6 +9,7 @@ import {
   encodeGrantLease,
   encodePut,
   encodeRevokeLease,
+  encodeSetHistoryLimit,
   encodeSetMetadata,
   encodeTagged,
   encodeTransaction,
@@ -140,6 +141,23 @@ it.each([
   expect([reported, machine.isApplying, machine.hash()]).toEqual([[count], false, control.machine.hash()]);
   if (result.type === 'transaction')
     expect(shown(readDeleteRange(result).prevKvs)).toBe(shown(filled().machine.range(all).kvs));
+});
+
+it('a compaction takes effect at its last step, and space that is reclaimed meanwhile does not change its result', () => {
+  const [store, control] = [filled(), filled()];
+  const value = new Uint8Array(65_536);
+  for (const each of [store, control]) {
+    each.apply(encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
+    for (let index = 0; index < 2700; index++) each.put(nameOf(index % 7), value);
+    each.apply(encodeCompact(700));
+  }
+  const { machine } = store;
+  const command = encodeCompact(machine.revision);
+  interleaved(machine.applyInSteps(9000, command), () => {
+    if (machine.compactRevision === 700) machine.reclaim();
+  });
+  control.apply(command);
+  expect(machine.digest()).toBe(control.machine.digest());
 });
 
 it('the changes of a large revision keep their previous values after a compaction', () => {

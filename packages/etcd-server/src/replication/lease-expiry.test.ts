@@ -29,8 +29,8 @@ async function busyLeader() {
   expiry.tick();
   await new Promise(setImmediate);
   for (const id of [1n, 2n]) await kv.write(() => encodeGrantLease({ id, ttlSeconds: 10 }));
-  const applyFor = async (ms: number) => {
-    const isApplying = vi.spyOn(machine, 'isApplying', 'get').mockReturnValue(true);
+  const applyFor = async (ms: number, isLong = true) => {
+    const isApplying = vi.spyOn(machine, 'isApplying', 'get').mockReturnValue(isLong);
     for (const endMs = nowMs + ms; nowMs < endMs; expiry.tick()) nowMs += 100;
     isApplying.mockRestore();
     for (const read of reads.splice(0)) read();
@@ -50,6 +50,17 @@ it.each([false, true])(
     expect([...machine.leaseIds()]).toEqual(renews ? [2n] : []);
   },
 );
+
+it('ends the extension of a lease once renewals are answered again', async () => {
+  const { machine, expiry, applyFor } = await busyLeader();
+  void expiry.remainingMs(1n, { renew: true });
+  await applyFor(30_000);
+  await applyFor(4000);
+  await applyFor(2800, false);
+  expect([...machine.leaseIds()]).toEqual([1n, 2n]);
+  await applyFor(300, false);
+  expect([...machine.leaseIds()]).toEqual([1n]);
+});
 
 it('keeps a lease whose renewal is queued behind one that waits for a long command', async () => {
   const { machine, expiry, applyFor } = await busyLeader();

@@ -10,13 +10,15 @@
  * counting the TTL after the client sent the renewal.
  *
  * A stall of the leader never expires a lease that was renewed in time. Deadlines are measured in a time that stands
- * still while renewals cannot be answered, and a lease does not expire while a renewal waits for its read barrier.
+ * still while the thread is blocked, and a lease does not expire while a renewal waits for its read barrier. Other
+ * renewals may be queued behind that one. So while a long command holds up renewals, all deadlines are extended. The
+ * extension ends once renewals have been answered for three election timeouts, because the queues are then empty.
  *
  * With checkpoints, the leader stores how much of its TTL a lease has used, and the next leader grants only the rest.
  * A renewal is then confirmed only after the checkpoint has been cleared.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
-import { sleep } from '@synod/core/internal';
+import { LargeMap, sleep } from '@synod/core/internal';
 import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
 import type { EtcdSettings } from '../settings.js';
@@ -24,7 +26,9 @@ import { checkNotFrozen, isFrozen } from './freezing.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
-  deadlineMs: number;
+  readonly deadlineMs: number;
+  /** Total time for which renewals had been held up when the timer started. */
+  readonly heldMs: number;
   isRevoking: boolean;
   /** Time at which the lease had its full TTL. */
   readonly renewedMs: number;
@@ -38,8 +42,8 @@ const method = 'etcd.lease';
 const revocationsMax = 500;
 /** A longer time without a tick is a stall, and counts only as this many milliseconds. */
 const tickGapMsMax = 250;
-/** Number of timers that a new leader starts in one turn of the event loop. */
-const takeoverBatch = 10_000;
+/** Numbers of timers that are started by a new leader, and that are checked, in one turn of the event loop. */
+const batches = { takeover: 4000, sweep: 40_000 };
 /** Bounds of the time between two checkpoints of a lease, and the number of leases in one command. */
 const checkpointing = { msMin: 1000, msMax: 300_000, leasesMax: 1000 };
 
@@ -50,21 +54,26 @@ export class LeaseExpiry {
   readonly #clock: Clock;
   readonly #stopAnswering: () => void;
   readonly #unsubscribe: () => void;
-  #timers = new Map<bigint, Timer>();
+  #timers = new LargeMap<bigint, Timer>();
   /** Number of unanswered renewals that arrived in time, by lease. */
   readonly #renewals = new Map<bigint, number>();
   /** The time of the timers, and the clock's times when it was last advanced and when no renewal was held up. */
   readonly #time = { ms: 0, clockMs: 0, servingMs: 0 };
+  /** In the time of the timers: how long renewals were held up in all, and until when. */
+  readonly #held = { totalMs: 0, untilMs: Number.NEGATIVE_INFINITY };
+  /** Deadlines up to this time have passed without an extension. */
+  #settledMs = 0;
   /** The fencing token under which the timers were started. */
   #token: string | undefined;
   #isTakingOver = false;
+  #isSweeping = false;
   /** No deadline is earlier than this. */
   #earliestMs = 0;
   #revocations = 0;
   readonly #checkpoints: boolean;
   #takeoverMs = 0;
   /** Leases that have a checkpoint or may get one from a command in flight, each with a number that is new for every attempt. */
-  readonly #checkpointed = new Map<bigint, number>();
+  #checkpointed = new LargeMap<bigint, number>();
   #lastCheckpoint = 0;
 
   constructor(kv: ReplicatedKv, { electionTimeoutMs, checkpointsLeases }: EtcdSettings) {
@@ -109,8 +118,8 @@ export class LeaseExpiry {
   /** Discards all deadlines. Must be called when the leader changes. */
   reset(): void {
     this.#token = undefined;
-    this.#timers = new Map();
-    this.#checkpointed.clear();
+    this.#timers = new LargeMap();
+    this.#checkpointed = new LargeMap();
   }
 
   /** On the leader, revokes the expired leases. */
@@ -122,17 +131,7 @@ export class LeaseExpiry {
       return;
     }
     if (nowMs < this.#earliestMs || this.#kv.isCorrupt || isFrozen(this.#kv.machine)) return;
-    let earliestMs = Number.POSITIVE_INFINITY;
-    const due: bigint[] = [];
-    for (const [id, timer] of this.#timers) {
-      if (this.#revocations >= revocationsMax) return;
-      if (timer.checkpointMs <= nowMs && due.length < checkpointing.leasesMax) due.push(id);
-      if (timer.deadlineMs <= nowMs && !timer.isRevoking && !this.#renewals.has(id))
-        void this.#revoke(id, timer);
-      earliestMs = Math.min(earliestMs, timer.deadlineMs, timer.checkpointMs);
-    }
-    this.#earliestMs = earliestMs;
-    if (due.length > 0) this.#checkpoint(due, nowMs);
+    if (!this.#isSweeping) void this.#sweep(nowMs);
   }
 
   close(): void {
@@ -147,13 +146,52 @@ export class LeaseExpiry {
 
   /** Returns the time of the timers, which never runs faster than the clock. */
   #now(): number {
-    const [time, clockMs] = [this.#time, this.#clock.now()];
+    const [time, held, clockMs] = [this.#time, this.#held, this.#clock.now()];
+    const { isApplying } = this.#kv.machine;
     // A long command is a stall only once it has held up renewals, or a series of them would keep every lease alive.
-    if (!this.#kv.machine.isApplying || this.#renewals.size === 0) time.servingMs = clockMs;
-    if (this.#isActive && clockMs - time.servingMs <= tickGapMsMax)
-      time.ms += Math.min(clockMs - time.clockMs, tickGapMsMax);
+    if (!isApplying || this.#renewals.size === 0) time.servingMs = clockMs;
+    const passedMs = this.#isActive ? Math.min(clockMs - time.clockMs, tickGapMsMax) : 0;
+    time.ms += passedMs;
     time.clockMs = clockMs;
+    const isHeld = clockMs - time.servingMs > tickGapMsMax;
+    if (isHeld) held.totalMs += passedMs;
+    // Clients whose renewals have timed out during a command may not have reconnected yet.
+    if (isHeld || (isApplying && this.#settledMs < held.untilMs)) held.untilMs = time.ms;
+    else if (time.ms - held.untilMs >= 3 * this.#graceMs) this.#settledMs = time.ms;
     return time.ms;
+  }
+
+  /** Returns the time until a lease expires, unless it is extended; 0 if it has expired or is unknown. */
+  #leftMs(id: bigint): number {
+    const [timer, nowMs] = [this.#timers.get(id), this.#now()];
+    return timer === undefined || this.#hasExpired(timer, nowMs) ? 0 : Math.max(1, timer.deadlineMs - nowMs);
+  }
+
+  /** Once this is true for a timer, it stays true. */
+  #hasExpired({ deadlineMs, heldMs }: Timer, nowMs: number): boolean {
+    return deadlineMs <= this.#settledMs || deadlineMs + this.#held.totalMs - heldMs <= nowMs;
+  }
+
+  /** Starts the revocations and checkpoints that are due. */
+  async #sweep(nowMs: number): Promise<void> {
+    const timers = this.#timers;
+    const due: bigint[] = [];
+    let count = 0;
+    this.#isSweeping = true;
+    this.#earliestMs = Number.POSITIVE_INFINITY;
+    for (const [id, timer] of timers) {
+      if (timers !== this.#timers || this.#revocations >= revocationsMax) {
+        this.#earliestMs = 0;
+        break;
+      }
+      if (timer.checkpointMs <= nowMs && due.length < checkpointing.leasesMax) due.push(id);
+      if (this.#hasExpired(timer, nowMs) && !timer.isRevoking && !this.#renewals.has(id))
+        void this.#revoke(id, timer);
+      this.#earliestMs = Math.min(this.#earliestMs, timer.deadlineMs, timer.checkpointMs);
+      if (++count % batches.sweep === 0) await sleep(this.#clock, 0);
+    }
+    this.#isSweeping = false;
+    if (due.length > 0 && timers === this.#timers) this.#checkpoint(due, nowMs);
   }
 
   async #takeOver(): Promise<void> {
@@ -172,7 +210,7 @@ export class LeaseExpiry {
       this.#takeoverMs = this.#now();
       for (const id of machine.leaseIds()) {
         this.#start(id, true);
-        if (timers.size % takeoverBatch === 0) await sleep(this.#clock, 0);
+        if (timers.size % batches.takeover === 0) await sleep(this.#clock, 0);
         if (timers !== this.#timers) throw new ConflictError('the deadlines were discarded');
       }
       this.#token = token;
@@ -190,19 +228,24 @@ export class LeaseExpiry {
     // Clients renew after a third of the TTL, so a lease that is in use needs no checkpoint.
     const waitMs = isInherited ? checkpointing.msMin : Math.min(this.#ttlMs(id) / 2, checkpointing.msMax);
     const checkpointMs = this.#checkpoints ? nowMs + waitMs : Number.POSITIVE_INFINITY;
-    this.#timers.set(id, { deadlineMs, isRevoking: false, renewedMs, checkpointMs });
+    this.#timers.set(id, {
+      deadlineMs,
+      heldMs: this.#held.totalMs,
+      isRevoking: false,
+      renewedMs,
+      checkpointMs,
+    });
     this.#earliestMs = Math.min(this.#earliestMs, deadlineMs, checkpointMs);
     if (renewedMs < nowMs) this.#checkpointed.set(id, ++this.#lastCheckpoint);
   }
 
   async #answer(id: bigint, renew: boolean): Promise<number> {
-    const isInTime = renew && (this.#timers.get(id)?.deadlineMs ?? Number.NEGATIVE_INFINITY) > this.#now();
+    const isInTime = renew && this.#leftMs(id) > 0;
     const answer = this.#kv.replica.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
       if (renew) checkNotFrozen(this.#kv.machine);
-      const timer = this.#timers.get(id);
-      const remainingMs = (timer?.deadlineMs ?? 0) - this.#now();
-      if (timer === undefined || (remainingMs <= 0 && !isInTime)) return { ms: 0 };
+      const remainingMs = this.#leftMs(id);
+      if (!this.#timers.has(id) || (remainingMs <= 0 && !isInTime)) return { ms: 0 };
       if (!renew) return { ms: Math.ceil(remainingMs) };
       this.#start(id);
       return { ms: this.#ttlMs(id), checkpoint: this.#checkpointed.get(id), token: this.#token };
@@ -244,7 +287,8 @@ export class LeaseExpiry {
     }
     const usedMsOf = (id: bigint): number => {
       this.#checkpointed.set(id, ++this.#lastCheckpoint);
-      const usedMs = Math.floor(this.#now() - (this.#timers.get(id)?.renewedMs ?? Number.POSITIVE_INFINITY));
+      const { renewedMs = Number.POSITIVE_INFINITY, heldMs = 0 } = this.#timers.get(id) ?? {};
+      const usedMs = Math.floor(this.#now() - renewedMs - (this.#held.totalMs - heldMs));
       return Math.max(0, Math.min(usedMs, this.#ttlMs(id)));
     };
     // A lost checkpoint only delays the expiry.
@@ -270,7 +314,7 @@ export class LeaseExpiry {
 
   async #revoke(id: bigint, timer: Timer): Promise<void> {
     const create = () => {
-      if (!this.#isActive || this.#timers.get(id) !== timer)
+      if (!this.#isActive || this.#timers.get(id) !== timer || isFrozen(this.#kv.machine))
         throw new ConflictError('the deadline was discarded');
       // The command names the log index at which the lease was granted, so that a delayed command cannot revoke a newer
       // lease with the same id.

@@ -59,11 +59,11 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     },
     async LeaseLeases(_, call) {
       await backend.beforeRead(call, anyUser);
-      const ids = await backend.pacer.run(
+      const granted = await backend.pacer.run(
         call,
-        oneStep(() => [...machine.leaseIds()]),
+        oneStep(() => machine.leases()),
       );
-      const leases = listOf(ids.length, (index) => ({ ID: ids[index] }));
+      const leases = listOf(granted.length, (index) => ({ ID: granted[index]?.id }));
       return { header: backend.header(), leases };
     },
   };

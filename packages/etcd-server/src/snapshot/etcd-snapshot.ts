@@ -3,10 +3,18 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, SynodError } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject, sortInSteps } from '@synod/core/internal';
 import { decode, encode } from '@synod/etcd-client/wire';
-import { type KeyValue, type KvContents, KvStateMachine, keyText, widestKvLimits } from '@synod/kv';
+import {
+  type KeyValue,
+  type KvContents,
+  KvStateMachine,
+  keyText,
+  type Lease,
+  widestKvLimits,
+} from '@synod/kv';
 import { Accounts, accountChanges, grantOf, type MetadataChange, permissionOf } from '../auth/accounts.js';
+import { inSlices } from '../slices.js';
 import { BboltReader, type Buckets, type ByteFile, bboltFile, type Entry, sortedByKey } from './bbolt.js';
 
 /** A snapshot that is being produced. */
@@ -38,7 +46,7 @@ export async function createEtcdSnapshot(
   signal?: AbortSignal,
 ): Promise<EtcdSnapshot> {
   parseObject(machine, 'machine');
-  const { bytes, chunks } = await bboltFile(bucketsOf(machine), signal);
+  const { bytes, chunks } = await bboltFile(await bucketsOf(machine, signal), signal);
   return { bytes, chunks: withChecksum(chunks) };
 }
 
@@ -118,12 +126,11 @@ const revisionBytes = 17;
 const compactionKeys = ['finishedCompactRev', 'scheduledCompactRev'];
 
 /** Returns the buckets for the current state of a store. Later commands do not affect them. */
-export function bucketsOf(machine: KvStateMachine): Buckets {
+export async function bucketsOf(machine: KvStateMachine, signal?: AbortSignal): Promise<Buckets> {
   const { compactRevision } = machine;
   const versions = machine.versions();
   const { isEnabled, users, roles } = new Accounts(new Map(machine.metadata));
-  const leaseIds = BigUint64Array.from(machine.leaseIds()).sort();
-  const ttls = Array.from(leaseIds, (id) => machine.leaseTtl(BigInt.asIntN(64, id)));
+  const leases = await inSlices(sortInSteps(machine.leases(), byUnsignedId), { signal });
   return {
     key: () => versionEntries(versions),
     meta: () =>
@@ -131,10 +138,10 @@ export function bucketsOf(machine: KvStateMachine): Buckets {
         ? []
         : compactionKeys.map((name) => [Buffer.from(name), revisionKey(compactRevision)]),
     *lease() {
-      for (const [index, ID] of leaseIds.entries()) {
+      for (const { id, ttlSeconds } of leases) {
         const key = Buffer.allocUnsafe(8);
-        key.writeBigUInt64BE(ID);
-        yield [key, encode('StoredLease', { ID, TTL: ttls[index] })];
+        key.writeBigInt64BE(id);
+        yield [key, encode('StoredLease', { ID: id, TTL: ttlSeconds })];
       }
     },
     auth: () => [[Buffer.from('authEnabled'), Buffer.of(isEnabled ? 1 : 0)]],
@@ -156,6 +163,11 @@ export function bucketsOf(machine: KvStateMachine): Buckets {
     members: () => [],
     members_removed: () => [],
   };
+}
+
+function byUnsignedId({ id: left }: Lease, { id: right }: Lease): number {
+  const hasSameSign = left < 0n === right < 0n;
+  return left < right === hasSameSign ? -1 : 1;
 }
 
 function* versionEntries(versions: Iterable<KeyValue>): Generator<Entry> {

@@ -229,13 +229,7 @@ function* select(
   keys: ChangedKey[],
   isSorted: boolean,
 ): Steps<readonly Change[]> {
-  const ordered = isSorted
-    ? keys
-    : yield* sortInSteps(
-        keys,
-        (left, right) => left.position - right.position,
-        () => 0,
-      );
+  const ordered = isSorted ? keys : yield* sortInSteps(keys, (left, right) => left.position - right.position);
   return listOf(ordered.length, (index) => changes[ordered[index]?.position ?? 0] as Change);
 }
 

@@ -216,7 +216,8 @@ export class WatchStream implements Holder {
    * compaction they keep much more memory than the budget counts.
    */
   resetIfBehind(revision: number): void {
-    const isOld = ({ events }: Wire<'WatchResponse'>) => (events?.[0]?.kv?.modRevision ?? revision) < revision;
+    const isOld = ({ events }: Wire<'WatchResponse'>) =>
+      (events?.[0]?.kv?.modRevision ?? revision) < revision;
     if (this.#queue.some(isOld)) this.reset();
   }
 

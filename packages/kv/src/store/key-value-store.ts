@@ -89,7 +89,7 @@ export class KeyValueStore {
   *control(index: number, command: ControlCommand): Steps<RefusalCode | undefined> {
     switch (command.type) {
       case 'compact':
-        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : this.#compact(command.revision);
+        return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : yield* this.#compact(command.revision);
       case 'setHistoryLimit':
         this.historyLimit = command.bytes;
         return undefined;
@@ -132,7 +132,7 @@ export class KeyValueStore {
   *maintain(writtenBytes: number): Steps<void> {
     const { log } = this.keys;
     while (log.historyBytes > this.historyLimit && log.compactRevision < this.revision) {
-      this.keys.compact(log.compactRevision + Math.ceil((this.revision - log.compactRevision) / 2));
+      yield* this.keys.compact(log.compactRevision + Math.ceil((this.revision - log.compactRevision) / 2));
     }
     let left = Math.max(1, 4 * writtenBytes);
     while (this.keys.reclaim(Math.min(left, reclaimStepBytes)) && left > reclaimStepBytes) {
@@ -151,11 +151,11 @@ export class KeyValueStore {
     return this.alarms.length > 0 && this.alarms.some((alarm) => alarm.type === type);
   }
 
-  #compact(revision: number): RefusalCode | undefined {
+  *#compact(revision: number): Steps<RefusalCode | undefined> {
     const { compactRevision } = this.keys.log;
     if (compactRevision > 0 && revision <= compactRevision) return 'COMPACTED';
     if (revision > this.revision) return 'FUTURE_REVISION';
-    this.keys.compact(revision);
+    yield* this.keys.compact(revision);
     return undefined;
   }
 

@@ -1,4 +1,5 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
+import { LargeMap } from '@synod/core/internal';
 import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
 import type { KeyText } from '../key-range.js';
 import { KeyTree } from '../versions/key-tree.js';
@@ -11,10 +12,10 @@ export interface GrantedLease extends Lease, LeaseCheckpoint {}
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  readonly #leases = new Map<bigint, GrantedLease & { keys: KeyTree | undefined }>();
+  readonly #leases = new LargeMap<bigint, GrantedLease & { keys: KeyTree | undefined }>();
 
   /** The leases by id. */
-  get granted(): ReadonlyMap<bigint, GrantedLease> {
+  get granted(): Omit<LargeMap<bigint, GrantedLease>, 'set' | 'delete'> {
     return this.#leases;
   }
 

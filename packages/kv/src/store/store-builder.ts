@@ -114,7 +114,7 @@ export class StoreBuilder {
     const [key] = this.#keysWithUnknownLease;
     if (key !== undefined) throw new DecodeError(`the lease of the key ${JSON.stringify(key)} is missing`);
     this.#store.revision = revision;
-    this.#store.keys.compact(compactRevision);
+    finishSteps(this.#store.keys.compact(compactRevision));
   }
 }
 

@@ -70,7 +70,7 @@ export class KeyTree {
 
   /** Visits the entries of an interval in ascending order. */
   visit(interval: KeyInterval, visitor: Visitor): void {
-    visitFrom(this.#root, interval, visitor);
+    visitFrom(this.#root, interval.first, interval.end, visitor);
   }
 
   /** Returns the first `countMax` keys of an interval, in ascending order. `countMax` is at least 1. */
@@ -161,9 +161,9 @@ function rank(root: Node, key: KeyText): number {
   return before + node.search(key);
 }
 
-function visitFrom(node: Node, interval: KeyInterval, visitor: Visitor): boolean {
-  const { first, end } = interval;
-  const from = node.search(first);
+// Only the outermost children get the bounds, because comparing keys is slow when they are not in the CPU's cache.
+function visitFrom(node: Node, first: KeyText, end: KeyText | undefined, visitor: Visitor): boolean {
+  const from = first === '' ? 0 : node.search(first);
   if (node instanceof Leaf) {
     const to = end === undefined ? node.items : node.search(end);
     for (let index = from; index < to; index++) {
@@ -173,7 +173,8 @@ function visitFrom(node: Node, interval: KeyInterval, visitor: Visitor): boolean
   }
   const last = end === undefined ? node.items - 1 : node.search(end);
   for (let index = from; index <= last; index++) {
-    if (!visitFrom(node.at(index), interval, visitor)) return false;
+    if (!visitFrom(node.at(index), index === from ? first : '', index === last ? end : undefined, visitor))
+      return false;
   }
   return true;
 }

@@ -5,6 +5,7 @@
  * space at different times, so no result may depend on how much has been reclaimed.
  */
 import type { Steps } from '@synod/core';
+import { isStepFull } from '@synod/core/internal';
 import { type BlockStore, type Column, columns, Segment, segmentBytes, type VersionRun } from './segment.js';
 
 /** Position of a version. Valid until space is reclaimed, or for as long as the log is pinned. */
@@ -141,13 +142,19 @@ export class VersionLog {
   }
 
   /** Discards the versions that expire at or before a revision. Reads only the segments' tables, not their blocks. */
-  compact(revision: number): void {
+  *compact(revision: number): Steps<void> {
+    // No space is reclaimed between the steps, because that would remove versions that are not counted yet.
+    const reclaimFrom = this.#reclaimFrom;
+    this.#reclaimFrom = Number.POSITIVE_INFINITY;
     let discarded = 0;
-    for (const segment of this.#segments) discarded += segment.discard(revision);
+    for (const segment of this.#segments) {
+      discarded += segment.discard(revision);
+      if (isStepFull(segment.length)) yield;
+    }
     this.bytes -= discarded;
     this.historyBytes -= discarded;
     this.compactRevision = revision;
-    if (discarded > 0) this.#reclaimFrom = 0;
+    this.#reclaimFrom = discarded > 0 ? 0 : reclaimFrom;
   }
 
   /**

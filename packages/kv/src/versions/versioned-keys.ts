@@ -176,9 +176,10 @@ export class VersionedKeys {
   }
 
   /** Discards the versions that are not needed to read this revision or later ones. */
-  compact(revision: number): void {
-    this.#hashAtCompaction = this.hashAt(revision);
-    this.log.compact(revision);
+  *compact(revision: number): Steps<void> {
+    const hash = this.hashAt(revision);
+    yield* this.log.compact(revision);
+    this.#hashAtCompaction = hash;
   }
 
   /** See {@link VersionLog.reclaim}. */
