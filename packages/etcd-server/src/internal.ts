@@ -6,3 +6,4 @@
 export { describeCommand, preview } from './node/command-summary.js';
 export { type OpenStore, openStore } from './node/open-store.js';
 export { type LiveStore, liveBackup, StoreObserver } from './node/store-observer.js';
+export { storeOf } from './start-etcd.js';

@@ -104,6 +104,11 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   }
 }
 
+/** Returns the store of a node of {@link startEtcd}, or `undefined` while the node is stopped. */
+export function storeOf(node: EtcdNode): OpenStore | undefined {
+  return node instanceof Node ? node.running : undefined;
+}
+
 class Cluster implements Etcd {
   readonly client: Client;
   readonly nodes: Node[];

@@ -11,11 +11,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
 import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
-import { type Chooser, keyAt, kinds, putsFrom, type Request, sharedLease } from './requests.js';
+import { storeOf } from '@synod/etcd-server/internal';
+import { encodeGrantLease } from '@synod/kv';
+import { type Chooser, keyAt, kinds, putsFrom, type Request, revocation, sharedLease } from './requests.js';
 
 /** Options of {@link fuzzSteps}. */
 export interface FuzzOptions {
   readonly keys: number;
+  readonly leases: number;
   /** Requests of each kind. After the first, every second one is a variation of the longest so far. */
   readonly rounds: number;
   readonly random: Random;
@@ -28,7 +31,7 @@ export interface Finding {
   readonly kind: string;
   /** The protocol and the start of the first message. */
   readonly request: string;
-  /** The gRPC or HTTP status, or `open` for a watch. */
+  /** The gRPC or HTTP status, `open` for a watch, or `done` for work that is not one request. */
   readonly status: string;
   /** CPU time of the thread; the elapsed time on systems other than Linux. */
   readonly longestMs: number;
@@ -40,11 +43,19 @@ const threadMs = existsSync(threadStatistics)
   : () => performance.now();
 
 /** Yields a finding for each request. The last watch stays open, so that it receives the later changes. */
-export async function* fuzzSteps({ keys, rounds, random, only }: FuzzOptions): AsyncGenerator<Finding> {
+export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> {
+  const { keys, leases, rounds, random, only } = options;
   const etcd = await startEtcd();
   const longest = new Map<string, { readonly choices: readonly number[]; readonly ms: number }>();
   let watch: Writable | undefined;
+  const run = async (kind: string, work: () => Promise<unknown>): Promise<Finding> => {
+    const { longestMs } = await measure(work);
+    return { kind, request: `${keys} keys, ${leases} leases`, status: 'done', longestMs };
+  };
   try {
+    yield await run('put keys', () => refill(etcd, keys, false));
+    yield await run('grant leases', () => grant(etcd, leases, 1_000_000));
+    yield await run('expire leases', () => grant(etcd, Math.ceil(leases / 100), 1));
     for (let round = 0; round < rounds; round++) {
       for (const [kind, create] of Object.entries(kinds).filter(([name]) => only?.test(name) ?? true)) {
         const revision = await refill(etcd, keys, kind === 'compact' || kind === 'defragment');
@@ -70,6 +81,12 @@ export async function* fuzzSteps({ keys, rounds, random, only }: FuzzOptions): A
         yield { kind, request: `${protocol} ${jsonOf(first).slice(0, 200)}`, status: result, longestMs };
       }
     }
+    if (only?.test('embedded watch') === false) return;
+    const from = (await refill(etcd, keys, false)) + 1;
+    yield await run('embedded watch', async () => {
+      await prepare(etcd, 'gRPC', revocation)().status;
+      for await (const _ of etcd.client.keys('big/').watch({ from })) break;
+    });
   } finally {
     watch?.destroy();
     await etcd.close();
@@ -90,6 +107,18 @@ async function refill(etcd: Etcd, keys: number, isSkipped: boolean): Promise<num
   for (let first = 0; first < keys; first += 8192)
     await prepare(etcd, 'gRPC', { method: 'KV/Txn', path: '', messages: [putsFrom(first, keys)] })().status;
   return await refill(etcd, keys, true);
+}
+
+/** Grants leases, and waits for those of one second to expire. Bypasses the API, which would take minutes. */
+async function grant(etcd: Etcd, count: number, ttlSeconds: number): Promise<void> {
+  const store = storeOf(await etcd.leader());
+  // Multiplying by an odd number spreads the ids, as clients' random ids are.
+  const idAt = (at: number) => BigInt.asIntN(64, BigInt(at * 2 ** 20 + ttlSeconds) * 0x9e3779b97f4a7c15n);
+  const submit = (at: number) => store?.node.submit(encodeGrantLease({ id: idAt(at), ttlSeconds }));
+  for (let first = 0; first < count; first += 1000)
+    await Promise.all(Array.from({ length: Math.min(1000, count - first) }, (_, at) => submit(first + at)));
+  await store?.node.barrier();
+  while (store?.machine.leaseTtl(idAt(count - 1)) === 1) await sleep(20);
 }
 
 /** Encodes a request, and returns a function that sends it. */

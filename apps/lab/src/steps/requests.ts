@@ -22,6 +22,8 @@ export interface Chooser {
 
 /** The lease of all keys with which the store is filled. */
 export const sharedLease = 1n;
+/** Deletes all these keys. */
+export const revocation = call('Lease/LeaseRevoke', 'lease/revoke', { ID: sharedLease });
 const value = Buffer.alloc(100, 'v');
 
 /** Returns one of the keys with which the store is filled. */
@@ -39,6 +41,10 @@ export function putsFrom(first: number, end: number): object {
 /** The kinds, those that delete keys last. */
 export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
   range: (chooser) => call('KV/Range', 'kv/range', rangeOf(chooser)),
+  'sorted range': ({ pick, keys }) => {
+    const order = { sortOrder: pick(1, 2), sortTarget: pick(1, 2, 3, 4), limit: pick(0, 0, 500) };
+    return call('KV/Range', 'kv/range', { key: keyAt(0), rangeEnd: keyAt(keys), keysOnly: true, ...order });
+  },
   'ranges in a transaction': (chooser) => {
     const put = chooser.pick([], [{ requestPut: { key: keyAt(0), value } }]);
     const parts = chooser.pick(1, 100);
@@ -66,14 +72,16 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
   },
   watch: (chooser) => {
     const { pick, revision, keys } = chooser;
-    const watches = pick(1, Math.ceil(keys / 40));
-    const range = watches === 1 ? spanOf(chooser) : { key: keyAt(0) };
+    const [length, stride] = [pick(1, Math.ceil(keys / 40), Math.ceil(keys / 5)), pick(0, 1)];
     const options = {
       startRevision: pick(0, revision, 1),
       prevKv: pick(false, true),
       fragment: pick(false, true),
+      filters: pick([], [0]),
     };
-    const messages = Array(watches).fill({ createRequest: { ...range, ...options, filters: pick([], [0]) } });
+    const messages = Array.from({ length }, (_, at) => ({
+      createRequest: { ...(length === 1 ? spanOf(chooser) : { key: keyAt(at * stride) }), ...options },
+    }));
     return { method: 'Watch/Watch', path: 'watch', messages };
   },
   'keys of a lease': () => call('Lease/LeaseTimeToLive', 'lease/timetolive', { ID: sharedLease, keys: true }),
@@ -84,7 +92,7 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
   snapshot: () => call('Maintenance/Snapshot', 'maintenance/snapshot', {}),
   delete: (chooser) =>
     call('KV/DeleteRange', 'kv/deleterange', { ...spanOf(chooser), prevKv: chooser.pick(true, false) }),
-  revoke: () => call('Lease/LeaseRevoke', 'lease/revoke', { ID: sharedLease }),
+  revoke: () => revocation,
   compact: ({ revision }) => call('KV/Compact', 'kv/compaction', { revision }),
   defragment: () => call('Maintenance/Defragment', 'maintenance/defragment', {}),
 };
