@@ -2,6 +2,7 @@
 // the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { constantExports } from './constant-exports.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -62,6 +63,19 @@ const processes = {
   sequence: { groupOrder: 1 },
 };
 
+/**
+ * Without the durations of an earlier run, vitest sorts by project and then by file size. These slow files would come last,
+ * and keep the run waiting while the other workers have nothing to do.
+ */
+class SlowFilesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isSlow = ({ project, moduleId }: TestSpecification) =>
+      project.name === 'processes-paxos' || moduleId.includes('/apps/lab/test/client/');
+    const sorted = await super.sort(files);
+    return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
+  }
+}
+
 // Tests connect to no other machine, and loading additional certificates takes 100 ms in each process that they start.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
@@ -73,6 +87,7 @@ export default defineConfig({
   ssr: { resolve: { conditions: sourceFirst, externalConditions: sourceFirst } },
   test: {
     restoreMocks: true,
+    sequence: { sequencer: SlowFilesFirst },
     expect: { poll: { timeout: 30_000 } },
     server: { deps: { inline: [/^@synod\//] } },
     coverage: {
