@@ -50,8 +50,18 @@ export function receiveAppendEntries(state: RaftState, message: AppendEntries): 
   }
   const lastNew = appendMissing(state, message);
   if (lastNew === undefined) return;
-  accept(state, message, lastNew);
+  if (!onlyAnnouncesCommit(state, message)) accept(state, message, lastNew);
   commitThrough(state, Math.min(message.commitIndex, lastNew));
+}
+
+/**
+ * Whether an append needs no answer, because the answer would repeat an earlier one. If that one was lost, the leader
+ * sends empty appends until one is answered, and only the first of them can advance the commit index.
+ */
+function onlyAnnouncesCommit(state: RaftState, message: AppendEntries): boolean {
+  return (
+    message.entries.length === 0 && Math.min(message.commitIndex, message.prevLogIndex) > state.commitIndex
+  );
 }
 
 function reasonMalformed(message: AppendEntries, dataBytesMax: number): string | undefined {

@@ -121,7 +121,6 @@ export function receiveAccept(state: PaxosState, message: Accept): void {
   const malformed = reasonMalformed(message, state.settings.dataBytesMax);
   if (malformed !== undefined) return ignore(state, message, malformed);
   if (!followLeader(state, message)) return;
-  state.answerDue = true;
   let first: LogIndex = 0;
   let last: LogIndex = 0;
   const { entries } = message;
@@ -146,7 +145,12 @@ export function receiveAccept(state: PaxosState, message: Accept): void {
     state.acknowledgements.add(first, last);
     report(state, { type: 'entriesAppended', from: first, to: last, term: message.ballot });
   }
+  const { commitIndex } = state;
   markDecided(state, message.decided);
+  // A message that only announces decided commands needs no answer. The leader waits only for decided memberships.
+  const onlyDecidesCommands =
+    entries.length === 0 && state.commitIndex > commitIndex && state.memberships.latest.index <= commitIndex;
+  if (!onlyDecidesCommands) state.answerDue = true;
 }
 
 function reasonMalformed(message: Accept, dataBytesMax: number): string | undefined {
