@@ -1,9 +1,9 @@
 /** The nodes of a simulated cluster, with the functions that clients, operators and checks use. */
-import type { EngineStatus, GroupId, LogIndex, Membership, NodeId, Random } from '@synod/core';
+import type { GroupId, LogIndex, Membership, NodeId, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, ThrowingCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
-import { type OpenReplica, RuntimeNode, type Surroundings } from './runtime-node.js';
+import { type MembershipStatus, type OpenReplica, RuntimeNode, type Surroundings } from './runtime-node.js';
 import { NoAnswerError, type RuntimeClient, type RuntimeSubject } from './runtime-subject.js';
 import { SimulatedAddresses } from './simulated-addresses.js';
 import { SimulatedNetwork } from './simulated-network.js';
@@ -92,7 +92,7 @@ export class RuntimeCluster implements Surroundings {
   }
 
   /** Records the membership of a replica, if it is committed. */
-  noticeCommit({ group, membership, membershipIndex: index = 0, commitIndex }: EngineStatus): void {
+  noticeCommit({ group, membership, membershipIndex: index = 0, commitIndex }: MembershipStatus): void {
     if (index <= commitIndex && index > (this.#committed.get(group)?.index ?? 0))
       this.#committed.set(group, { index, membership });
   }

@@ -37,8 +37,11 @@ export interface Surroundings {
   /** The nodes through which a node can join. */
   readonly contacts: readonly RuntimeNode[];
   readonly world: World;
-  noticeCommit(status: EngineStatus): void;
+  noticeCommit(status: MembershipStatus): void;
 }
+
+/** The latest membership of a replica, and how far its log is committed. */
+export type MembershipStatus = Pick<EngineStatus, 'group' | 'membership' | 'membershipIndex' | 'commitIndex'>;
 
 /** An open replica with its state machine. */
 export interface OpenReplica {
@@ -90,6 +93,8 @@ export class RuntimeNode {
   /** Functions that run when the process ends. */
   readonly #atEnd = new Set<() => void>();
   readonly #transferListeners: ((sender: NodeId) => void)[] = [];
+  /** The latest membership of group 0 that this process has reported. */
+  #announced: Omit<MembershipStatus, 'commitIndex'> | undefined;
   /** Command that an operator has mistakenly told this node to skip. */
   #wrongSkip: { readonly group: GroupId; readonly at: LogPosition } | undefined;
   /** Commands that the operator does not list for this node, because its snapshot covered them first. */
@@ -134,6 +139,7 @@ export class RuntimeNode {
     this.state = 'down';
     this.running = undefined;
     this.groups.clear();
+    this.#announced = undefined;
     for (const run of this.#atEnd) this.#cluster.world.after(100, run);
     this.#atEnd.clear();
   }
@@ -456,8 +462,14 @@ export class RuntimeNode {
     world.reach(event.type);
     const open = this.groups.get(group ?? -1);
     if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
-    if (event.type === 'commitAdvanced' && open !== undefined && throwing.haveMembersChanged)
-      this.#cluster.noticeCommit(open.replica.status().engine);
+    if (event.type === 'membershipChanged' && group === 0)
+      this.#announced = { group, membership: event.membership, membershipIndex: event.index };
+    if (event.type === 'commitAdvanced' && throwing.haveMembersChanged) {
+      // A node that announces a new address can lead and commit before `openNode` has returned.
+      const announced = group === 0 ? this.#announced : undefined;
+      const status = open?.replica.status().engine ?? (announced && { commitIndex: event.to, ...announced });
+      if (status !== undefined) this.#cluster.noticeCommit(status);
+    }
     if (event.type === 'snapshotReceiveStarted') {
       if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);
