@@ -42,7 +42,7 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
     );
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
   return new SocketTransport(settings, options.peers, {
-    afterTurn: setImmediate,
+    afterTurn,
     tls,
     dial: (address, peer, onWrongCertificate) => {
       const socket = new WebSocket(address, {
@@ -54,4 +54,12 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
     createListener: (pendingHandshakes, owner) => new Listener(settings, pendingHandshakes, owner, tls),
     authenticate: keys && (() => new TokenProof(keys)),
   });
+}
+
+/**
+ * Schedules a callback behind the work that pending promise callbacks schedule, so that their payloads join the frame.
+ * A leader's commit index and its next entries then need one system call instead of two.
+ */
+function afterTurn(callback: () => void): void {
+  void Promise.resolve().then(() => process.nextTick(setImmediate, callback));
 }
