@@ -196,14 +196,16 @@ export class PeerCalls {
       });
   }
 
-  async #execute(method: string, request: Uint8Array, from: NodeId): Promise<Uint8Array> {
+  #execute(method: string, request: Uint8Array, from: NodeId): Promise<Uint8Array> {
     const handler = this.#handlers.get(method);
-    if (handler !== undefined) return await handler(request, from);
+    try {
+      if (handler !== undefined) return Promise.resolve(handler(request, from));
+    } catch (error) {
+      return Promise.reject(error);
+    }
     const { local } = this.#platform.transport;
-    throw retryable(
-      'NO_SUCH_METHOD',
-      `${local} does not answer ${method}: it is starting, or runs another program`,
-    );
+    const reason = `${local} does not answer ${method}: it is starting, or runs another program`;
+    return Promise.reject(retryable('NO_SUCH_METHOD', reason));
   }
 
   #begin(type: number, start: number, number: number): ByteWriter {

@@ -46,17 +46,23 @@ export class Backend {
 
   /** Resolves when the caller may read the local state. Waits for a read barrier unless the read is serializable. */
   async beforeRead(call: Call, rule: Rule, isSerializable = false): Promise<void> {
-    await (isSerializable ? this.kv.readable(call.timeoutMs) : this.kv.barrier(call.timeoutMs));
+    await this.readable(call, isSerializable);
     if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
   }
 
-  /** Runs a query of keys on the local state if the caller is allowed to. */
-  async query<Result>(call: Call, rule: Rule, query: Steps<Result>): Promise<Result> {
-    if (this.access.accounts.isEnabled) await this.access.authorize(call, rule);
-    return await this.pacer.run(call, query, () => {
-      this.access.check(call, rule);
-      this.checkNotCorrupt();
-    });
+  /** Like {@link Backend.beforeRead}, without the check of permissions. */
+  readable({ timeoutMs }: Call, isSerializable: boolean): Promise<unknown> {
+    return isSerializable ? this.kv.readable(timeoutMs) : this.kv.barrier(timeoutMs);
+  }
+
+  /** Runs a query of keys on the local state if the caller is allowed to. A short query needs no promise. */
+  query<Result>(call: Call, rule: Rule, query: Steps<Result>): Result | Promise<Result> {
+    const run = () =>
+      this.pacer.run(call, query, () => {
+        this.access.check(call, rule);
+        this.checkNotCorrupt();
+      });
+    return this.access.accounts.isEnabled ? this.access.authorize(call, rule).then(run) : run();
   }
 
   /**
@@ -148,18 +154,22 @@ class ReadPacer {
    * Runs the first step of a query once the time budget allows, and the others in slices, unless the call ends.
    *
    * @param check - Called just before the first step; may throw.
+   * @returns The result if the first step was the last, and otherwise a promise. Errors always reject.
    */
-  async run<Result>(call: Pick<Call, 'signal'>, query: Steps<Result>, check?: () => void): Promise<Result> {
-    while (this.#pause !== undefined) {
-      await this.#pause;
-      call.signal.throwIfAborted();
-    }
+  run<Result>(
+    call: Pick<Call, 'signal'>,
+    query: Steps<Result>,
+    check?: () => void,
+  ): Result | Promise<Result> {
+    if (this.#pause !== undefined) return this.#runAfterPause(call, query, check);
     const { clock, defer } = this.#platform;
     const startMs = clock.now();
     try {
       check?.();
       const step = nextStep(query);
       if (step.done === true) return step.value;
+    } catch (error) {
+      return Promise.reject(error);
     } finally {
       this.#spentMs += clock.now() - startMs;
       if (this.#spentMs > turnMsMax)
@@ -168,6 +178,18 @@ class ReadPacer {
           this.#pause = undefined;
         });
     }
-    return await inSlices(query, { signal: call.signal, builds: 'read' });
+    return inSlices(query, { signal: call.signal, builds: 'read' });
+  }
+
+  async #runAfterPause<Result>(
+    call: Pick<Call, 'signal'>,
+    query: Steps<Result>,
+    check?: () => void,
+  ): Promise<Result> {
+    while (this.#pause !== undefined) {
+      await this.#pause;
+      call.signal.throwIfAborted();
+    }
+    return await this.run(call, query, check);
   }
 }

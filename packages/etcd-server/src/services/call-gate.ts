@@ -51,12 +51,12 @@ export class CallGate {
   }
 
   #unary(handler: Unary<unknown, unknown>): Unary<unknown, unknown> {
-    return async (request, call) => {
-      this.#admit(call);
+    return (request, call) => {
       try {
-        return await handler(request, call);
+        this.#admit(call);
+        return Promise.resolve(handler(request, call)).catch(throwEtcdError);
       } catch (error) {
-        throw toEtcdError(error);
+        return Promise.reject(toEtcdError(error));
       }
     };
   }
@@ -104,6 +104,10 @@ export function deferredServices(
         return handlerOf<Unary<unknown, unknown>>(services, method)(requestOrSink, call);
       }),
   );
+}
+
+function throwEtcdError(error: unknown): never {
+  throw toEtcdError(error);
 }
 
 function requiresLeader(call: Call): boolean {

@@ -28,20 +28,18 @@ import type { Backend } from './backend.js';
 export function kvService(backend: Backend): EtcdServices['KV'] {
   const { machine, settings } = backend;
   return {
-    async Range(request, call) {
+    // Range and Put are the most frequent calls, and `then` costs a third of the memory of an async function.
+    Range(request, call) {
       const range = rangeOf(request);
-      const { revision, kvs, more, count } = await read(
-        backend,
-        call,
-        range,
-        request.serializable,
-        machine.rangeInSteps(range),
+      return read(backend, call, range, request.serializable, machine.rangeInSteps(range)).then(
+        ({ revision, kvs, more, count }) => ({ header: backend.header(revision), kvs, more, count }),
       );
-      return { header: backend.header(revision), kvs, more, count };
     },
-    async Put(request, call) {
-      const { revision, prevKv } = readPut(await transact(backend, call, { success: [putOf(request)] }));
-      return { header: backend.header(revision), prevKv };
+    Put(request, call) {
+      return transact(backend, call, { success: [putOf(request)] }).then((result) => {
+        const { revision, prevKv } = readPut(result);
+        return { header: backend.header(revision), prevKv };
+      });
     },
     async DeleteRange(request, call) {
       const { revision, deleted, prevKvs } = readDeleteRange(
@@ -71,21 +69,24 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
 }
 
 /** Applies a transaction if the caller is allowed to. By default, it needs the permissions for both branches. */
-export async function transact(
+export function transact(
   backend: Backend,
   call: Call,
   transaction: Transaction<Uint8Array>,
   command = encodeTransaction(transaction),
   rule: Rule = (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine),
 ): Promise<KvResult> {
+  if (contains(transaction, 'put')) return backend.write(call, rule, () => command, 'quota');
   const { kv, machine } = backend;
-  const space = contains(transaction, 'put') ? 'quota' : 'frees';
-  const result = await backend.write(call, rule, () => command, space);
-  // The history still contains the deleted values, so on a full disk it is discarded, unless the store must keep it.
-  // If this compaction fails, the next deletion repeats it.
-  if (space === 'frees' && backend.isDiskFull && Number.isFinite(machine.historyLimit))
-    kv.write(() => encodeCompact(machine.revision), { freesSpace: true }).catch(() => {});
-  return result;
+  return backend
+    .write(call, rule, () => command, 'frees')
+    .then((result) => {
+      // The history still contains the deleted values, so on a full disk it is discarded, unless the store must keep it.
+      // If this compaction fails, the next deletion repeats it.
+      if (backend.isDiskFull && Number.isFinite(machine.historyLimit))
+        kv.write(() => encodeCompact(machine.revision), { freesSpace: true }).catch(() => {});
+      return result;
+    });
 }
 
 /**
@@ -113,7 +114,7 @@ export function coversLease(
 }
 
 /** Runs a query if the caller has the permissions for its operation. */
-async function read<Result extends OperationResponse>(
+function read<Result extends OperationResponse>(
   backend: Backend,
   call: Call,
   operation: Operation<Uint8Array>,
@@ -121,8 +122,7 @@ async function read<Result extends OperationResponse>(
   query: Steps<Result>,
 ): Promise<Result> {
   const rule = (rights: Rights) => allows(rights, operation, backend.machine);
-  await (isSerializable ? backend.kv.readable(call.timeoutMs) : backend.kv.barrier(call.timeoutMs));
-  return await backend.query(call, rule, query);
+  return backend.readable(call, isSerializable).then(() => backend.query(call, rule, query));
 }
 
 function allows(rights: Rights, operation: Operation<Uint8Array>, machine: KvStateMachine): boolean {

@@ -2,14 +2,41 @@
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 
 /** A field. Its kind is determined at its first use, because clients refer to the same fields in every request. */
-type Field = [name: string, value?: string, kind?: 'pseudo' | 'regular' | 'forbidden'];
+interface Field {
+  readonly name: string;
+  readonly value: string;
+  kind: 'pseudo' | 'regular' | 'forbidden' | undefined;
+}
 
-/** The headers of a request, and their size as RFC 9113 §6.5.2 defines it. */
-export interface HeaderList {
-  readonly headers: Map<string, string>;
-  readonly bytes: number;
+/** The headers of a request. They are few, so a list is faster than a map. */
+export class HeaderList {
+  readonly fields: Field[] = [];
+  /** Size as RFC 9113 §6.5.2 defines it. */
+  bytes = 0;
   /** Whether a field, or the order of the fields, violates RFC 9113 §8.2 or §8.3. */
-  readonly isMalformed: boolean;
+  isMalformed = false;
+
+  /** Returns the value of a header, or its last value if it is repeated. */
+  get(name: string): string | undefined {
+    for (let position = this.fields.length - 1; position >= 0; position--) {
+      const field = this.fields[position];
+      if (field?.name === name) return field.value;
+    }
+    return undefined;
+  }
+
+  add(field: Field): void {
+    this.bytes += sizeOf(field);
+    if (this.bytes > headerBytesMax) return;
+    field.kind ??= kindOf(field);
+    this.isMalformed ||= !this.#allows(field);
+    this.fields.push(field);
+  }
+
+  #allows({ name, value, kind }: Field): boolean {
+    if (kind === 'pseudo') return this.fields.at(-1)?.kind !== 'regular' && this.get(name) === undefined;
+    return kind === 'regular' && (name !== 'content-length' || (this.get(name) ?? value) === value);
+  }
 }
 
 /** Maximum size of a header list. Fields beyond it only update the table. */
@@ -81,7 +108,7 @@ const staticTable: readonly Field[] = [
   ['vary'],
   ['via'],
   ['www-authenticate'],
-];
+].map(([name = '', value = '']) => ({ name, value, kind: undefined }));
 
 /**
  * Length of the Huffman code of each byte (Appendix B). The code is canonical, so the lengths determine all code words.
@@ -102,6 +129,9 @@ const bytesByCodeLength = Array.from({ length: codeLengthMax + 1 }, (_, length) 
   [...codeLengths.keys()].filter((byte) => codeLengths[byte] === length),
 );
 
+/** Reused for decoding, because every call has its own `grpc-timeout`. */
+const shortText = Buffer.alloc(256);
+
 /** Maximum size of the dynamic table. This is the default of HTTP/2, which the server does not change. */
 const tableBytesMax = 4096;
 
@@ -112,29 +142,15 @@ export class HeaderDecoder {
   #tableBytes = 0;
   #capacity = tableBytesMax;
 
-  /**
-   * Decodes a block; if a header name is repeated, its last value is used. After a DecodeError the connection cannot
-   * continue.
-   */
+  /** Decodes a block. After a DecodeError the connection cannot continue. */
   decode(block: Uint8Array): HeaderList {
-    const headers = new Map<string, string>();
-    let bytes = 0;
-    let isMalformed = false;
-    let allowsPseudo = true;
+    const headers = new HeaderList();
     for (const reader = new ByteReader(block); reader.remaining > 0; ) {
       const field = this.#read(reader);
-      if (field === undefined && bytes > 0) throw new DecodeError('the table size changes after a field');
-      if (field === undefined) continue;
-      bytes += sizeOf(field);
-      if (bytes > headerBytesMax) continue;
-      field[2] ??= kindOf(field);
-      const [name, value = '', kind] = field;
-      allowsPseudo &&= kind === 'pseudo';
-      isMalformed ||= allowsPseudo ? headers.has(name) : kind !== 'regular';
-      isMalformed ||= name === 'content-length' && (headers.get(name) ?? value) !== value;
-      headers.set(name, value);
+      if (field !== undefined) headers.add(field);
+      else if (headers.bytes > 0) throw new DecodeError('the table size changes after a field');
     }
-    return { headers, bytes, isMalformed };
+    return headers;
   }
 
   /** Reads an indexed field (§6.1), a change of the table's size (§6.3) or a literal field (§6.2). */
@@ -150,7 +166,8 @@ export class HeaderDecoder {
       return undefined;
     }
     const index = readInteger(reader, first, isStored ? 0x3f : 0x0f);
-    const field: Field = [index === 0 ? readString(reader) : this.#lookUp(index)[0], readString(reader)];
+    const name = index === 0 ? readString(reader) : this.#lookUp(index).name;
+    const field: Field = { name, value: readString(reader), kind: undefined };
     if (isStored) {
       this.#table.push(field);
       this.#tableBytes += sizeOf(field);
@@ -167,7 +184,10 @@ export class HeaderDecoder {
   }
 
   #evict(): void {
-    while (this.#tableBytes > this.#capacity) this.#tableBytes -= sizeOf(this.#table.shift() ?? ['']);
+    for (let oldest = this.#table[0]; oldest && this.#tableBytes > this.#capacity; oldest = this.#table[0]) {
+      this.#tableBytes -= sizeOf(oldest);
+      this.#table.shift();
+    }
   }
 }
 
@@ -185,7 +205,7 @@ export function encodeHeaders(headers: Readonly<Record<string, string>>): Uint8A
   return writer.copy();
 }
 
-function kindOf([name, value = '']: Field): NonNullable<Field[2]> {
+function kindOf({ name, value }: Field): Field['kind'] {
   if (/[\0\r\n]|^[ \t]|[ \t]$/.test(value)) return 'forbidden';
   if (pseudoHeaders.includes(name)) return 'pseudo';
   return isAllowed(name, value) ? 'regular' : 'forbidden';
@@ -198,8 +218,8 @@ function isAllowed(name: string, value: string): boolean {
   return /^[!-9;-@[-~]+$/.test(name) && !connectionHeaders.includes(name);
 }
 
-function sizeOf(field: Field): number {
-  return 32 + field[0].length + (field[1]?.length ?? 0);
+function sizeOf({ name, value }: Field): number {
+  return 32 + name.length + value.length;
 }
 
 /** Reads an integer that starts in the masked bits of its first byte (§5.1). */
@@ -214,7 +234,7 @@ function readString(reader: ByteReader): string {
 }
 
 function decodeHuffman(encoded: Uint8Array): string {
-  const decoded = Buffer.allocUnsafe(2 * encoded.length);
+  const decoded = 2 * encoded.length <= shortText.length ? shortText : Buffer.allocUnsafe(2 * encoded.length);
   let end = 0;
   // Decoder state: the number of bits of the current Huffman code read so far, and the offset of their value from the
   // first code of that length.

@@ -250,7 +250,7 @@ export class Http2Session implements StreamOwner {
     const list = this.#decoder.decode(parts.length === 0 ? part : Buffer.concat([...parts, part]));
     if (id > this.#lastId) this.#openStream(id, list);
     // A stream id is used only once, so these must be trailers (§5.1.1, §8.1). Pseudo-headers would come first.
-    else check(endsStream && !list.isMalformed && !list.headers.keys().next().value?.startsWith(':'));
+    else check(endsStream && !list.isMalformed && list.fields[0]?.kind !== 'pseudo');
     if (endsStream) this.#handleData(flags.endStream, id, Buffer.alloc(0));
   }
 
@@ -260,7 +260,7 @@ export class Http2Session implements StreamOwner {
     if (!isRequest(list)) return this.sendReset(id, errorCodes.protocol);
     if (this.#finalId !== undefined || this.#streams.size >= this.#streamsMax)
       return this.sendReset(id, errorCodes.refusedStream);
-    const stream = new Http2Stream(this, id, list.headers);
+    const stream = new Http2Stream(this, id, list);
     this.#streams.set(id, stream);
     this.#onStream(stream, list.bytes);
   }
@@ -281,8 +281,8 @@ export class Http2Session implements StreamOwner {
       if (stream.missingBytes < 0 || (stream.isRequestComplete && stream.missingBytes > 0))
         return stream.reset(errorCodes.protocol);
     }
-    if (data.length > 0) stream.emit('data', data);
-    if (stream.isRequestComplete) stream.emit('end');
+    if (data.length > 0) stream.listeners.data(data);
+    if (stream.isRequestComplete) stream.listeners.end();
   }
 
   /** Sends a window update when half of a window is used. Returns the number of bytes that remain unreported. */
@@ -364,9 +364,11 @@ function check(condition: boolean, code: number = errorCodes.protocol): void {
 }
 
 /** Returns whether the headers are those of a well-formed request (§8.3.1). */
-function isRequest({ headers, isMalformed }: HeaderList): boolean {
+function isRequest(headers: HeaderList): boolean {
   const hasPath = /^\/|^\*$/.test(headers.get(':path') ?? '');
-  return !isMalformed && hasPath && Boolean(headers.get(':method')) && Boolean(headers.get(':scheme'));
+  return (
+    !headers.isMalformed && hasPath && Boolean(headers.get(':method')) && Boolean(headers.get(':scheme'))
+  );
 }
 
 /** Priorities are ignored, but a stream must not depend on itself (RFC 7540 §5.3.1). */

@@ -1,5 +1,5 @@
 /** One HTTP/2 stream of a server: its response, under flow control (RFC 9113 §5). */
-import { EventEmitter } from 'node:events';
+import type { HeaderList } from './hpack.js';
 import { errorCodes, type FrameWriter, frameTypes } from './http2-frames.js';
 import { borrowedBytesMin } from './spare-buffers.js';
 
@@ -17,10 +17,21 @@ export interface StreamOwner {
 /** `write` returns false once this many bytes are queued. */
 const highWaterBytes = 16 * 1024;
 
-/** A stream. Like a stream of Node.js, it emits `data`, `end`, `drain` and `close`. */
-export class Http2Stream extends EventEmitter {
+/** The events of a stream, with the meaning that they have for streams of Node.js. */
+interface StreamListeners {
+  data(chunk: Buffer): void;
+  end(): void;
+  drain(): void;
+  close(): void;
+}
+
+function ignore(): void {}
+
+/** A stream. It has one listener for each event, because an `EventEmitter` for each call is slow. */
+export class Http2Stream {
+  readonly listeners: StreamListeners = { data: ignore, end: ignore, drain: ignore, close: ignore };
   readonly id: number;
-  readonly headers: ReadonlyMap<string, string>;
+  readonly headers: HeaderList;
   headersSent = false;
   isRequestComplete = false;
   isClosed = false;
@@ -44,12 +55,17 @@ export class Http2Stream extends EventEmitter {
   #trailers: Uint8Array | undefined;
   #needsDrain = false;
 
-  constructor(owner: StreamOwner, id: number, headers: ReadonlyMap<string, string>) {
-    super();
+  constructor(owner: StreamOwner, id: number, headers: HeaderList) {
     this.#owner = owner;
     this.id = id;
     this.headers = headers;
-    if (headers.has('content-length')) this.missingBytes = Number(headers.get('content-length'));
+    const length = headers.get('content-length');
+    if (length !== undefined) this.missingBytes = Number(length);
+  }
+
+  /** Sets the listener of an event. */
+  on<Event extends keyof StreamListeners>(event: Event, listener: StreamListeners[Event]): void {
+    this.listeners[event] = listener;
   }
 
   /** Sends the encoded headers of the response. */
@@ -83,7 +99,7 @@ export class Http2Stream extends EventEmitter {
     this.#send();
     if (!this.#needsDrain || this.writableLength > 0 || this.isClosed) return;
     this.#needsDrain = false;
-    this.emit('drain');
+    this.listeners.drain();
   }
 
   destroy(): void {
@@ -102,7 +118,7 @@ export class Http2Stream extends EventEmitter {
     this.isClosed = true;
     this.#queue.length = 0;
     this.#owner.remove(this);
-    this.emit('close');
+    this.listeners.close();
   }
 
   #send(): void {

@@ -1,5 +1,4 @@
 /** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
-import type { EventEmitter } from 'node:events';
 import type { Steps } from '@synod/core';
 import {
   ByteQueue,
@@ -24,9 +23,15 @@ export interface Route extends Method {
   readonly handler: Unary<object, object> | Streaming<object, object>;
 }
 
-/** The part of a writable stream that a call uses. It emits `drain`. */
-interface Output extends EventEmitter {
+/** The part of a readable stream that a call uses. */
+interface Input {
+  on(event: 'data' | 'end', listener: (chunk: Buffer) => void): unknown;
+}
+
+/** The part of a writable stream that a call uses. */
+interface Output {
   readonly writableLength: number;
+  on(event: 'drain', listener: () => void): unknown;
   write(body: Buffer | string, onWritten?: () => void): boolean;
   destroy(error: Error): void;
 }
@@ -125,7 +130,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   }
 
   /** Reads the requests and runs the handler. The owner calls {@link ServerCall.closed} when the response is closed. */
-  start(input: EventEmitter): void {
+  start(input: Input): void {
     input.on('data', (chunk: Buffer) => {
       if (this.#inputState !== 'open') return;
       this.host.traffic.receivedBytes += chunk.length;

@@ -78,7 +78,12 @@ test('decodes the requests of RFC 7541 C.4', () => {
     '828785bf408825a849e95ba97d7f8925a849e95bb8e8b4bf',
   ];
   expect(
-    blocks.map((hex) => [...decoder.decode(Buffer.from(hex, 'hex')).headers.values()].join(' ')),
+    blocks.map((hex) =>
+      decoder
+        .decode(Buffer.from(hex, 'hex'))
+        .fields.map(({ value }) => value)
+        .join(' '),
+    ),
   ).toEqual([
     'GET http / www.example.com',
     'GET http / www.example.com no-cache',
