@@ -76,8 +76,8 @@ class StateDigestBuilder {
     this.#digest.bytes(body);
   }
 
-  version(hash: number): void {
-    this.#digest.word(hash);
+  versions(hashes: readonly number[]): void {
+    for (const hash of hashes) this.#digest.word(hash);
   }
 
   /** Only in format 1. */
@@ -105,7 +105,7 @@ export function* digestOf(state: State): Steps<Fingerprint> {
     if (isStepFull(body.length)) yield;
   }
   for (const encoded of versionsOf(state.versions)) {
-    builder.version(hashOf(encoded));
+    builder.versions([hashOf(encoded)]);
     if (isStepFull(encoded.length)) yield;
   }
   return builder.digest();
@@ -143,7 +143,7 @@ export function* snapshotOf(state: State): Generator<Bytes> {
     if (writer.length >= chunkBytesMin) yield* flush(writer);
   }
   for (const { records, hashes } of state.versions) {
-    for (const hash of hashes) digest.version(hash);
+    digest.versions(hashes);
     const isLarge = records.length >= chunkBytesMin;
     if (!isLarge) writer.raw(records);
     if (isLarge || writer.length >= chunkBytesMin) yield* flush(writer);
@@ -366,7 +366,7 @@ export class SnapshotReader {
   #bodyOf(reader: ByteReader, kind: number): Bytes {
     expectKind(reader, kind);
     const body = reader.raw(reader.remaining);
-    if (kind === recordKinds.version && this.#format > 2) this.#digest.version(hashOf(body));
+    if (kind === recordKinds.version && this.#format > 2) this.#digest.versions([hashOf(body)]);
     else this.#digest.record(kind, body);
     return body;
   }

@@ -163,20 +163,22 @@ export class Segment {
   }
 
   /**
-   * Iterates over the versions up to a row that a compaction at a revision keeps. Reads the block only once, and only
+   * Returns the versions up to a row that a compaction at a revision keeps. Reads the block only once, and only
    * if it has such a version.
    */
-  *readKept(lastRow: number, compactRevision: number): Generator<VersionRun> {
+  readKept(lastRow: number, compactRevision: number): VersionRun[] {
+    const runs: VersionRun[] = [];
     let block: Uint8Array | undefined;
     for (let row = 0; row <= lastRow; row++) {
       const start = this.#startOf(row);
       const hashes: number[] = [];
       for (; row <= lastRow && this.get(row, columns.expiry) > compactRevision; row++)
-        hashes.push(this.get(row, columns.ownHash));
+        hashes.push(this.get(row, columns.ownHash) | 0);
       if (hashes.length === 0) continue;
       block ??= this.#readBlock(0, this.get(lastRow, columns.end));
-      yield { records: block.subarray(start, this.#startOf(row)), hashes };
+      runs.push({ records: block.subarray(start, this.#startOf(row)), hashes });
     }
+    return runs;
   }
 
   /** Returns the size of a version, including its row. The same on every node. */

@@ -130,15 +130,7 @@ export class VersionLog {
     const { lastId, compactRevision } = this;
     const segments = this.#segments.slice();
     for (const segment of segments) segment.isShared = true;
-    return {
-      *[Symbol.iterator]() {
-        for (const segment of segments) {
-          const lastRow = segment.search(columns.id, lastId);
-          // Later writes do not change which versions are kept: any expiry that they set is above `compactRevision`.
-          yield* segment.readKept(lastRow, compactRevision);
-        }
-      },
-    };
+    return { [Symbol.iterator]: () => keptRuns(segments, lastId, compactRevision) };
   }
 
   /** Discards the versions that expire at or before a revision. Reads only the segments' tables, not their blocks. */
@@ -216,6 +208,18 @@ export class VersionLog {
       else high = middle;
     }
     return low - 1;
+  }
+}
+
+function* keptRuns(
+  segments: readonly Segment[],
+  lastId: number,
+  compactRevision: number,
+): Generator<VersionRun> {
+  for (const segment of segments) {
+    const lastRow = segment.search(columns.id, lastId);
+    // Later writes do not change which versions are kept: any expiry that they set is above `compactRevision`.
+    yield* segment.readKept(lastRow, compactRevision);
   }
 }
 
