@@ -209,3 +209,14 @@ it('a command with fences is refused only after a change of one of them', () => 
   store.apply(encodeSetMetadata([['b', '3']]));
   expect(outcomeOf(put)).toBe('refused');
 });
+
+it('consecutive commands each have their own fences', () => {
+  const store = new TestStore();
+  store.apply(encodeSetMetadata([['b', '1']]));
+  const put = encodePut({ key: 'k', value: '' });
+  const types = [['a'], ['a'], ['b'], ['b'], ['bb'], [], ['a', 'b']].map(
+    (fences) => store.apply(encodeTagged(put, { origin: 1, request: 1, ifMetadataVersion: 0, fences })).type,
+  );
+  const [applied, refused] = ['transaction', 'refused'];
+  expect(types).toEqual([applied, applied, refused, refused, applied, applied, refused]);
+});
