@@ -69,7 +69,7 @@ export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> 
         const [protocol, request] = [pick('gRPC', 'JSON'), create({ pick, keys, revision })];
         const send = prepare(etcd, protocol, request);
         const { result, longestMs } = await measure(async () => {
-          if (kind !== 'watch') return await send().status;
+          if (request.path !== 'watch') return await send().status;
           watch?.destroy();
           watch = send().stream;
           return 'open';

@@ -70,20 +70,18 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
     const messages = Buffer.from(unit > ' ' ? `{"success":[${body}{}]}` : body);
     return { method: pick('KV/Txn', 'KV/Put'), path: 'kv/txn', messages };
   },
-  watch: (chooser) => {
-    const { pick, revision, keys } = chooser;
-    const [length, stride] = [pick(1, Math.ceil(keys / 40), Math.ceil(keys / 5)), pick(0, 1)];
-    const options = {
-      startRevision: pick(0, revision, 1),
-      prevKv: pick(false, true),
-      fragment: pick(false, true),
-      filters: pick([], [0]),
-    };
-    const messages = Array.from({ length }, (_, at) => ({
-      createRequest: { ...(length === 1 ? spanOf(chooser) : { key: keyAt(at * stride) }), ...options },
-    }));
-    return { method: 'Watch/Watch', path: 'watch', messages };
+  'many watches': (chooser) => {
+    const [length, stride] = [Math.ceil(chooser.keys / 5), chooser.pick(1, 1, 0)];
+    return watch(
+      chooser,
+      Array.from({ length }, (_, at) => ({ key: keyAt(at * stride) })),
+    );
   },
+  watch: (chooser) =>
+    watch(
+      chooser,
+      chooser.pick([spanOf(chooser)], Array(Math.ceil(chooser.keys / 40)).fill({ key: keyAt(0) })),
+    ),
   'keys of a lease': () => call('Lease/LeaseTimeToLive', 'lease/timetolive', { ID: sharedLease, keys: true }),
   leases: () => call('Lease/LeaseLeases', 'lease/leases', {}),
   election: () => call('Election/Leader', 'election/leader', { name: Buffer.from('big') }),
@@ -99,6 +97,17 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
 
 function call(method: string, path: string, message: object): Request {
   return { method, path, messages: [message] };
+}
+
+function watch({ pick, revision }: Chooser, ranges: readonly object[]): Request {
+  const options = {
+    startRevision: pick(0, revision, 1),
+    prevKv: pick(false, true),
+    fragment: pick(false, true),
+    filters: pick([], [0]),
+  };
+  const messages = ranges.map((range) => ({ createRequest: { ...range, ...options } }));
+  return { method: 'Watch/Watch', path: 'watch', messages };
 }
 
 function spanOf({ pick, keys }: Chooser): { readonly key: Buffer; readonly rangeEnd: Buffer } {
