@@ -1,8 +1,9 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
-import { listOf } from '@synod/core/internal';
+import type { Steps } from '@synod/core';
+import { isStepFull, listOf } from '@synod/core/internal';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
-import { encodeGrantLease, encodeRevokeLease } from '@synod/kv';
+import { encodeGrantLease, encodeRevokeLease, type KeyValue, type KvStateMachine } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
@@ -41,14 +42,9 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       const remainingMs = await expiry.remainingMs(ID, { renew: false });
       let keys: readonly Uint8Array[] | undefined = withKeys ? undefined : [];
       while (keys === undefined) {
-        // Between the steps of a command, the lease may have only a part of its new keys.
         if (machine.isApplying) await backend.kv.barrier(call.timeoutMs);
-        keys = await backend.pacer.run(
-          call,
-          oneStep(() => {
-            backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine));
-            return machine.isApplying ? undefined : machine.leaseKeys(ID);
-          }),
+        keys = await backend.pacer.run(call, keysOfLease(machine, ID), () =>
+          backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine)),
         );
       }
       const grantedTTL = machine.leaseTtl(ID);
@@ -67,6 +63,30 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       return { header: backend.header(), leases };
     },
   };
+}
+
+/**
+ * Returns the keys that a lease has at the first step, or `undefined` if a command may have attached only some of them.
+ *
+ * @param copiedMax - If the lease has more keys, they are found in a range of all keys, which can be read in steps.
+ */
+export function* keysOfLease(
+  machine: KvStateMachine,
+  id: bigint,
+  copiedMax = 100_000,
+): Steps<readonly Uint8Array[] | undefined> {
+  if (machine.isApplying) return undefined;
+  const copied = machine.leaseKeys(id, copiedMax + 1);
+  if (copied.length <= copiedMax) return copied;
+  const { kvs } = yield* machine.rangeInSteps({ key: '\0', rangeEnd: '\0', keysOnly: true });
+  const positions: number[] = [];
+  let position = 0;
+  for (const { lease } of kvs) {
+    if (lease === id) positions.push(position);
+    position++;
+    if (isStepFull()) yield;
+  }
+  return listOf(positions.length, (index) => (kvs[positions[index] ?? 0] as KeyValue).key);
 }
 
 /** Grants a lease, with a random id if the request has none. Returns the lease's id and its TTL in seconds. */
