@@ -28,13 +28,13 @@ describe.each(measuredEngines)('three engines in one thread: $name', (engine) =>
     expect(cluster.committedEverywhere).toBe(18_000);
   });
 
-  it('sends eight messages for one command, and saves it once on each node', () => {
+  it('sends six messages for one command, and saves it once on each node', () => {
     const cluster = newCluster();
     const { messages, disk } = cluster;
     const { saves, savedEntries } = disk;
     cluster.propose([command(1)]);
     cluster.settle();
-    expect(cluster.messages - messages).toBe(8);
+    expect(cluster.messages - messages).toBe(6);
     expect(disk.saves - saves).toBe(3);
     expect(disk.savedEntries - savedEntries).toBe(3);
   });

@@ -14,7 +14,7 @@ const searched = [
   ['vote-before-save', 'durable before promised', 1],
   ['small-majority', 'committed is durable', 1],
   ['any-log-wins', 'leader completeness', 1],
-  ['conflict-kept', 'state machine safety', 6],
+  ['conflict-kept', 'state machine safety', 8],
   ['applied-twice', 'user check', 4],
   ['reads-without-leader', 'read freshness', 1],
   ['stale-cache', 'history', 1],

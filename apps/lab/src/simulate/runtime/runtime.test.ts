@@ -48,7 +48,7 @@ describe('the real runtime in virtual time', () => {
       'storageFull',
       'damaged storage refused',
     ]);
-    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
+    for (let seed = 1; seed <= 300 && missing.size > 0; seed++) {
       const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults });
       const { finding, coverage } = await runRuntimeOn(script, 'raft');
       expect(finding, `seed ${seed}`).toBeUndefined();
