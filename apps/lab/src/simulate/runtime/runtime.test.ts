@@ -48,8 +48,11 @@ describe('the real runtime in virtual time', () => {
       'storageFull',
       'damaged storage refused',
     ]);
-    for (let seed = 1; seed <= 300 && missing.size > 0; seed++) {
-      const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults });
+    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
+      // A write is rarely torn among the other faults.
+      const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
+      const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
+      const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
       const { finding, coverage } = await runRuntimeOn(script, 'raft');
       expect(finding, `seed ${seed}`).toBeUndefined();
       for (const situation of Object.keys(coverage)) missing.delete(situation);
