@@ -532,6 +532,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#replace({ store, sessions: new SessionTable(this.#limits.sessionsMax) });
   }
 
+  /**
+   * Raises the revision and compacts the history, so that a store from a backup does not use lost revisions again and
+   * cancels the watches of earlier ones. Like {@link load}, this is not replicated.
+   *
+   * @param count - Number of revisions to leave out.
+   * @throws InvalidArgumentError when it is not an integer from 1, or the revision would exceed 2^52.
+   */
+  skipRevisions(count: number): void {
+    this.#store.revision += parseInteger(count, 'count', 1, 2 ** 52 - this.revision);
+    finishSteps(this.#store.keys.compact(this.revision));
+  }
+
   #emptyStore(): KeyValueStore {
     return new KeyValueStore(this.#limits, this.#options.blocks ?? memoryBlocks);
   }

@@ -62,6 +62,10 @@ export function addBackupCommands(program: Command): void {
     .action(verifyBackup);
   addNewClusterFlags(program.command('restore <file>'), 'the engine of the backup')
     .description('create the directories of a new cluster from a backup')
+    .option(
+      '--bump-revision <n>',
+      'raise the revision by more than the number of lost writes, such as 1000000000',
+    )
     .addHelpText('after', restoreHelp)
     .action(restore);
 }
@@ -105,7 +109,8 @@ directory is renamed to its final name when it is complete and durable.
 
 The new cluster has the keys with their revisions, the revision of the store, and the open sessions of the backup. So a
 client that retries a command of its session gets the first result. Writes after the backup are lost, and their revisions
-are used again: clients must not use revisions that they have seen after the backup.
+are used again unless you pass --bump-revision. Pass it if clients use locks, elections, watches or caches: fencing tokens
+then keep growing, and watches from before the restore are canceled, so that their clients read the keys again.
 
 The cluster and its nodes get a new identity, so nodes of the old cluster are refused. Stop the old nodes, so that no
 client writes to them.
@@ -174,8 +179,19 @@ function printSummary(file: string, { header, trailer, fileBytes }: BackupSummar
   printLine(`  checksum  crc32c ${trailer.checksum.toString(16).padStart(8, '0')} of ${trailer.bytes} bytes`);
 }
 
-async function restore(file: string, flags: NewClusterFlags): Promise<void> {
+async function restore(
+  file: string,
+  flags: NewClusterFlags & { readonly bumpRevision?: string },
+): Promise<void> {
+  const bumpRevision =
+    flags.bumpRevision === undefined
+      ? undefined
+      : parseInteger(Number(flags.bumpRevision), '--bump-revision', 1, 2 ** 50);
   if (await isOfApplication(file)) {
+    if (bumpRevision !== undefined)
+      throw new InvalidArgumentError(
+        `--bump-revision is for the key-value store, but ${file} holds the state of an application, whose fencing tokens always keep growing: leave it out`,
+      );
     const options = { file, ...parseNewCluster(flags) };
     const { cluster, engine } = await (await import('synod')).restore(options);
     printLine(
@@ -185,7 +201,7 @@ async function restore(file: string, flags: NewClusterFlags): Promise<void> {
       `  start     open each node with directory: '${flags.data}/ID', cluster: '${cluster}', engine: '${engine}'`,
     );
   }
-  const { identity, machine } = await restoreCluster({ file, ...parseNewCluster(flags) });
+  const { identity, machine } = await restoreCluster({ file, bumpRevision, ...parseNewCluster(flags) });
   const { cluster, engine, nodes } = identity;
   const { revision, keys } = machine.stats();
   const paint = paintFor(process.stdout);

@@ -292,6 +292,26 @@ describe('a restored cluster', () => {
     expect([...few.unreadable.keys()].sort()).toEqual(['a', 'c', 'd', 'e']);
   });
 
+  it('can leave out the revisions of lost writes, and then refuses to replay earlier ones', async () => {
+    const [file, data] = [path.join(folder, 'bumped.backup'), path.join(folder, 'bumped')];
+    await fs.writeFile(file, smallBackup());
+    await restoreCluster({
+      file,
+      directory: data,
+      ids: ['a'],
+      engine: 'raft',
+      cluster: undefined,
+      bumpRevision: 1000,
+    });
+    const again = path.join(folder, 'again.backup');
+    await makeOfflineBackup({ data, file: again, nowMs: 1 });
+    const { machine } = await loadBackup(readBackupFile(again));
+    expect(machine.get('color')).toEqual(smallState().machine.get('color'));
+    expect(() => [...machine.changesSince(10)]).toThrow(expect.objectContaining({ code: 'COMPACTED' }));
+    machine.apply(9, encodePut({ key: 'lock', value: '' }));
+    expect(machine.get('lock')?.createRevision).toBe(1005);
+  });
+
   it('does not count a disk that was wiped and initialized again with the same id', async () => {
     const directory = await restoredOn(await goldenBackup(), 'raft', ['n1', 'n2', 'n3']);
     for (const id of ['n2', 'n3']) {

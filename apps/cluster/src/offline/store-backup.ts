@@ -21,9 +21,16 @@ interface RestoredCluster {
   readonly machine: KvStateMachine;
 }
 
+/** A new cluster, its backup file, and the number of revisions that it leaves out. */
+type RestoreOptions = NewCluster & { readonly file: string; readonly bumpRevision?: number | undefined };
+
 /** Creates a cluster from a backup file. If the backup is damaged, nothing is created. */
-export function restoreCluster(options: NewCluster & { readonly file: string }): Promise<RestoredCluster> {
-  return createCluster(options, () => loadBackup(readBackupFile(options.file)));
+export function restoreCluster({ bumpRevision, ...options }: RestoreOptions): Promise<RestoredCluster> {
+  return createCluster(options, async () => {
+    const backup = await loadBackup(readBackupFile(options.file));
+    if (bumpRevision !== undefined) backup.machine.skipRevisions(bumpRevision);
+    return backup;
+  });
 }
 
 /** Creates a cluster with the store that `load` returns. */
