@@ -11,20 +11,24 @@ export class LargeMap<Key, Value extends object | number> {
     this.#partSizeMax = partSizeMax;
   }
 
+  /** The number of entries. */
   get size(): number {
     let size = 0;
     for (const part of this.#parts) size += part.size;
     return size;
   }
 
+  /** Returns whether the key has a value. */
   has(key: Key): boolean {
     return this.#partOf(key).has(key);
   }
 
+  /** Returns the value of a key, or `undefined`. */
   get(key: Key): Value | undefined {
     return this.#partOf(key).get(key);
   }
 
+  /** Sets the value of a key. An existing key keeps its place in the order. */
   set(key: Key, value: Value): void {
     this.#partOf(key).set(key, value);
     if (this.#last.size < this.#partSizeMax) return;
@@ -32,6 +36,7 @@ export class LargeMap<Key, Value extends object | number> {
     this.#parts.add(this.#last);
   }
 
+  /** Removes a key, and returns whether it existed. */
   delete(key: Key): boolean {
     const part = this.#partOf(key);
     const existed = part.delete(key);
@@ -39,6 +44,7 @@ export class LargeMap<Key, Value extends object | number> {
     return existed;
   }
 
+  /** Yields the entries in the order of insertion. */
   *[Symbol.iterator](): Generator<[Key, Value]> {
     for (const part of this.#parts) yield* part;
   }
