@@ -76,7 +76,10 @@ export class MemberService {
     peers.handle(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
         const refusal = await host.recordPeer({ id, incarnation });
-        if (refusal !== undefined) throw new SynodError({ code: refusal.code, message: refusal.reason });
+        if (refusal === undefined) continue;
+        // If only this node's disk cannot take the record, the change can wait or rely on the other voters.
+        const retryable = refusal.code === 'UNKNOWN_NODE';
+        throw new SynodError({ code: refusal.code, message: refusal.reason, retryable });
       }
       // A node cannot vote before its admission, and as a voter it would need more peers to be admitted.
       if (host.status().admission.admitted) return new Uint8Array();
