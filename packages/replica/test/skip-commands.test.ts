@@ -1,7 +1,8 @@
 /** Commands on which the state machine throws, and the option `skipCommands`. */
 import type { NodeId } from '@synod/core';
+import { deferred } from '@synod/core/internal';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { add, Counter } from './counter.js';
 import { eventually, TestCluster } from './raft-cluster.js';
 import { settled } from './scripted-engine.js';
@@ -172,6 +173,18 @@ describe('a command whose voters have left', () => {
     await before.host.close();
     const { replica, counter } = await reachCommand(before.storage.reopen());
     expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
+  });
+
+  it('is skipped only once the decision is durable', async () => {
+    const { replica, transport, storage } = await reachCommand();
+    const stored = deferred<void>();
+    vi.spyOn(storage.incarnations, 'mark').mockReturnValue(stored.promise);
+    transport.handler.onPayload('n2', 0, decision);
+    await settled();
+    expect(replica.status().appliedIndex).toBe(0);
+    stored.resolve();
+    await settled();
+    expect(replica.status().appliedIndex).toBe(1);
   });
 
   it('is not skipped because of a decision about another term', async () => {

@@ -41,7 +41,7 @@ import type { Marks } from '../host/marks.js';
 import type { ApplyLoop } from './apply-loop.js';
 import { payloadKinds } from './payload.js';
 
-/** Number of ticks between two questions to a node that has not answered. */
+/** Number of ticks between two questions about a decided command to a node that has not answered. */
 const askTicks = 20;
 
 /** Encoding of the answers. */
@@ -123,6 +123,8 @@ export class SkipAgreement {
   readonly #questions = new Map<LogIndex, Question>();
   /** Indexes of the commands that a majority skips, and that were reported as missed. */
   readonly #missed = new Set<LogIndex>();
+  /** Resolves when the decisions are durable, or the disk has refused them. */
+  #stored = Promise.resolve();
   #ticks = 0;
 
   constructor(parts: SkipParts) {
@@ -156,12 +158,15 @@ export class SkipAgreement {
     const question = { at, membership, agreeing: new Set([this.#parts.id]), inSnapshot: new Set<NodeId>() };
     this.#questions.set(index, question);
     this.#send(at);
-    if (this.#isDecided(at)) this.#parts.agreed(index);
+    if (this.#isDecided(at)) this.#skipWhenStored(index);
     else this.#count(question);
   }
 
   /** Advances the time by one tick. */
   tick(): void {
+    // A voter that is about to leave may be connected only briefly.
+    for (const { at } of this.#questions.values())
+      if (!this.#isDecided(at) && at.index > this.#parts.applied.index) this.#send(at);
     if (++this.#ticks % askTicks !== 0) return;
     // A payload can be dropped, so the decisions are repeated.
     this.#told.clear();
@@ -253,15 +258,19 @@ export class SkipAgreement {
 
   #decide(at: LogPosition): void {
     if (this.#isDecided(at)) return;
-    const { marks, group, currentMembership, agreed } = this.#parts;
+    const { marks, group, currentMembership } = this.#parts;
     this.#decided.push(at);
-    // Nothing waits for this mark: a node that loses it is told again.
-    void storePositions(marks, `decided-${group}`, this.#decided);
+    this.#stored = storePositions(marks, `decided-${group}`, this.#decided);
     this.#told.clear();
     for (const { id } of currentMembership().members) if (id !== this.#parts.id) this.#tell(id, at);
     if (this.termAt(at.index) !== at.term) return;
     this.#send(at);
-    agreed(at.index);
+    this.#skipWhenStored(at.index);
+  }
+
+  /** The next command may stop this node, and those who could tell it the decision again may be gone by its restart. */
+  #skipWhenStored(index: LogIndex): void {
+    void this.#stored.then(() => this.#parts.agreed(index));
   }
 
   /** Asks the members at the command's index that have not agreed, and the current members until it is decided. */
