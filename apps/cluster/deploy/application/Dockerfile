@@ -1,0 +1,11 @@
+# An application with an embedded node. Build it in a directory with server.mjs, after "npm install synod".
+FROM node:22-slim
+ENV NODE_ENV=production
+WORKDIR /opt/app
+COPY package.json package-lock.json ./
+RUN npm ci --omit=dev && npm cache clean --force && install -d -o 1000 -g 1000 /var/lib/synod
+COPY server.mjs ./
+USER 1000:1000
+EXPOSE 8080 8751
+# Not "npm start": the application must be process 1 to receive SIGTERM.
+CMD ["node", "/opt/app/server.mjs"]
