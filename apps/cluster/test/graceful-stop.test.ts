@@ -1,6 +1,7 @@
 /** Restarts all nodes one after the other while clients write and read through the gateway. */
 import { cleanUp } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Load } from './client-load.js';
 import { ClusterProcess } from './cluster-process.js';
 
 const rounds = Number(process.env.ROUNDS ?? 1);
@@ -11,47 +12,6 @@ afterEach(async () => {
   await load?.stop();
   await cleanUp();
 });
-
-/** Clients that write and read without pauses and record all errors. */
-class Load {
-  readonly problems: string[] = [];
-  /** The last value of each key that was acknowledged. */
-  readonly acknowledged = new Map<string, string>();
-  requests = 0;
-  #isStopped = false;
-  readonly #clients: readonly Promise<void>[];
-
-  constructor(url: string, clients: number) {
-    this.#clients = Array.from({ length: clients }, (_, client) =>
-      this.#run(`${url}/v1/kv/client-${client}`),
-    );
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#clients);
-  }
-
-  async #run(url: string): Promise<void> {
-    for (let count = 1; !this.#isStopped; count++) {
-      const value = String(count);
-      // A write outside a session: the gateway may send it again only when it certainly had no effect.
-      if (!(await this.#request(url, { method: 'PUT', body: value }))) continue;
-      this.acknowledged.set(url, value);
-      const read = await this.#request(url);
-      if (read !== undefined && read.value !== value) this.problems.push(`read ${read.value} after ${value}`);
-    }
-  }
-
-  async #request(url: string, init: RequestInit = {}): Promise<{ readonly value?: string } | undefined> {
-    this.requests += 1;
-    const response = await fetch(url, init);
-    const text = await response.text();
-    if (response.ok) return JSON.parse(text);
-    this.problems.push(`${init.method ?? 'GET'}: ${response.status} ${text}`);
-    return undefined;
-  }
-}
 
 describe('a rolling restart', () => {
   it('causes no errors for clients of the gateway and loses no writes', async () => {

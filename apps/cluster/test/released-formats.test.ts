@@ -1,0 +1,150 @@
+/**
+ * Checks the compatibility promise against fixtures of each release: data directories as a crash leaves them, and the
+ * bytes that a leader has sent to a follower. `SYNOD_RECORD_RELEASE=NAME` adds the fixtures of the current build.
+ */
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import * as fs from 'node:fs/promises';
+import * as net from 'node:net';
+import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import {
+  cleanUp,
+  eventually,
+  reservePorts,
+  runCommand,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/processes';
+import { afterEach, describe, expect, test } from 'vitest';
+import { fetchJson, Program } from './cluster-process.js';
+
+/** Bytes are in base64. */
+interface Fixture {
+  /** Contents by relative path. */
+  readonly files: Readonly<Record<string, string>>;
+  /** What n1 sent on its connection to n2 after these files were saved. */
+  readonly sent?: readonly string[];
+}
+
+const folder = fileURLToPath(new URL('golden/releases', import.meta.url));
+const recorded = process.env.SYNOD_RECORD_RELEASE;
+const engines = ['raft', 'paxos'] as const;
+/** The log contains these addresses. No other test uses this host. */
+const [host, leaderPort, tapPort] = ['127.77.0.1', 8751, 8752];
+const [stored, sent] = [8, 3];
+const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
+
+afterEach(cleanUp);
+
+describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
+  test.for(engines)('a store with %s reads its snapshot, its log and its messages', async (engine) => {
+    const { directory, fixture } = await unpack(path.join(folder, release, `store-${engine}.json.gz`));
+    const { node, url, peerPort } = await startNode('n2', engine, directory);
+    await node.printed('"started"');
+    const socket = net.connect(peerPort, '127.0.0.1').on('error', () => {});
+    // The upgrade request and the hello each need an answer before the connection goes on.
+    for (const [at, chunk] of (fixture.sent ?? []).entries()) {
+      socket.write(Buffer.from(chunk, 'base64'));
+      if (at < 2) await once(socket, 'data');
+    }
+    const keys = Array.from({ length: stored + sent }, (_, at) => ({ ...entry(at), modRevision: at + 2 }));
+    await expect.poll(() => fetchJson(`${url}/v1/status`)).toMatchObject({ keyValue: { keys: keys.length } });
+    expect(await fetchJson(`${url}/v1/kv?consistency=stale`)).toMatchObject({ keys });
+    socket.destroy();
+  });
+
+  test('a machine reads its snapshot and its log', async () => {
+    const { directory } = await unpack(path.join(folder, release, 'machine.json.gz'));
+    expect(await runCommand(...machine, directory)).toMatch(
+      /count: 3n, day: 1970-01-01.*Uint8Array\(2\) \[ 1, 2 \]/s,
+    );
+  });
+});
+
+describe.runIf(recorded)('records', () => {
+  test.for(engines)('a store with %s', async (engine) => {
+    const [first, second] = [await temporaryDirectory('n1'), await temporaryDirectory('n2')];
+    const leader = await startNode('n1', engine, first);
+    let follower = await startNode('n2', engine, second);
+    let chunks: string[] = [];
+    const tap = net.createServer((from) => {
+      const own: string[] = [];
+      const to = net.connect(follower.peerPort, '127.0.0.1');
+      from.on('data', (chunk) => own.push(chunk.toString('base64')));
+      from.on('error', () => to.destroy()).pipe(to);
+      to.on('error', () => from.destroy()).pipe(from);
+      // Probes and failed attempts are shorter.
+      from.on('data', () => {
+        if (own.length > 3) chunks = own;
+      });
+    });
+    tap.listen(tapPort, host);
+    const put = async (from: number, to: number) => {
+      for (let at = from; at < to; at++)
+        await fetchJson(`${leader.url}/v1/kv/${entry(at).key}`, { method: 'PUT', body: entry(at).value });
+      await eventually(() => fetchJson(`${follower.url}/v1/kv/${entry(to - 1).key}?consistency=stale`));
+    };
+    await put(0, stored);
+    await waitFor('a snapshot', async () =>
+      Object.keys(await filesOf(second)).some((file) => file.endsWith('.snapshot')),
+    );
+    await follower.node.stop();
+    const files = await filesOf(second);
+    follower = await startNode('n2', engine, second);
+    await put(stored, stored + sent);
+    await save(`store-${engine}`, { files, sent: chunks });
+    tap.close();
+  });
+
+  test('a machine', async () => {
+    const directory = await temporaryDirectory('machine');
+    await runCommand(...machine, directory, 'close');
+    await runCommand(...machine, directory);
+    await save('machine', { files: await filesOf(directory) });
+  });
+});
+
+function entry(number: number) {
+  return { key: `key-${String(number).padStart(2, '0')}`, value: `value ${number}` };
+}
+
+/** Starts one of two nodes. Only n1 can time out, so it leads. */
+async function startNode(id: 'n1' | 'n2', engine: string, directory: string) {
+  const port = await reservePorts(2);
+  const node = new Program([
+    ...['node', '--id', id, '--cluster', 'fixture', '--engine', engine, '--data', directory],
+    ...['--peers', `n1=ws://${host}:${leaderPort},n2=ws://${host}:${tapPort}`, '--snapshot-entries', '6'],
+    ...['--client-listen', `127.0.0.1:${port}`],
+    ...(id === 'n2' ? ['--listen', `127.0.0.1:${port + 1}`, '--election-ticks', '10000'] : []),
+  ]);
+  return { node, url: `http://127.0.0.1:${port}`, peerPort: port + 1 };
+}
+
+/** Returns the files of a data directory, except for those that hold no data. */
+async function filesOf(directory: string): Promise<Fixture['files']> {
+  const files: Record<string, string> = {};
+  for (const name of await fs.readdir(directory, { recursive: true })) {
+    const file = path.join(directory, name);
+    if (!/^(lock|reserve)/.test(name) && (await fs.stat(file)).isFile())
+      files[name] = await fs.readFile(file, 'base64');
+  }
+  return files;
+}
+
+async function save(name: string, fixture: Fixture): Promise<void> {
+  const file = path.join(folder, String(recorded), `${name}.json.gz`);
+  await fs.mkdir(path.dirname(file), { recursive: true });
+  await fs.writeFile(file, gzipSync(JSON.stringify(fixture)), { flag: 'wx' });
+}
+
+async function unpack(file: string): Promise<{ readonly directory: string; readonly fixture: Fixture }> {
+  const fixture: Fixture = JSON.parse(gunzipSync(await fs.readFile(file)).toString());
+  const directory = await temporaryDirectory('release');
+  for (const [name, content] of Object.entries(fixture.files)) {
+    await fs.mkdir(path.dirname(path.join(directory, name)), { recursive: true });
+    await fs.writeFile(path.join(directory, name), content, 'base64');
+  }
+  return { directory, fixture };
+}
