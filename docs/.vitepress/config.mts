@@ -76,6 +76,11 @@ export default defineConfig({
         text: 'Operate',
         items: [
           page('Running a cluster', '/guide/running-a-cluster'),
+          page('Deployment', '/guide/deployment'),
+          page('Production checklist', '/guide/production-checklist'),
+          page('Sizing', '/guide/sizing'),
+          page('Security', '/guide/security'),
+          page('Upgrading Synod', '/guide/upgrades'),
           page('Dashboard and fault injection', '/guide/dashboard'),
           page('The command synod etcd', '/guide/etcd-command'),
           page('Troubleshooting', '/guide/troubleshooting'),
