@@ -13,6 +13,7 @@ import {
   setField,
   tooManyOperations,
 } from '@synod/etcd-client/wire';
+import { parseJsonInSteps } from './json-parser.js';
 
 /**
  * Text under construction. When `text` gets long, it is moved to a buffer in `earlier`, because both heap size and
@@ -24,6 +25,7 @@ interface Output {
 }
 
 const textLengthMax = 64 * 1024;
+const carriageReturn = 13;
 
 /** Encodes a message, with the prefix `before` and the suffix `after`. */
 export function encodeJson(type: MessageType, message: object, before = '', after = ''): string | Buffer {
@@ -78,17 +80,8 @@ export function decodeJson(type: MessageType, text: string): Message {
 
 /** Like {@link decodeJson}, in steps. */
 export function* decodeJsonInSteps(type: MessageType, text: string): Steps<Message> {
-  let document: unknown = JSON.parse(text);
-  yield;
-  if (/:\s*-?\d{16}/.test(text)) document = JSON.parse(quoteLongIntegers(text));
+  const document = yield* parseJsonInSteps(text);
   return yield* readMessage(document ?? {}, type, new MessageFactory(), 0);
-}
-
-/** Clients send lease ids as JSON numbers, which `JSON.parse` would round. The text must be valid JSON. */
-function quoteLongIntegers(text: string): string {
-  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|(?<![-+.\deE])-?\d{16,}(?![.\deE])/g, (token) =>
-    token.startsWith('"') ? token : `"${token}"`,
-  );
 }
 
 function* readMessage(
@@ -136,9 +129,11 @@ function readBytes(value: unknown, name: string): Buffer {
   // compare.
   const bytes = Buffer.from(value, 'base64');
   if (bytes.toString('base64') === value) return bytes;
-  const joined = value.replace(/[\r\n]/g, '');
-  const hasLength = joined.endsWith('=') ? joined.length % 4 === 0 : joined.length % 4 !== 1;
-  if (hasLength && /^[\w+/-]*={0,2}$/.test(joined)) return bytes;
+  // Line breaks are allowed. Counting the other characters is much faster than removing a million line breaks.
+  let length = 0;
+  for (let at = 0; at < value.length; at++) if (value.charCodeAt(at) > carriageReturn) length++;
+  const hasLength = value.includes('=') ? length % 4 === 0 : length % 4 !== 1;
+  if (hasLength && /^[\w+/\r\n-]*(?:=[\r\n]*){0,2}$/.test(value)) return bytes;
   throw new Error(`illegal base64 data in ${name}: use the standard or the URL-safe alphabet`);
 }
 
@@ -158,7 +153,7 @@ function mismatch(name: string, expected: string): Error {
 }
 
 const [quote, backslash, openingBrace, closingBrace, openingBracket, comma] = Buffer.from('"\\{}[,');
-/** Maximum number of values in a request. `JSON.parse` cannot be interrupted, and its time depends on this number. */
+/** Maximum number of values in a request. Limits the memory of the parsed text. */
 const valuesMax = 120_000;
 
 /** Finds the ends of the objects in a stream of JSON, reading each byte once. */

@@ -103,3 +103,10 @@ test('integers saturate, the last member of a oneof counts, and a field cannot l
   expect(decode('WatchRequest', hex('0a001a00'))).toEqual({ progressRequest: {} });
   expect(() => decode('WatchRequest', hex('0a020a021a00'))).toThrow();
 });
+
+test('base64 may have line breaks, and needs no padding', () => {
+  const keyOf = (key: string) => String(decodeJson(messageType('RangeRequest'), JSON.stringify({ key })).key);
+  expect(['YWJj\r\nZA==\n', 'YWJjZA=\n=', 'YW\nJjZA'].map(keyOf)).toEqual(['abcd', 'abcd', 'abcd']);
+  for (const key of ['YWJj\nZ', 'YWJjZA=\n', 'YWJj\tZA', 'YQ==YQ=='])
+    expect(() => keyOf(key)).toThrow('illegal base64');
+});
