@@ -1,52 +1,68 @@
-/** A map for millions of entries. A `Map` copies all entries when it grows, which takes 100 ms for half a million. */
+/**
+ * Maps whose keys a client chooses, or that have millions of entries.
+ *
+ * V8 hashes numbers, bigints and strings that are array indexes without a seed, so a client can compute keys that
+ * collide and make every lookup linear. It hashes other strings with a seed that is random for each process, except
+ * that the hash of a string of more than 16,383 characters is its length. Limit the length or the number of those.
+ */
 
-/** A map that consists of smaller ones. Keeps the order of insertion, and may be changed during iteration. */
-export class LargeMap<Key, Value extends object | number> {
+/** A key that V8 hashes with its seed. */
+export type SeededKey = string & { readonly isSeeded: true };
+
+/** Converts a key that a client chooses to one for a `Map`. Different keys of the same type stay different. */
+export function seededKey(key: bigint | string): SeededKey {
+  const text = typeof key === 'string' ? key : key.toString(32);
+  return (/^(?:#|\d{1,10}$)/.test(text) ? `#${text}` : text) as SeededKey;
+}
+
+/**
+ * A map by id that consists of smaller ones, because a `Map` copies all entries when it grows, which takes 100 ms for
+ * half a million. Keeps the order of insertion, and may be changed during iteration.
+ */
+export class LargeMap<Value extends object | number> {
   readonly #partSizeMax: number;
   /** The part that takes new keys. No other part is empty. */
-  #last = new Map<Key, Value>();
+  #last = new Map<SeededKey, Value>();
   readonly #parts = new Set([this.#last]);
 
   constructor(partSizeMax = 2 ** 17) {
     this.#partSizeMax = partSizeMax;
   }
 
-  /** The number of entries. */
   get size(): number {
     let size = 0;
     for (const part of this.#parts) size += part.size;
     return size;
   }
 
-  /** Returns whether the key has a value. */
-  has(key: Key): boolean {
-    return this.#partOf(key).has(key);
+  has(id: bigint): boolean {
+    return this.get(id) !== undefined;
   }
 
-  /** Returns the value of a key, or `undefined`. */
-  get(key: Key): Value | undefined {
+  get(id: bigint): Value | undefined {
+    const key = seededKey(id);
     return this.#partOf(key).get(key);
   }
 
-  /** Sets the value of a key. An existing key keeps its place in the order. */
-  set(key: Key, value: Value): void {
+  set(id: bigint, value: Value): void {
+    const key = seededKey(id);
     this.#partOf(key).set(key, value);
     if (this.#last.size < this.#partSizeMax) return;
     this.#last = new Map();
     this.#parts.add(this.#last);
   }
 
-  /** Removes a key, and returns whether it existed. */
-  delete(key: Key): boolean {
+  delete(id: bigint): boolean {
+    const key = seededKey(id);
     const part = this.#partOf(key);
     const existed = part.delete(key);
     if (part.size === 0 && part !== this.#last) this.#parts.delete(part);
     return existed;
   }
 
-  /** Yields the entries in the order of insertion. */
-  *[Symbol.iterator](): Generator<[Key, Value]> {
-    for (const part of this.#parts) yield* part;
+  /** Iterates over the values. */
+  *[Symbol.iterator](): Generator<Value> {
+    for (const part of this.#parts) yield* part.values();
   }
 
   /** Returns a copy of the values. Much faster than iterating. */
@@ -55,7 +71,7 @@ export class LargeMap<Key, Value extends object | number> {
   }
 
   /** Returns the part that has a key, or else the last one. */
-  #partOf(key: Key): Map<Key, Value> {
+  #partOf(key: SeededKey): Map<SeededKey, Value> {
     for (const part of this.#parts) if (part !== this.#last && part.has(key)) return part;
     return this.#last;
   }

@@ -377,7 +377,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Returns the ids of all leases, in the order in which they were granted. */
   *leaseIds(): Iterable<bigint> {
-    for (const [id] of this.#store.leases.granted) yield id;
+    for (const { id } of this.#store.leases.granted) yield id;
   }
 
   /** Returns all leases, in the same order. Later commands do not affect the result. */

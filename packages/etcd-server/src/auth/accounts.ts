@@ -1,5 +1,5 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
-import { parseBytes } from '@synod/core/internal';
+import { parseBytes, type SeededKey, seededKey } from '@synod/core/internal';
 import type { Wire } from '@synod/etcd-client/wire';
 import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '@synod/kv';
 
@@ -69,9 +69,9 @@ export class Accounts {
   readonly users: AccountTable<User>;
   readonly roles: AccountTable<readonly Grant[]>;
   readonly #metadata: ReadonlyMap<string, string>;
-  readonly #rights = new Map<string, Rights>();
-  readonly #intervals = new Map<string, RoleIntervals>();
-  readonly #earlierIntervals: ReadonlyMap<string, RoleIntervals> | undefined;
+  readonly #rights = new Map<SeededKey, Rights>();
+  readonly #intervals = new Map<SeededKey, RoleIntervals>();
+  readonly #earlierIntervals: ReadonlyMap<SeededKey, RoleIntervals> | undefined;
 
   /** @param earlier - An earlier version, whose work is reused for the roles that have not changed. */
   constructor(metadata: ReadonlyMap<string, string>, earlier?: Accounts) {
@@ -86,7 +86,8 @@ export class Accounts {
   /** Returns the rights of a user, or undefined if there is no such user. */
   rightsOf(user: string): Rights | undefined {
     const roles = this.users.get(user)?.roles;
-    if (roles === undefined || this.#rights.has(user)) return this.#rights.get(user);
+    const known = this.#rights.get(seededKey(user));
+    if (roles === undefined || known !== undefined) return known;
     const granted = roles.flatMap((role) => this.#intervalsOf(role)).sort(byFirstKey);
     const [readable, writable] = [coverage(granted, grantTypes.read), coverage(granted, grantTypes.write)];
     const rights: Rights = {
@@ -97,7 +98,7 @@ export class Accounts {
       canRead: (range) => covers(readable, intervalOf(range)),
       canWrite: (range) => covers(writable, intervalOf(range)),
     };
-    this.#rights.set(user, rights);
+    this.#rights.set(seededKey(user), rights);
     return rights;
   }
 
@@ -110,7 +111,7 @@ export class Accounts {
 
   #intervalsOf(role: string): RoleIntervals['intervals'] {
     const text = this.#metadata.get(names.role + role);
-    const known = this.#intervals.get(role) ?? this.#earlierIntervals?.get(role);
+    const known = this.#intervals.get(seededKey(role)) ?? this.#earlierIntervals?.get(seededKey(role));
     const intervals =
       known !== undefined && known.text === text
         ? known.intervals
@@ -118,7 +119,7 @@ export class Accounts {
             type: grant.type,
             ...intervalOf(permissionOf(grant)),
           }));
-    this.#intervals.set(role, { text, intervals });
+    this.#intervals.set(seededKey(role), { text, intervals });
     return intervals;
   }
 }
@@ -127,7 +128,7 @@ export class Accounts {
 class AccountTable<Value> {
   readonly #metadata: ReadonlyMap<string, string>;
   readonly #prefix: string;
-  readonly #parsed = new Map<string, Value>();
+  readonly #parsed = new Map<SeededKey, Value>();
 
   constructor(metadata: ReadonlyMap<string, string>, prefix: string) {
     this.#metadata = metadata;
@@ -139,9 +140,10 @@ class AccountTable<Value> {
   }
 
   get(name: string): Value | undefined {
-    const text = this.#parsed.has(name) ? undefined : this.#metadata.get(this.#prefix + name);
-    if (text !== undefined) this.#parsed.set(name, JSON.parse(text));
-    return this.#parsed.get(name);
+    const key = seededKey(name);
+    const text = this.#parsed.has(key) ? undefined : this.#metadata.get(this.#prefix + name);
+    if (text !== undefined) this.#parsed.set(key, JSON.parse(text));
+    return this.#parsed.get(key);
   }
 
   /** Returns the names of all entries whose JSON contains a text. */

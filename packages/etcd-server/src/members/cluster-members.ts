@@ -41,6 +41,7 @@ export interface EtcdMember {
 const fields = ['name', 'peerURLs', 'clientURLs', 'awaitsVote'] as const;
 type Field = (typeof fields)[number];
 
+const peerUrlsMax = 64;
 const changeTimeoutMs = 5_000;
 /** Time for which a promotion waits for a learner to catch up, in milliseconds. */
 const catchUpMs = 1_500;
@@ -202,6 +203,7 @@ export class ClusterMembers {
   }
 
   #addressFor(id: NodeId, peerURLs: readonly string[]): string {
+    if (peerURLs.length > peerUrlsMax) throw etcdError('memberBadURLs');
     const taken = this.#members.flatMap((other) => (other.id === id ? [] : this.describe(other.id).peerURLs));
     if (peerURLs.some((url) => taken.includes(url))) throw etcdError('peerURLExist');
     try {

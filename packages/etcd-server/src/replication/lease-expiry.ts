@@ -26,6 +26,7 @@ import { checkNotFrozen, isFrozen } from './freezing.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
+  readonly id: bigint;
   readonly deadlineMs: number;
   /** Total time for which renewals had been held up when the timer started. */
   readonly heldMs: number;
@@ -54,9 +55,9 @@ export class LeaseExpiry {
   readonly #clock: Clock;
   readonly #stopAnswering: () => void;
   readonly #unsubscribe: () => void;
-  #timers = new LargeMap<bigint, Timer>();
+  #timers = new LargeMap<Timer>();
   /** Number of unanswered renewals that arrived in time, by lease. */
-  readonly #renewals = new Map<bigint, number>();
+  readonly #renewals = new LargeMap<number>();
   /** The time of the timers, and the clock's times when it was last advanced and when no renewal was held up. */
   readonly #time = { ms: 0, clockMs: 0, servingMs: 0 };
   /** In the time of the timers: how long renewals were held up in all, and until when. */
@@ -73,7 +74,7 @@ export class LeaseExpiry {
   readonly #checkpoints: boolean;
   #takeoverMs = 0;
   /** Leases that have a checkpoint or may get one from a command in flight, each with a number that is new for every attempt. */
-  #checkpointed = new LargeMap<bigint, number>();
+  #checkpointed = new LargeMap<number>();
   #lastCheckpoint = 0;
 
   constructor(kv: ReplicatedKv, { electionTimeoutMs, checkpointsLeases }: EtcdSettings) {
@@ -179,7 +180,8 @@ export class LeaseExpiry {
     let count = 0;
     this.#isSweeping = true;
     this.#earliestMs = Number.POSITIVE_INFINITY;
-    for (const [id, timer] of timers) {
+    for (const timer of timers) {
+      const { id } = timer;
       if (timers !== this.#timers || this.#revocations >= revocationsMax) {
         this.#earliestMs = 0;
         break;
@@ -229,6 +231,7 @@ export class LeaseExpiry {
     const waitMs = isInherited ? checkpointing.msMin : Math.min(this.#ttlMs(id) / 2, checkpointing.msMax);
     const checkpointMs = this.#checkpoints ? nowMs + waitMs : Number.POSITIVE_INFINITY;
     this.#timers.set(id, {
+      id,
       deadlineMs,
       heldMs: this.#held.totalMs,
       isRevoking: false,

@@ -55,6 +55,7 @@ function userHandlers(store: AuthStore): Handlers<'User'> {
       const password = options?.noPassword ? '' : await store.hashOf(request, call);
       return await store.change(call, ({ users }) => {
         if (name === '') throw etcdError('userEmpty');
+        checkNameLength(name);
         if (users.has(name)) throw etcdError('userAlreadyExist');
         return [accountChanges.user(name, { password, roles: [] })];
       });
@@ -87,7 +88,8 @@ function userHandlers(store: AuthStore): Handlers<'User'> {
       store.change(call, (accounts) => {
         const { password, roles } = userOf(accounts, user);
         if (role !== root) grantsOf(accounts, role);
-        return [accountChanges.user(user, { password, roles: [...new Set([...roles, role])].sort() })];
+        const others = roles.filter((each) => each !== role);
+        return [accountChanges.user(user, { password, roles: [...others, role].sort() })];
       }),
     UserRevokeRole: ({ name, role }, call) =>
       store.change(call, (accounts) => {
@@ -104,6 +106,7 @@ function roleHandlers(store: AuthStore): Handlers<'Role'> {
     RoleAdd: ({ name }, call) =>
       store.change(call, ({ roles }) => {
         if (name === '') throw etcdError('roleEmpty');
+        checkNameLength(name);
         if (roles.has(name)) throw etcdError('roleAlreadyExist');
         return [accountChanges.role(name, [])];
       }),
@@ -216,6 +219,15 @@ class AuthStore {
       throw etcdError('authFailed');
     return await access.tokens.issue(name, accounts);
   }
+}
+
+/** Names are keys of maps, and V8 gives all very long strings of one length the same hash. */
+const nameLengthMax = 4096;
+
+function checkNameLength({ length }: string): void {
+  if (length <= nameLengthMax) return;
+  const message = `the name has ${length} characters: at most ${nameLengthMax} are allowed`;
+  throw new RpcError(status.invalidArgument, message);
 }
 
 function userOf({ users }: Accounts, name: string): User {

@@ -1,6 +1,7 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
 import type { Steps } from '@synod/core';
+import { type SeededKey, seededKey } from '@synod/core/internal';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import type * as kv from '@synod/kv';
 import {
@@ -127,15 +128,19 @@ function read<Result extends OperationResponse>(
 
 function allows(rights: Rights, operation: Operation<Uint8Array>, machine: KvStateMachine): boolean {
   // Each lease is checked once, because it can have many keys.
-  const leases = new Set<bigint>();
+  const leases = new Map<SeededKey, bigint>();
   return (
     allowsKeys(rights, operation, leases) &&
-    [...leases].every((lease) => canWriteLease(rights, lease, machine))
+    [...leases.values()].every((lease) => canWriteLease(rights, lease, machine))
   );
 }
 
 /** Checks the keys of an operation, and adds the leases of its puts to `leases`. */
-function allowsKeys(rights: Rights, operation: Operation<Uint8Array>, leases: Set<bigint>): boolean {
+function allowsKeys(
+  rights: Rights,
+  operation: Operation<Uint8Array>,
+  leases: Map<SeededKey, bigint>,
+): boolean {
   if (operation.type === 'range') return rights.canRead(operation);
   if (operation.type === 'transaction') {
     const { compares = [], success = [], failure = [] } = operation;
@@ -144,7 +149,7 @@ function allowsKeys(rights: Rights, operation: Operation<Uint8Array>, leases: Se
       [...success, ...failure].every((each) => allowsKeys(rights, each, leases))
     );
   }
-  if (operation.type === 'put') leases.add(operation.lease ?? 0n);
+  if (operation.type === 'put' && operation.lease) leases.set(seededKey(operation.lease), operation.lease);
   return rights.canWrite(operation) && (operation.prevKv !== true || rights.canRead(operation));
 }
 

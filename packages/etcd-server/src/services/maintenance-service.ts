@@ -14,18 +14,21 @@ const alarmTypes = [undefined, 'NOSPACE', 'CORRUPT'] as const;
 const alarmActions = ['get', 'activate', 'deactivate'] as const;
 /** etcd reports sizes in whole pages, and never 0. */
 const pageBytes = 4096;
+/** Clients may name any member id, and every write searches the list of alarms. */
+const alarmsMax = 256;
 
 /** Creates the handlers. */
 export function maintenanceService(backend: Backend): EtcdServices['Maintenance'] {
   const { machine, access, members } = backend;
   const { replica } = backend.kv;
+  const alarmChanges = { inFlight: 0 };
   return {
     async Status(_, call) {
       if (isAtLeast(backend.settings.version, 6)) await access.authorize(call, anyUser);
       return statusOf(backend);
     },
     Alarm: async (request, call) => ({
-      alarms: await alarm(backend, request, call),
+      alarms: await alarm(backend, request, call, alarmChanges),
       header: backend.header(),
     }),
     async Defragment(_, call) {
@@ -93,6 +96,7 @@ async function alarm(
   backend: Backend,
   request: Wire<'AlarmRequest'>,
   call: Call,
+  changes: { inFlight: number },
 ): Promise<readonly Wire<'AlarmMember'>[]> {
   const { memberID } = request;
   const action = alarmActions[request.action];
@@ -103,12 +107,11 @@ async function alarm(
     return active.map((each) => ({ memberID: each.member, alarm: alarmTypes.indexOf(each.type) }));
   if (action === undefined || type === undefined) return [];
   if (action === 'deactivate' && !active.some(({ member }) => member === memberID)) return [];
-  await backend.write(
-    call,
-    rootOnly,
-    () => encodeSetAlarm({ member: memberID, type }, action === 'activate'),
-    'frees',
-  );
+  if (action === 'activate' && backend.machine.alarms.length + changes.inFlight >= alarmsMax)
+    throw etcdError('requestTooManyRequests');
+  const command = encodeSetAlarm({ member: memberID, type }, action === 'activate');
+  changes.inFlight++;
+  await backend.write(call, rootOnly, () => command, 'frees').finally(() => changes.inFlight--);
   return [{ memberID, alarm: request.alarm }];
 }
 

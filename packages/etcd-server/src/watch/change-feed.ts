@@ -4,7 +4,7 @@
  * does not affect them. Those that do not fit into it are read from the history.
  */
 import type { Steps } from '@synod/core';
-import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/internal';
+import { addWork, isStepFull, listOf, type SeededKey, seededKey, sortInSteps } from '@synod/core/internal';
 import { type Change, type KeyInterval, type KvStateMachine, keyText, type RevisionChanges } from '@synod/kv';
 import { startSteps } from '../slices.js';
 
@@ -150,7 +150,7 @@ const prefixLengthMax = 128;
  * needs one lookup per distinct prefix length. The number of watched keys and prefixes does not matter.
  */
 export class IntervalIndex {
-  readonly #byLength = new Map<number, Map<string, Set<Subscriber>>>();
+  readonly #byLength = new Map<number, Map<SeededKey, Set<Subscriber>>>();
 
   get isEmpty(): boolean {
     return this.#byLength.size === 0;
@@ -158,17 +158,17 @@ export class IntervalIndex {
 
   add(item: Subscriber): void {
     const prefix = sharedPrefix(item.interval);
-    const prefixes = this.#byLength.get(prefix.length) ?? new Map<string, Set<Subscriber>>();
-    prefixes.set(prefix, (prefixes.get(prefix) ?? new Set<Subscriber>()).add(item));
+    const prefixes = this.#byLength.get(prefix.length) ?? new Map<SeededKey, Set<Subscriber>>();
+    prefixes.set(seededKey(prefix), (prefixes.get(seededKey(prefix)) ?? new Set<Subscriber>()).add(item));
     this.#byLength.set(prefix.length, prefixes);
   }
 
   delete(item: Subscriber): void {
     const prefix = sharedPrefix(item.interval);
     const prefixes = this.#byLength.get(prefix.length);
-    const items = prefixes?.get(prefix);
+    const items = prefixes?.get(seededKey(prefix));
     items?.delete(item);
-    if (items?.size === 0) prefixes?.delete(prefix);
+    if (items?.size === 0) prefixes?.delete(seededKey(prefix));
     if (prefixes?.size === 0) this.#byLength.delete(prefix.length);
   }
 
@@ -196,7 +196,7 @@ export class IntervalIndex {
       let previous: Set<Subscriber> | undefined;
       for (const { key } of keys) {
         if (isStepFull()) yield;
-        const items = prefixes.get(key.slice(0, length));
+        const items = prefixes.get(seededKey(key.slice(0, length)));
         if (items === undefined || items === previous) continue;
         previous = items;
         for (const item of items) {
@@ -218,7 +218,7 @@ export class IntervalIndex {
     const text = keyText(key.subarray(0, prefixLengthMax));
     for (const [length, prefixes] of this.#byLength) {
       addWork();
-      if (prefixes.has(text.slice(0, length))) return true;
+      if (prefixes.has(seededKey(text.slice(0, length)))) return true;
     }
     return false;
   }

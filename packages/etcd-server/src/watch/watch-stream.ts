@@ -6,7 +6,7 @@
  */
 
 import type { Steps } from '@synod/core';
-import { finishSteps, isStepFull, listOf } from '@synod/core/internal';
+import { finishSteps, isStepFull, LargeMap, listOf } from '@synod/core/internal';
 import type { Sink, Wire } from '@synod/etcd-client/wire';
 import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { etcdError } from '../errors.js';
@@ -58,7 +58,7 @@ const batchEventsMax = queueBytesMax / eventOverheadBytes;
 export class WatchStream implements Holder {
   readonly #context: WatchContext;
   readonly #sink: Sink<Wire<'WatchResponse'>>;
-  readonly #watches = new Map<bigint, Watch>();
+  readonly #watches = new LargeMap<Watch>();
   readonly #unsynced = new Set<Watch>();
   /** Watches whose start revision may still be in the future. */
   readonly #early = new Set<Watch>();
@@ -174,7 +174,7 @@ export class WatchStream implements Holder {
   /** Sends the current revision to the idle watches that asked for progress notifications. */
   *notifyProgress(): Steps<void> {
     if (this.#isFull) return;
-    for (const watch of this.#watches.values()) {
+    for (const watch of this.#watches) {
       if (watch.progressNotify && watch.isIdle && this.#isCurrent(watch) && this.#context.feed.isCurrent)
         this.#send({ header: this.#context.header(), watchId: watch.id });
       watch.isIdle = true;
@@ -200,7 +200,7 @@ export class WatchStream implements Holder {
   *close(): Steps<void> {
     this.#isClosed = true;
     this.#clearQueue();
-    for (const watch of this.#watches.values()) {
+    for (const watch of this.#watches) {
       this.#remove(watch);
       if (isStepFull()) yield;
     }
@@ -234,7 +234,9 @@ export class WatchStream implements Holder {
   }
 
   #freeId(): bigint {
-    while (this.#watches.has(this.#nextId)) this.#nextId++;
+    // The client may have taken any number of the next ids, so a long search continues in growing steps.
+    for (let taken = 0; this.#watches.has(this.#nextId); taken++)
+      this.#nextId += taken < 1000 ? 1n : this.#nextId;
     return this.#nextId++;
   }
 

@@ -4,6 +4,7 @@
  * `node:http2` cannot be used: etcd's Go client sends a whole URL as `:authority` in its maintenance calls, and Node
  * resets such requests. It has no option to accept them.
  */
+import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
@@ -54,6 +55,11 @@ const emptyFrameBytes = blockBytesMax / 8;
 const priorityBytes = 5;
 /** Number of reset streams for which frames that were already in flight are ignored (§5.1). */
 const resetIdsMax = 1024;
+/**
+ * Clients choose the ids of streams, and V8 hashes numbers without a seed. Multiplying ids by a secret odd number keeps
+ * them distinct and prevents chosen collisions, at a lower cost than `seededKey`.
+ */
+const idFactor = 2 * randomInt(2 ** 30) + 1;
 /** Time for the client to send its preface, and to close a connection that the server has ended. */
 const waitMs = 10_000;
 /**
@@ -147,7 +153,7 @@ export class Http2Session implements StreamOwner {
   }
 
   remove(stream: Http2Stream): void {
-    this.#streams.delete(stream.id);
+    this.#streams.delete(Math.imul(stream.id, idFactor));
     this.blocked.delete(stream);
     this.#endIfDrained();
   }
@@ -261,7 +267,7 @@ export class Http2Session implements StreamOwner {
     if (this.#finalId !== undefined || this.#streams.size >= this.#streamsMax)
       return this.sendReset(id, errorCodes.refusedStream);
     const stream = new Http2Stream(this, id, list);
-    this.#streams.set(id, stream);
+    this.#streams.set(Math.imul(id, idFactor), stream);
     this.#onStream(stream, list.bytes);
   }
 
@@ -330,7 +336,7 @@ export class Http2Session implements StreamOwner {
   /** Returns an open stream, or undefined for a closed stream. A frame for an idle stream is an error (§5.1). */
   #streamOf(id: number): Http2Stream | undefined {
     check(id % 2 === 1 && id <= this.#lastId);
-    return this.#streams.get(id);
+    return this.#streams.get(Math.imul(id, idFactor));
   }
 
   #resumeBlocked(): void {

@@ -8,6 +8,7 @@ import { eventually } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { encodeHeaders } from '../../src/wire/hpack.js';
 import { flags, frameTypes } from '../../src/wire/http2-frames.js';
+import { recordKeys } from '../support/hashed-keys.js';
 import { frame, framed, preface, rawClient, serve } from './stub-server.js';
 
 const units = 1200;
@@ -109,4 +110,12 @@ test('a flood does not make other connections wait for its end', async () => {
   send(emptyRequests(3 * units));
   expect(await rawClient(url).call('KV/Put', framed())).toBe(status.ok);
   expect(work.total).toBeLessThan(units);
+});
+
+test('the id of a stream is not used as a key, which V8 would hash without a seed', async () => {
+  const { send, authorize } = await measuredServer();
+  const keys = recordKeys();
+  send(Buffer.concat([preface, open(1_234_567_891, 'Watch/Watch')]));
+  await eventually(() => expect(authorize).toHaveBeenCalled());
+  expect(keys).not.toContain(1_234_567_891);
 });

@@ -12,10 +12,10 @@ export interface GrantedLease extends Lease, LeaseCheckpoint {}
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  readonly #leases = new LargeMap<bigint, GrantedLease & { keys: KeyTree | undefined }>();
+  readonly #leases = new LargeMap<GrantedLease & { keys: KeyTree | undefined }>();
 
   /** The leases by id. */
-  get granted(): Omit<LargeMap<bigint, GrantedLease>, 'set' | 'delete'> {
+  get granted(): Omit<LargeMap<GrantedLease>, 'set' | 'delete'> {
     return this.#leases;
   }
 
@@ -48,8 +48,8 @@ export class LeaseTable {
   /** Moves a key from one lease to another. Ids that are not granted, such as 0, are ignored. */
   move(key: KeyText, from: bigint, to: bigint): void {
     if (from === to) return;
-    this.#leases.get(from)?.keys?.delete(key);
-    const lease = this.#leases.get(to);
+    if (from !== 0n) this.#leases.get(from)?.keys?.delete(key);
+    const lease = to === 0n ? undefined : this.#leases.get(to);
     if (lease === undefined) return;
     lease.keys ??= new KeyTree();
     lease.keys.set(key, 0);

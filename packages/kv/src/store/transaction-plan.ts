@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, type Steps } from '@synod/core';
-import { addWork, isStepFull, unreachable } from '@synod/core/internal';
+import { addWork, isStepFull, type SeededKey, seededKey, unreachable } from '@synod/core/internal';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {
   Compare,
@@ -171,7 +171,7 @@ class ReadBudget {
    * which is rare.
    */
   readonly #writes: (PutOperation<Uint8Array> | DeleteRangeOperation<Uint8Array>)[] = [];
-  #putSizes: Map<KeyText, number> | undefined;
+  #putSizes: Map<SeededKey, number> | undefined;
   #putBytes = 0;
   #deletedKeys = 0;
 
@@ -215,7 +215,8 @@ class ReadBudget {
       this.#lookupsLeft -= lookups;
       yield* this.scan(range, revision);
     } else if (isOneKey(range)) {
-      this.#bytesLeft -= putSizes.get(interval.first) ?? this.#bytesOf(interval.first, this.#revision);
+      this.#bytesLeft -=
+        putSizes.get(seededKey(interval.first)) ?? this.#bytesOf(interval.first, this.#revision);
     } else if (range.countOnly !== true) {
       const keysMax =
         limit > 0 && !sortsOrFilters(range) ? limit + this.#deletedKeys : Number.POSITIVE_INFINITY;
@@ -225,17 +226,17 @@ class ReadBudget {
     }
   }
 
-  *#measureWrites(): Steps<ReadonlyMap<KeyText, number>> {
+  *#measureWrites(): Steps<ReadonlyMap<SeededKey, number>> {
     this.#putSizes ??= new Map();
     for (const write of this.#writes.splice(0)) {
       if (write.type === 'deleteRange') this.#deletedKeys += this.#keys.existing.count(intervalOf(write));
       else {
         const key = textOf(write.key);
         const bytes = key.length + (write.value?.length ?? this.#bytesOf(key, this.#revision));
-        this.#putSizes.set(key, bytes);
+        this.#putSizes.set(seededKey(key), bytes);
         this.#putBytes += bytes;
       }
-      if (isStepFull()) yield;
+      if (isStepFull(write.key.length)) yield;
     }
     return this.#putSizes;
   }
