@@ -70,6 +70,27 @@ it('duelling proposers: each preempts the other, and then one value is chosen', 
 });
 
 describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
+  it('election: the first candidate wins with one other vote', () => {
+    const at = open('election', engine);
+    expect(at(2)).toMatchObject({ leaders: '', terms: at(1).terms });
+    expect(at(3).terms[0]).toBeGreaterThan(Math.max(...at(2).terms));
+    expect(at(4).leaders).toBe('');
+    expect(at(4).terms.filter((term) => term === at(3).terms[0])).toHaveLength(2);
+    expect(at(5).leaders).toBe('n1');
+    expect(at(5).step.received).toHaveLength(1);
+    expect(at(6)).toMatchObject({ leaders: 'n1', terms: Array(3).fill(at(3).terms[0]) });
+  });
+
+  it('write: the client gets its answer only when a majority has the value', () => {
+    const at = open('write', engine);
+    expect(at(1)).toMatchObject({ leaders: 'n1', values: ['', '', ''] });
+    expect(at(2).values).toEqual(['v1', '', '']);
+    expect(at(3).values.sort()).toEqual(['', 'v1', 'v1']);
+    expect(at(3).history).not.toContain('confirms');
+    expect(at(4).now).toContain('n1 confirms the write of v1');
+    expect(at(5)).toMatchObject({ values: ['v1', 'v1', 'v1'], commits: Array(3).fill(at(4).commits[0]) });
+  });
+
   it('partial partition: the leader stays, and writes commit', () => {
     const at = open('partial-partition', engine);
     expect(at(3).now).toMatch(/^n3 .*election timeout/);

@@ -65,6 +65,62 @@ const caughtUp =
 // After hearing from a leader, a node refuses all votes until one election timeout has passed.
 const timeoutPassed: Condition = (_, elapsedMs) => elapsedMs > 1200;
 
+const election: Lesson = {
+  id: 'election',
+  title: 'An election',
+  engines: ['raft', 'paxos'],
+  nodeCount: 3,
+  hasTimeouts: false,
+  stages: [
+    { say: 'Three nodes have started. They need a leader, which decides the order of all writes.' },
+    {
+      act: 'campaign-n1',
+      say: 'A node that hears from no leader starts an election. n1 is first, and asks whether it could win.',
+    },
+    {
+      until: all('n1', ({ role }) => role === 'candidate'),
+      say: 'It could, so n1 asks for votes, with a number that is higher than any before: a term in Raft, a ballot in Paxos.',
+    },
+    {
+      until: votes(true, false),
+      say: 'Another node agrees. It stores that on its disk, and refuses lower numbers from now on.',
+    },
+    { until: leads('n1'), say: 'Together with n1 itself, that is two of three nodes: a majority. n1 leads.' },
+    {
+      until: all('n2 n3', ({ leader }) => leader === 'n1'),
+      say: 'n2 and n3 follow n1. As long as its heartbeats arrive, they start no election.',
+    },
+  ],
+};
+
+const write: Lesson = {
+  id: 'write',
+  title: 'A write',
+  engines: ['raft', 'paxos'],
+  nodeCount: 3,
+  hasTimeouts: false,
+  stages: [
+    { act: 'campaign-n1', until: timeoutPassed, say: 'n1 is the leader. No value has been written yet.' },
+    {
+      act: 'write-n1',
+      say: 'A client asks n1 to write v1. n1 adds it to its log and sends it to the others, but does not answer yet.',
+    },
+    {
+      until: (cluster) =>
+        ['n2', 'n3'].some((id) => cluster.status(id).lastIndex === cluster.status('n1').lastIndex),
+      say: 'A follower stores v1 on its disk, and then acknowledges it.',
+    },
+    {
+      until: notes('confirms'),
+      say: 'n1 now knows that a majority has v1, so the write is committed: it survives the loss of any one node. n1 answers the client.',
+    },
+    {
+      until: (cluster) => commit('n2 n3', cluster.status('n1').commitIndex)(cluster, 0),
+      say: 'The followers learn that v1 is committed, and apply it too. All three nodes hold the same value.',
+    },
+  ],
+};
+
 const figure8: Lesson = {
   id: 'figure-8',
   title: 'Figure 8 of the Raft paper',
@@ -242,7 +298,14 @@ const staleRead: Lesson = {
 };
 
 /** All lessons, the easiest first. */
-export const lessons: readonly Lesson[] = [partialPartition, staleRead, duellingProposers, figure8];
+export const lessons: readonly Lesson[] = [
+  election,
+  write,
+  partialPartition,
+  staleRead,
+  duellingProposers,
+  figure8,
+];
 
 /** Runs a lesson on the preferred engine if the lesson supports it, and otherwise on the lesson's first engine. */
 export function runLesson(
