@@ -87,6 +87,12 @@ describe('the command line', () => {
     expect(stderr).toContain(reason);
   });
 
+  it('the help lists the commands in groups', async () => {
+    const { stdout } = await runSynod(['--help']);
+    expect(stdout).toMatch(/^Read and write keys:\n {2}put .*\n( .*\n)+\nMonitor a cluster:\n {2}status /m);
+    expect(stdout).not.toContain('Commands:');
+  });
+
   it('the help of every command has an example', async () => {
     for (const command of [
       [],

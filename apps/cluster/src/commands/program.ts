@@ -26,6 +26,7 @@ const program = new Command('synod')
   .version(version)
   .showHelpAfterError('(synod --help lists the commands, synod COMMAND --help its options)')
   .exitOverride();
+program.commandsGroup('Run a cluster:');
 addUpCommand(program);
 addDemoCommand(program);
 addNodeCommand(program);
@@ -35,20 +36,27 @@ program
   .description("run one node with etcd's flags")
   .configureHelp({ formatHelp: () => `${helpText()}\n` });
 addGatewayCommand(program);
+addCertificatesCommand(program);
+program.commandsGroup('Read and write keys:');
 addKeyCommands(program);
+program.commandsGroup('Monitor a cluster:');
 addStatusCommand(program);
 addExplainCommand(program);
 addTopCommand(program);
 addLogLevelCommand(program);
-addFaultCommand(program);
+program.commandsGroup('Change members and leaders:');
 addMemberCommands(program);
-addResyncCommand(program);
-addCertificatesCommand(program);
-addReplayCommands(program);
-addRecoverQuorumCommand(program);
+program.commandsGroup('Back up and migrate:');
 addBackupCommands(program);
 addMigrationCommands(program);
+program.commandsGroup('Repair:');
+addResyncCommand(program);
 addWalCommand(program);
+addRecoverQuorumCommand(program);
+program.commandsGroup('Test and debug:');
+addFaultCommand(program);
+addReplayCommands(program);
+program.commandsGroup('Help:').helpCommand(true);
 program.addHelpText(
   'after',
   '\nExample:\n  $ synod up\n  $ synod put color green        (in another terminal)\n  $ synod get color',
