@@ -322,6 +322,9 @@ importers:
       etcd3:
         specifier: 1.1.2
         version: 1.1.2
+      minisearch:
+        specifier: 7.2.0
+        version: 7.2.0
       synod:
         specifier: workspace:*
         version: link:../packages/synod

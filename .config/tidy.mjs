@@ -151,7 +151,7 @@ function checkLinks(file, text) {
 /** Returns the files that a link may refer to, in the repository or on the site. */
 function filesOfPage(from, page) {
   if (page === '') return [path.join(root, from)];
-  const folders = page.startsWith('/') ? ['docs', 'docs/public', '.'] : [path.dirname(from)];
+  const folders = page.startsWith('/') ? ['.', 'docs', 'docs/public'] : [path.dirname(from)];
   const bases = folders.map((folder) =>
     path.join(root, folder, page.replace('/packages/cluster', '/apps/cluster')),
   );

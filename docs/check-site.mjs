@@ -1,11 +1,37 @@
-// Checks the built site: every link within it has a target, headings included, and all files together stay small enough
-// to host and to clone. VitePress itself refuses links to missing pages, but not to missing headings.
+// Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
+// and all files together stay small enough to host and to clone. VitePress itself refuses links to missing pages, but not
+// to missing headings.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import MiniSearch from 'minisearch';
+import { search } from './.vitepress/search.js';
 
 const site = fileURLToPath(new URL('.vitepress/dist', import.meta.url));
 const siteBytesMax = 25 * 1024 * 1024;
+/** What users type, and the page that must be among the first three hits. If one fails, change headings or ranking. */
+const searches = {
+  'leader election': '/guide/leader-election',
+  'distributed lock': '/guide/locks',
+  'fencing token': '/guide/locks',
+  'service discovery': '/guide/service-discovery',
+  zookeeper: '/guide/coming-from',
+  idempotency: '/packages/synod',
+  'test state machine': '/guide/testing-your-state-machine',
+  'load balancing': '/guide/balancing',
+  websocket: '/packages/transport-ws',
+  'raft vs paxos': '/guide/raft-and-paxos',
+  'add node': '/guide/running-a-cluster',
+  backup: '/guide/backup',
+  prometheus: '/guide/monitoring',
+  'disk full': '/guide/storage',
+  'lost quorum': '/guide/running-a-cluster',
+  NO_LEADER: '/guide/troubleshooting',
+  UNPROTECTED: '/packages/synod',
+  compaction: '/guide/etcd',
+  kubernetes: '/guide/kubernetes',
+  'migrate from etcd': '/guide/etcd-migration',
+};
 
 const files = readdirSync(site, { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
@@ -14,6 +40,7 @@ const pages = new Map(
   files.filter((file) => file.endsWith('.html')).map((file) => [urlOf(file), readPage(file)]),
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
+problems.push(...(await failedSearches()));
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
 const megabytes = (bytes / 1024 / 1024).toFixed(1);
@@ -45,6 +72,21 @@ function brokenLink(from, link) {
   if (page === undefined) return files.includes(path.join(site, target)) ? [] : [`${from}: no page ${link}`];
   const anchor = decodeURIComponent(url.hash.slice(1));
   return anchor === '' || page.ids.has(anchor) ? [] : [`${from}: no heading ${link}`];
+}
+
+async function failedSearches() {
+  const file = files.find((name) => path.basename(name).startsWith('@localSearchIndexroot'));
+  const { default: json } = await import(pathToFileURL(file));
+  const { options, searchOptions } = search.miniSearch;
+  const index = MiniSearch.loadJSON(json, { fields: ['title', 'titles', 'text'], searchOptions, ...options });
+  return Object.entries(searches).flatMap(([query, page]) => {
+    const hits = index
+      .search(query)
+      .slice(0, 3)
+      .map(({ id }) => id);
+    if (hits.some((hit) => hit.split('#')[0] === page)) return [];
+    return [`the search for "${query}" must find ${page}, but its first hits are ${hits.join(', ')}`];
+  });
 }
 
 function decoded(attribute) {

@@ -1,9 +1,10 @@
-/** Makes one page for each package from its README. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+// Makes one page for each package from its README. The pages are files, because VitePress leaves dynamic routes out of
+// the search.
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
+const root = fileURLToPath(new URL('..', import.meta.url));
 const libraries = readdirSync(path.join(root, 'packages')).filter((name) =>
   existsSync(path.join(root, 'packages', name, 'README.md')),
 );
@@ -14,14 +15,14 @@ export const packageDirectories = new Map([
   ...libraries.map((name) => [name, `packages/${name}`]),
 ]);
 
-export default {
-  watch: ['../../packages/*/README.md', '../../apps/cluster/README.md'],
-  paths: () =>
-    [...packageDirectories].map(([name, directory]) => ({
-      params: { name },
-      content: pageOf(name, directory),
-    })),
-};
+/** Replaces the directory `docs/packages`. */
+export function writePackagePages() {
+  const pages = path.join(root, 'docs/packages');
+  rmSync(pages, { recursive: true, force: true });
+  mkdirSync(pages);
+  for (const [name, directory] of packageDirectories)
+    writeFileSync(path.join(pages, `${name}.md`), pageOf(name, directory));
+}
 
 function pageOf(name, directory) {
   const readme = readFileSync(path.join(root, directory, 'README.md'), 'utf8');
@@ -44,7 +45,7 @@ function siteUrl(name, target) {
 }
 
 /** Packages with several entry points have a directory of API pages, the others a single page. */
-function apiUrl(name) {
+export function apiUrl(name) {
   const page = `/api/${packageName(name)}`;
   return existsSync(path.join(root, 'docs', page)) ? `${page}/` : page;
 }
