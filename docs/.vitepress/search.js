@@ -14,13 +14,13 @@ export const search = {
       prefix: true,
       boost: { title: 4, text: 2, titles: 1 },
       weights: { fuzzy: 0.15, prefix: 0.375 },
-      // The start of a guide ranks above its sections, and both above overviews and pages for contributors. The API
-      // reference comes last, unless the query is a name such as `openNode`.
-      boostDocument: (id, term, { title, titles }) => {
-        if (id.startsWith('/api/'))
-          return /[a-z][A-Z]/.test(title) && title.replace('()', '').toLowerCase() === term ? 2 : 0.2;
-        if (/^\/(guide\/(getting-started|decisions|simulation|where-to-change-what))?#/.test(id)) return 0.5;
-        return titles.length === 0 ? 2 : 1;
+      boostDocument: (id, _term, { title, titles }) => {
+        // The API reference comes last, unless the query is a name such as `openNode`.
+        if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
+        // Overviews and pages for contributors mention many subjects in passing.
+        if (/\/(guide\/(getting-started|decisions|simulation|where-to-change-what))?#/.test(id)) return 0.5;
+        // The start of a page says what it is about. The codes of errors are explained in long tables.
+        return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
     },
   },
