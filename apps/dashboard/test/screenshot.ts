@@ -1,13 +1,14 @@
-// Takes the screenshots for the README, in the light and the dark colour scheme: a real cluster under steady traffic whose
+// Takes the screenshots for the README, in the light and the dark colour scheme: the demo's cluster under steady traffic whose
 // leader has a slow disk for a while and is then partitioned from the others.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import { cleanUp } from '@synod/testing/processes';
+import { fileURLToPath } from 'node:url';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from './browser.js';
 import { dragToSide, inject } from './page-actions.js';
-import { startCluster } from './started-cluster.js';
 
+const program = fileURLToPath(new URL('../../cluster/dist/main.js', import.meta.url));
 const phaseMs = 12_000;
 const bytesMax = 300_000;
 
@@ -17,23 +18,25 @@ const bytesMax = 300_000;
  * @param folder - Directory for `dashboard.png`, `dashboard-dark.png` and `time-travel.png`.
  */
 export async function takeScreenshots(folder: string): Promise<void> {
-  const cluster = await startCluster('--snapshot-entries', '200', '--retained-entries', '20');
+  const url = await startDemo();
   const browser = await launchBrowser().catch(async (error: unknown) => {
     await cleanUp();
     throw error;
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 862 }, deviceScaleFactor: 1 });
-    await page.goto(cluster.url);
+    const page = await browser.newPage({ viewport: { width: 1440, height: 1170 }, deviceScaleFactor: 1 });
+    await page.goto(url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
     await injectFaults(page);
     await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur());
+    await page.evaluate(() => scrollTo(0, 0));
     fs.mkdirSync(folder, { recursive: true });
     await saveScreenshot(page, path.join(folder, 'dashboard.png'));
     await page.emulateMedia({ colorScheme: 'dark' });
     await saveScreenshot(page, path.join(folder, 'dashboard-dark.png'));
     await page.emulateMedia({ colorScheme: 'light' });
+    await page.setViewportSize({ width: 1440, height: 862 });
     await page.getByRole('link', { name: 'Recordings' }).click();
     await page.getByRole('button', { name: 'Fetch from the cluster' }).click();
     await page.locator('.viewer').waitFor();
@@ -42,6 +45,14 @@ export async function takeScreenshots(folder: string): Promise<void> {
     await browser.close();
     await cleanUp();
   }
+}
+
+/** Starts `synod demo`, and returns the address of its dashboard once the workers run. */
+async function startDemo(): Promise<string> {
+  const place = ['--port', String(await reservePorts(60)), '--data', await temporaryDirectory('screenshot')];
+  const shortLog = ['--snapshot-entries', '200', '--retained-entries', '20'];
+  const demo = new Subprocess([process.execPath, program, 'demo', ...place, ...shortLog]);
+  return `${(await demo.printed(/dashboard\s+(http:\/\/[\w.:]+)/))[1]}/`;
 }
 
 async function injectFaults(page: Page): Promise<void> {
