@@ -21,6 +21,8 @@ const searches = {
   'load balancing': '/guide/balancing',
   websocket: '/packages/transport-ws',
   'raft vs paxos': '/guide/raft-and-paxos',
+  docker: '/guide/deployment',
+  tls: '/guide/security',
   'add node': '/guide/running-a-cluster',
   backup: '/guide/backup',
   prometheus: '/guide/monitoring',

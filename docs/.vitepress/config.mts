@@ -50,7 +50,7 @@ export default defineConfig({
     outline: [2, 3],
     nav: [
       page('Guide', '/guide/getting-started'),
-      page('Deploy', '/guide/running-a-cluster'),
+      page('Deploy', '/guide/deployment'),
       page('Playground', '/playground'),
       page('API', '/api/'),
     ],

@@ -65,6 +65,11 @@ const tasks = [
   },
   section('Deploy a cluster', [
     guide('Running a cluster', 'running-a-cluster'),
+    guide('Docker, systemd and Kubernetes', 'deployment'),
+    guide('Production checklist', 'production-checklist'),
+    guide('Sizing', 'sizing'),
+    guide('Security', 'security'),
+    guide('Upgrading Synod', 'upgrades'),
     page('Commands and REST API', '/packages/cluster'),
     guide('Backup and restore', 'backup'),
     guide('Replace a node', 'replace-a-node'),
@@ -83,7 +88,7 @@ const tasks = [
   section('Replace etcd', [
     guide('The etcd API', 'etcd'),
     guide('The command synod etcd', 'etcd-command'),
-    guide('Kubernetes', 'kubernetes'),
+    guide('As the store of Kubernetes', 'kubernetes'),
     guide('Migrating from and to etcd', 'etcd-migration'),
   ]),
   section('Learn how it works', [
