@@ -139,7 +139,7 @@ export class ClusterNode<Result> {
     this.peers = peers;
     this.failed = host.failed;
     this.ended = this.#ending.signal;
-    this.#retries = new Retries(platform.clock, this.ended);
+    this.#retries = new Retries(platform, this.ended);
     this.#writes = new BatchWindow(platform);
     this.#reads = new BatchWindow(platform);
     this.#elections = new EarlyElections(replica, platform, this.timing);

@@ -1,4 +1,6 @@
-/** Backups, for the other packages of Synod. Not a public interface: it can change in any release. */
+/** Backups and pacing, for the other packages of Synod. Not a public interface: it can change in any release. */
+
+export { Pacer } from './pacer.js';
 export * from './system/backup/backup-file.js';
 export {
   BackupDamagedError,

@@ -1,10 +1,14 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
 import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '@synod/replica';
+import { Pacer } from './pacer.js';
+import type { Platform } from './platform.js';
 
 const delayMsMax = 40;
 /** Maximum number of requests that wait for their next attempt. */
 const waitingMax = 16_384;
+/** With more requests in progress, only some continue in each turn, because one event can settle all attempts. */
+const unpacedMax = 1024;
 
 /** The requests of one node that wait for their next attempt. */
 export class Retries {
@@ -12,11 +16,14 @@ export class Retries {
   /** Functions that end a pause. */
   readonly #waiting = new Set<() => void>();
   readonly #ended: AbortSignal;
+  readonly #pacer: Pacer;
+  #running = 0;
 
   /** @param ended - Rejects all requests with its reason. */
-  constructor(clock: Clock, ended: AbortSignal) {
+  constructor({ clock, defer }: Pick<Platform, 'clock' | 'defer'>, ended: AbortSignal) {
     this.#clock = clock;
     this.#ended = ended;
+    this.#pacer = new Pacer(defer);
   }
 
   /** Whether the node has failed or was closed, so that no further attempt can succeed. */
@@ -34,19 +41,26 @@ export class Retries {
     for (let delayMs = 1, leftMs = timeoutMs; ; delayMs = Math.min(2 * delayMs, delayMsMax)) {
       this.#ended.throwIfAborted();
       if (signal?.aborted === true) throw new AbortedError('the request', signal.reason);
+      this.#running++;
       try {
-        return await attempt(Math.max(1, Math.ceil(leftMs)));
+        const value = await attempt(Math.max(1, Math.ceil(leftMs)));
+        if (this.#running > unpacedMax) await this.#turn();
+        return value;
       } catch (error) {
+        if (this.#running > unpacedMax) await this.#turn();
         if (!isSynodError(error) || error.effect !== 'none' || !error.retryable || isLasting(error))
           throw error;
         if (this.#waiting.size >= waitingMax)
           throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
         await this.pause(delayMs);
+        if (this.#running > unpacedMax) await this.#turn();
         leftMs = endMs - this.#clock.now();
         if (leftMs > 0) continue;
         throw error.code === 'TIMED_OUT'
           ? error
           : new TimedOutError(`the request timed out (${error.message})`);
+      } finally {
+        this.#running--;
       }
     }
   }
@@ -67,6 +81,10 @@ export class Retries {
   /** Ends all pauses. */
   wake(): void {
     for (const end of this.#waiting) end();
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve) => this.#pacer.run(resolve));
   }
 }
 

@@ -188,7 +188,8 @@ export class Reads {
     const barrier = this.#barriers.get(context);
     if (barrier === undefined) return;
     this.#barriers.delete(context);
-    for (const read of barrier.reads) this.#calls.take(read)?.reject(refusalError(refusal));
+    const error = refusalError(refusal);
+    for (const read of barrier.reads) this.#calls.take(read)?.reject(error);
   }
 
   tick(): void {
