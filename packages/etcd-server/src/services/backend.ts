@@ -1,17 +1,22 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
-import { isSynodError, type Steps } from '@synod/core';
-import { nextStep } from '@synod/core/internal';
+import { type Clock, isSynodError, type Steps } from '@synod/core';
+import { finishSteps, nextStep } from '@synod/core/internal';
 import type { Call, Wire } from '@synod/etcd-client/wire';
 import { CommandRefusedError, encodeSetAlarm, type KvResult, type KvStateMachine } from '@synod/kv';
-import type { Platform } from '@synod/node';
+import { Pacer } from '@synod/node/internal';
+import { runLater } from '@synod/transport-ws/internal';
 import { AccessControl, type Rule } from '../auth/access-control.js';
+import { etcdError } from '../errors.js';
 import type { ClusterMembers } from '../members/cluster-members.js';
 import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
-import { inSlices } from '../slices.js';
+import { inSlices, Slots } from '../slices.js';
 import { ChangeFeed } from '../watch/change-feed.js';
+
+/** Creates the steps of a read, just before the first is run. Called again if the read has to start over; may throw. */
+export type Query<Result> = () => Steps<Result>;
 
 /** The store of one node, as the services use it. */
 export class Backend {
@@ -35,7 +40,7 @@ export class Backend {
     this.settings = settings;
     this.access = new AccessControl(kv, settings);
     this.feed = new ChangeFeed(kv.machine);
-    this.pacer = new ReadPacer(kv.node.platform);
+    this.pacer = new ReadPacer(kv.node.platform.clock);
     this.term = kv.replica.status().engine.term;
     this.#memberId = members.idOf(kv.replica.id);
   }
@@ -55,13 +60,18 @@ export class Backend {
     return isSerializable ? this.kv.readable(timeoutMs) : this.kv.barrier(timeoutMs);
   }
 
-  /** Runs a query of keys on the local state if the caller is allowed to. A short query needs no promise. */
-  query<Result>(call: Call, rule: Rule, query: Steps<Result>): Result | Promise<Result> {
-    const run = () =>
-      this.pacer.run(call, query, () => {
-        this.access.check(call, rule);
-        this.checkNotCorrupt();
-      });
+  /**
+   * Runs a query of keys on the local state if the caller is allowed to. A short query needs no promise.
+   *
+   * @param isOneKey - Whether it reads a single key, and so need not wait behind other reads.
+   */
+  query<Result>(call: Call, rule: Rule, query: Query<Result>, isOneKey = false): Result | Promise<Result> {
+    const checked = () => {
+      this.access.check(call, rule);
+      this.checkNotCorrupt();
+      return query();
+    };
+    const run = () => (isOneKey ? finishSteps(checked()) : this.pacer.run(call, checked));
     return this.access.accounts.isEnabled ? this.access.authorize(call, rule).then(run) : run();
   }
 
@@ -134,62 +144,62 @@ export class Backend {
   }
 }
 
-/** Time budget for reads per event-loop iteration, in milliseconds. Further reads wait for the next iteration. */
-const turnMsMax = 10;
+/** Maximum numbers of reads that are between two steps, and of those that wait, which includes canceled ones. */
+const readsMax = { started: 64, waiting: 65_536 };
 
-/**
- * Spreads expensive reads over several event-loop iterations. Many reads can become ready at once, because they share a
- * read barrier. Running them together would delay heartbeats.
- */
-class ReadPacer {
-  readonly #platform: Platform;
-  #spentMs = 0;
-  #pause: Promise<void> | undefined;
+/** Limits the time that reads take in one turn of the event loop, and the number of partial results in memory. */
+export class ReadPacer {
+  readonly #clock: Clock;
+  // Waiting reads queue up behind the responses that are being encoded, so that results cannot accumulate.
+  readonly #pacer = new Pacer(runLater);
+  readonly #started = new Slots(readsMax.started);
 
-  constructor(platform: Platform) {
-    this.#platform = platform;
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
 
   /**
-   * Runs the first step of a query once the time budget allows, and the others in slices, unless the call ends.
+   * Runs the first step of a query once the turn has time, and the others in slices, unless the call ends.
    *
-   * @param check - Called just before the first step; may throw.
    * @returns The result if the first step was the last, and otherwise a promise. Errors always reject.
    */
-  run<Result>(
-    call: Pick<Call, 'signal'>,
-    query: Steps<Result>,
-    check?: () => void,
-  ): Result | Promise<Result> {
-    if (this.#pause !== undefined) return this.#runAfterPause(call, query, check);
-    const { clock, defer } = this.#platform;
-    const startMs = clock.now();
+  run<Result>(call: Pick<Call, 'signal'>, query: Query<Result>): Result | Promise<Result> {
+    if (this.#pacer.waiting.length + this.#started.waiting.length >= readsMax.waiting)
+      return Promise.reject(etcdError('requestTooManyRequests'));
+    if (!this.#pacer.isPaused) return this.#start(call, query);
+    const { signal } = call;
+    return new Promise((resolve, reject) =>
+      this.#pacer.run(() => (signal.aborted ? reject(signal.reason) : resolve(this.#start(call, query)))),
+    );
+  }
+
+  #start<Result>(call: Pick<Call, 'signal'>, query: Query<Result>): Result | Promise<Result> {
+    const startMs = this.#clock.now();
     try {
-      check?.();
-      const step = nextStep(query);
-      if (step.done === true) return step.value;
+      const steps = query();
+      const step = nextStep(steps);
+      return step.done === true ? step.value : this.#finish(call.signal, steps, query);
     } catch (error) {
       return Promise.reject(error);
     } finally {
-      this.#spentMs += clock.now() - startMs;
-      if (this.#spentMs > turnMsMax)
-        this.#pause = new Promise<void>((resolve) => defer(resolve)).then(() => {
-          this.#spentMs = 0;
-          this.#pause = undefined;
-        });
+      this.#pacer.spend(this.#clock.now() - startMs);
     }
-    return inSlices(query, { signal: call.signal, builds: 'read' });
   }
 
-  async #runAfterPause<Result>(
-    call: Pick<Call, 'signal'>,
-    query: Steps<Result>,
-    check?: () => void,
-  ): Promise<Result> {
-    while (this.#pause !== undefined) {
-      await this.#pause;
-      call.signal.throwIfAborted();
+  async #finish<Result>(signal: AbortSignal, steps: Steps<Result>, query: Query<Result>): Promise<Result> {
+    const slot = this.#started.take();
+    try {
+      if (slot === undefined) return await inSlices(steps, { signal, builds: 'read' });
+      // A read that waits holds neither a partial result nor the history of its revision.
+      (steps as Steps<unknown>).return(undefined);
+      await slot;
+      return await inSlices(lazily(query), { signal, builds: 'read' });
+    } finally {
+      this.#started.release();
     }
-    return await this.run(call, query, check);
   }
+}
+
+function* lazily<Result>(query: Query<Result>): Steps<Result> {
+  return yield* query();
 }

@@ -12,6 +12,7 @@ import {
   type Unary,
 } from '@synod/etcd-client/wire';
 import { etcdError, toEtcdError } from '../errors.js';
+import { visitInSlices } from '../slices.js';
 
 /** Observes a call. It must return the result of `handle`. For a unary call, it may return a promise of that result. */
 export type CallInterceptor = (
@@ -24,7 +25,8 @@ export type CallInterceptor = (
 export class CallGate {
   readonly services: EtcdServices;
   readonly #hasLeader: () => boolean;
-  readonly #streams = new Map<Sink<unknown>, Call>();
+  readonly #streams = new Set<Sink<unknown>>();
+  readonly #requiringLeader = new Set<Sink<unknown>>();
   #isClosed = false;
 
   constructor(services: EtcdServices, hasLeader: () => boolean) {
@@ -38,11 +40,12 @@ export class CallGate {
 
   /** Ends the streams that were opened with "require leader", so that their clients can move to another node. */
   endStreamsThatRequireLeader(): void {
-    for (const [sink, call] of this.#streams) if (requiresLeader(call)) sink.end(etcdError('noLeader'));
+    this.endStreams(etcdError('noLeader'), this.#requiringLeader);
   }
 
-  endStreams(error: RpcError): void {
-    for (const sink of this.#streams.keys()) sink.end(error);
+  endStreams(error: RpcError, streams = this.#streams): void {
+    visitInSlices(streams, (sink) => sink.end(error));
+    streams.clear();
   }
 
   close(): void {
@@ -65,7 +68,8 @@ export class CallGate {
     return (sink, call) => {
       this.#admit(call);
       const listener = handler(sink, call);
-      this.#streams.set(sink, call);
+      this.#streams.add(sink);
+      if (requiresLeader(call)) this.#requiringLeader.add(sink);
       return {
         onMessage: (request) =>
           listener.onMessage(request)?.catch((error: unknown) => sink.end(toEtcdError(error))),
@@ -73,6 +77,7 @@ export class CallGate {
         onDrain: () => listener.onDrain?.(),
         onClose: () => {
           this.#streams.delete(sink);
+          this.#requiringLeader.delete(sink);
           listener.onClose?.();
         },
       };

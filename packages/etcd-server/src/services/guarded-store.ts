@@ -73,11 +73,7 @@ export class GuardedStore {
     const { kv, machine } = this.#backend;
     await (consistency === 'stale' ? kv.checkState() : kv.barrier(caller.timeoutMs));
     const rule: Rule = (rights) => rights.canRead(keys);
-    return await this.#backend.query(
-      callOf(caller),
-      rule,
-      oneStep(() => query(machine)),
-    );
+    return await this.#backend.query(callOf(caller), rule, () => oneStep(() => query(machine)));
   }
 
   /** Resolves if authentication is disabled, or if the caller has the role `root`. */

@@ -1,6 +1,5 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
-import type { Steps } from '@synod/core';
 import { type SeededKey, seededKey } from '@synod/core/internal';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import type * as kv from '@synod/kv';
@@ -23,7 +22,7 @@ import {
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import type { Backend } from './backend.js';
+import type { Backend, Query } from './backend.js';
 
 /** Creates the handlers. */
 export function kvService(backend: Backend): EtcdServices['KV'] {
@@ -32,7 +31,7 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
     // Range and Put are the most frequent calls, and `then` costs a third of the memory of an async function.
     Range(request, call) {
       const range = rangeOf(request);
-      return read(backend, call, range, request.serializable, machine.rangeInSteps(range)).then(
+      return read(backend, call, range, request.serializable, () => machine.rangeInSteps(range)).then(
         ({ revision, kvs, more, count }) => ({ header: backend.header(revision), kvs, more, count }),
       );
     },
@@ -58,7 +57,7 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
       const { revision, succeeded, responses } =
         contains(transaction, 'put') || contains(transaction, 'deleteRange')
           ? readTransaction(await transact(backend, call, transaction))
-          : await read(backend, call, transaction, isSerializable, machine.queryInSteps(transaction));
+          : await read(backend, call, transaction, isSerializable, () => machine.queryInSteps(transaction));
       return { header: backend.header(revision), succeeded, responses: responses.map(responseOf) };
     },
     async Compact({ revision }, call) {
@@ -120,10 +119,11 @@ function read<Result extends OperationResponse>(
   call: Call,
   operation: Operation<Uint8Array>,
   isSerializable: boolean,
-  query: Steps<Result>,
+  query: Query<Result>,
 ): Promise<Result> {
   const rule = (rights: Rights) => allows(rights, operation, backend.machine);
-  return backend.readable(call, isSerializable).then(() => backend.query(call, rule, query));
+  const isOneKey = operation.type === 'range' && !operation.rangeEnd?.length;
+  return backend.readable(call, isSerializable).then(() => backend.query(call, rule, query, isOneKey));
 }
 
 function allows(rights: Rights, operation: Operation<Uint8Array>, machine: KvStateMachine): boolean {

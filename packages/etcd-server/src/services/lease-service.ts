@@ -13,8 +13,8 @@ import { canWriteLease, coversLease } from './kv-service.js';
 
 /** etcd's maximum. */
 const ttlSecondsMax = 9_000_000_000;
-/** Maximum number of renewals in flight per stream. */
-const renewalsMax = 1000;
+/** Limits on the renewals in flight: for one stream, and for all streams to share equally. */
+const renewalsMax = { stream: 1000, shared: 4096 };
 
 /** Creates the handlers. */
 export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease'] {
@@ -43,9 +43,10 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       let keys: readonly Uint8Array[] | undefined = withKeys ? undefined : [];
       while (keys === undefined) {
         if (machine.isApplying) await backend.kv.barrier(call.timeoutMs);
-        keys = await backend.pacer.run(call, keysOfLease(machine, ID), () =>
-          backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine)),
-        );
+        keys = await backend.pacer.run(call, () => {
+          backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine));
+          return keysOfLease(machine, ID);
+        });
       }
       const grantedTTL = machine.leaseTtl(ID);
       if (grantedTTL === undefined) return { header: backend.header(), ID, TTL: -1 };
@@ -55,10 +56,7 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     },
     async LeaseLeases(_, call) {
       await backend.beforeRead(call, anyUser);
-      const granted = await backend.pacer.run(
-        call,
-        oneStep(() => machine.leases()),
-      );
+      const granted = await backend.pacer.run(call, () => oneStep(() => machine.leases()));
       const leases = listOf(granted.length, (index) => ({ ID: granted[index]?.id }));
       return { header: backend.header(), leases };
     },
@@ -109,6 +107,7 @@ export async function grantLease(
  * token, because a stream can outlive the token that it was opened with.
  */
 function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']['LeaseKeepAlive'] {
+  let busyStreams = 0;
   return (sink) => {
     let answered = Promise.resolve();
     let inFlight = 0;
@@ -119,11 +118,14 @@ function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']
         const renewal = expiry.remainingMs(ID, { renew: true }).catch(toEtcdError);
         answered = answered.then(async () => {
           const outcome = await renewal;
-          inFlight--;
+          if (--inFlight === 0) busyStreams--;
           if (outcome instanceof RpcError) sink.end(outcome);
           else sink.write({ header, ID, TTL: outcome / 1000 });
         });
-        return ++inFlight >= renewalsMax ? answered : undefined;
+        if (++inFlight === 1) busyStreams++;
+        return inFlight >= Math.min(renewalsMax.stream, renewalsMax.shared / busyStreams)
+          ? answered
+          : undefined;
       },
       onHalfClose: () => void answered.then(() => sink.end()),
     };

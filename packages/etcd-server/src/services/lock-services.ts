@@ -4,28 +4,33 @@
  * contender whose key has the lowest create revision is the owner.
  */
 
-import type { Steps } from '@synod/core';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import {
   encodeTransaction,
   intervalOf,
   type KeyRange,
   type KeyValue,
+  keyText,
   type Operation,
   prefixRangeEnd,
+  type RangeResponse,
   readPut,
   readTransaction,
   type Transaction,
 } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
+import { inSlices, visitInSteps } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
 import type { Backend } from './backend.js';
 import { keyOf, transact } from './kv-service.js';
 import { grantLease } from './lease-service.js';
 
+/** Receives the result of {@link readOwner}, or its error. */
+type Observer = (outcome: RangeResponse | RpcError) => void;
+
 /** TTL of the lease that is created when a request names no lease, as in etcd. */
 const defaultTtlSeconds = 60;
-/** Maximum number of concurrent reads for one observer. Further changes are combined. */
+/** Maximum number of concurrent reads for the observers of one election. Further changes are combined. */
 const observerReadsMax = 16;
 
 /** Creates the handlers of `Lock`. */
@@ -62,7 +67,7 @@ export function electionService(backend: Backend): EtcdServices['Election'] {
       const range = contendersOf(name);
       await backend.beforeRead(call, (rights) => rights.canRead(range));
       if (backend.kv.isCorrupt) throw etcdError('corrupt');
-      const kv = await backend.pacer.run(call, ownerOf(backend, range));
+      const [kv] = (await readOwner(backend, call, range)).kvs;
       if (kv === undefined) throw new RpcError(status.unknown, 'election: no leader');
       return { header: backend.header(), kv };
     },
@@ -95,7 +100,7 @@ async function acquire(
   try {
     while (exists()) {
       const sort = { target: 'createRevision', order: 'descending' } as const;
-      const query = machine.rangeInSteps({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 });
+      const query = () => machine.rangeInSteps({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 });
       const [predecessor] = (await backend.pacer.run(call, query)).kvs;
       if (predecessor === undefined) break;
       // Either key may have been deleted during the query.
@@ -135,57 +140,90 @@ function nextChange({ feed }: Backend, keys: readonly Uint8Array[], signal: Abor
 
 /** Streams the owner's key whenever it changes. A client that reads too slowly gets only the latest version. */
 function observe(backend: Backend): EtcdServices['Election']['Observe'] {
+  const elections = new Map<string, ObservedElection>();
   return (sink, call) => {
-    let subscriber: Subscriber | undefined;
-    let range: KeyRange<Uint8Array> | undefined;
+    let leave: (() => void) | undefined;
+    let latest: Pick<RangeResponse, 'revision' | 'kvs'> = { revision: 0, kvs: [] };
     let sent: KeyValue | undefined;
     let state: 'open' | 'full' | 'closed' = 'open';
-    let reads = 0;
-    let isOutdated = false;
-    let lastRead = Promise.resolve();
-    // Reads start at once, so that each sees its own revision, and their results are sent in order.
-    const send = (): undefined => {
-      if (range === undefined || state !== 'open') return;
-      isOutdated = reads >= observerReadsMax;
-      if (isOutdated) return;
-      reads++;
-      lastRead = Promise.all([backend.pacer.run(call, ownerOf(backend, range)), lastRead]).then(
-        ([kv]) => {
-          if (state === 'open') sendIfChanged(kv);
-          if (--reads === 0 && isOutdated) send();
-        },
-        (error: unknown) => sink.end(toEtcdError(error)),
-      );
+    const observer: Observer = (outcome) => {
+      if (outcome instanceof RpcError) return sink.end(outcome);
+      if (outcome.revision >= latest.revision) latest = outcome;
+      sendIfChanged(latest.kvs[0]);
     };
     const sendIfChanged = (kv: KeyValue | undefined) => {
-      if (
-        kv === undefined ||
-        (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0)
-      )
-        return;
+      if (state !== 'open' || kv === undefined) return;
+      if (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0) return;
       sent = kv;
       if (!sink.write({ header: backend.header(), kv })) state = 'full';
     };
     return {
       async onMessage({ name }) {
-        const contenders = contendersOf(name);
-        await backend.beforeRead(call, (rights) => rights.canRead(contenders));
-        if (state === 'closed' || range !== undefined) return;
-        range = contenders;
-        subscriber = { interval: intervalOf(range), onChanges: send, onGap: send };
-        backend.feed.add(subscriber);
-        send();
+        const range = contendersOf(name);
+        await backend.beforeRead(call, (rights) => rights.canRead(range));
+        if (state === 'closed' || leave !== undefined) return;
+        // Results that the election has read earlier are stale for this call.
+        latest = { revision: backend.machine.revision, kvs: [] };
+        const id = keyText(range.key);
+        const election = elections.get(id) ?? new ObservedElection(backend, range);
+        elections.set(id, election);
+        election.observers.add(observer);
+        leave = () => election.leave(observer) && elections.delete(id);
+        observer(await readOwner(backend, call, range));
       },
       onDrain() {
         state = 'open';
-        send();
+        sendIfChanged(latest.kvs[0]);
       },
       onClose() {
         state = 'closed';
-        if (subscriber !== undefined) backend.feed.delete(subscriber);
+        leave?.();
       },
     };
   };
+}
+
+/** Reads the owner of an election after each change, once for all observers. */
+class ObservedElection {
+  readonly observers = new Set<Observer>();
+  readonly #backend: Backend;
+  readonly #range: KeyRange<Uint8Array>;
+  readonly #subscriber: Subscriber;
+  readonly #ending = new AbortController();
+  #reads = 0;
+  #isOutdated = false;
+  #reported = Promise.resolve();
+
+  constructor(backend: Backend, range: KeyRange<Uint8Array>) {
+    this.#backend = backend;
+    this.#range = range;
+    const read = () => void this.#read();
+    this.#subscriber = { interval: intervalOf(range), onChanges: read, onGap: read };
+    backend.feed.add(this.#subscriber);
+  }
+
+  /** Removes an observer. Returns true if it was the last, which ends the observation. */
+  leave(observer: Observer): boolean {
+    if (!this.observers.delete(observer) || this.observers.size > 0) return false;
+    this.#backend.feed.delete(this.#subscriber);
+    this.#ending.abort();
+    return true;
+  }
+
+  /** Reads start at once, so that each sees its own revision, and their results are reported in order. */
+  #read(): void {
+    this.#isOutdated = this.#reads >= observerReadsMax;
+    if (this.#isOutdated) return;
+    this.#reads++;
+    const read = readOwner(this.#backend, this.#ending, this.#range).catch(toEtcdError);
+    this.#reported = this.#reported.then(async () => {
+      const outcome = await read;
+      const kv = outcome instanceof RpcError ? undefined : outcome.kvs[0];
+      const bytes = kv === undefined ? 0 : kv.key.length + kv.value.length;
+      await inSlices(visitInSteps(this.observers, (observer) => observer(outcome), bytes));
+      if (--this.#reads === 0 && this.#isOutdated) this.#read();
+    });
+  }
 }
 
 function contendersOf(name: Uint8Array): KeyRange<Uint8Array> {
@@ -193,8 +231,13 @@ function contendersOf(name: Uint8Array): KeyRange<Uint8Array> {
   return { key, rangeEnd: prefixRangeEnd(key) };
 }
 
-function* ownerOf({ machine }: Backend, range: KeyRange<Uint8Array>): Steps<KeyValue | undefined> {
-  return (yield* machine.rangeInSteps({ ...range, sort: { target: 'createRevision' }, limit: 1 })).kvs[0];
+async function readOwner(
+  { machine, pacer }: Backend,
+  call: Pick<Call, 'signal'>,
+  range: KeyRange<Uint8Array>,
+): Promise<RangeResponse> {
+  const sort = { target: 'createRevision' } as const;
+  return await pacer.run(call, () => machine.rangeInSteps({ ...range, sort, limit: 1 }));
 }
 
 function ifCreatedAt(

@@ -1,10 +1,11 @@
 /** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
 
-import { sleep } from '@synod/core/internal';
+import type { Steps } from '@synod/core';
+import { isStepFull, sleep } from '@synod/core/internal';
 import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
 import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
-import { inSlices } from '../slices.js';
+import { inSlices, startSteps, visitInSlices } from '../slices.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import type { Backend } from './backend.js';
@@ -90,12 +91,20 @@ export class WatchService {
   /** Ends the streams that have stalled, and sends progress notifications when they are due. */
   tick(nowMs: number): void {
     if (nowMs - this.#compacted.atMs >= compactedGraceMs) {
-      for (const stream of this.#streams) stream.resetIfBehind(this.#compacted.revision);
+      const { revision } = this.#compacted;
+      visitInSlices(this.#streams, (stream) => stream.resetIfBehind(revision));
       this.#compacted = { revision: this.#backend.machine.compactRevision, atMs: nowMs };
     }
     if (nowMs - this.#progressMs < this.#backend.settings.progressIntervalMs) return;
     this.#progressMs = nowMs;
-    for (const stream of this.#streams) void inSlices(stream.notifyProgress());
+    startSteps(this.#notifyProgress());
+  }
+
+  *#notifyProgress(): Steps<void> {
+    for (const stream of [...this.#streams]) {
+      yield* stream.notifyProgress();
+      if (isStepFull()) yield;
+    }
   }
 
   async #create(stream: WatchStream, request: Wire<'WatchCreateRequest'>, call: Call): Promise<void> {

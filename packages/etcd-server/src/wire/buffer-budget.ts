@@ -1,5 +1,6 @@
 /** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
 import { RpcError, status } from '@synod/etcd-client/wire';
+import { visitInSlices } from '../slices.js';
 
 /** A call that holds memory. */
 export interface Holder {
@@ -71,10 +72,12 @@ export class BufferBudget {
     const now = performance.now();
     if (now < this.#nextEviction) return;
     this.#nextEviction = now + evictionIntervalMs;
+    const stalled: Holder[] = [];
     for (const [holder, { bytes, since }] of this.#held) {
       if (holder === except || now - since < graceMs + bytes / bytesPerMsMin) continue;
       this.release(holder);
-      holder.reset();
+      stalled.push(holder);
     }
+    visitInSlices(stalled, (holder) => holder.reset());
   }
 }

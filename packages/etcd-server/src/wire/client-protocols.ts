@@ -8,6 +8,7 @@ import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/internal';
 import { type EtcdServices, type MethodName, methods, type StandardServices } from '@synod/etcd-client/wire';
 import { paceInput } from '@synod/transport-ws/internal';
+import { visitInSlices } from '../slices.js';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';
@@ -127,7 +128,7 @@ export class ClientProtocols {
   drain(): void {
     this.#host.isDraining = true;
     this.#http2.drain();
-    for (const call of this.#host.streams) call.end(serverStopped);
+    visitInSlices(this.#host.streams, (call) => call.end(serverStopped));
   }
 
   /** Closes all connections except HTTP/1.1 connections, which belong to the attached servers. */

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { visitInSlices } from '../slices.js';
 import { GrpcCall, refuse } from './grpc-call.js';
 import { errorCodes } from './http2-frames.js';
 import { Http2Session } from './http2-session.js';
@@ -80,7 +81,7 @@ export class Http2Server {
 
   /** Sends GOAWAY. Each connection closes when its calls are complete. */
   drain(): void {
-    for (const { session } of this.#connections) session.drain();
+    visitInSlices(this.#connections, ({ session }) => session.drain());
   }
 
   /** Closes all connections. */

@@ -239,11 +239,14 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     else if (hasRoom) this.#drained();
   }
 
-  /** Encodes a response while the call lasts, and counts its pieces towards the memory budget. */
+  /** Encodes a response while the call lasts, and counts it towards the memory budget. */
   *#encodeHeld(response: object, pieces: Pieces): Steps<void> {
+    // The lists of a result stay in memory until the end, with about 32 bytes for each element.
+    const listBytes = this.route.kind === 'unary' ? weightOf(this.route.response, response, 0) / 32 : 0;
     for (const _ of this.encodeInSteps(response, pieces)) {
       if (this.#isEnded) return;
-      if (!this.host.responses.hold(this, this.#output.writableLength + pieces.bytes)) throw tooManyResponses;
+      const bytes = this.#output.writableLength + Math.max(listBytes, pieces.bytes);
+      if (!this.host.responses.hold(this, bytes)) throw tooManyResponses;
       yield;
     }
   }

@@ -11,6 +11,7 @@ import {
   status,
   type Wire,
 } from '@synod/etcd-client/wire';
+import { visitInSlices } from '../slices.js';
 
 const serving = 1;
 const notServing = 2;
@@ -26,6 +27,12 @@ export function healthService(isServing: () => boolean): StandardServices['Healt
     if (service !== '' && !methods.some((method) => method.service === service)) return serviceUnknown;
     return isServing() ? serving : notServing;
   };
+  const reports = new Set<() => void>();
+  let timer: NodeJS.Timeout | undefined;
+  const poll = (): void => {
+    timer = reports.size > 0 ? timer?.refresh() : undefined;
+    visitInSlices(reports, (report) => report());
+  };
   return {
     Check({ service }) {
       const current = statusOf(service);
@@ -33,19 +40,21 @@ export function healthService(isServing: () => boolean): StandardServices['Healt
       return { status: current };
     },
     Watch(sink) {
-      let timer: NodeJS.Timeout | undefined;
+      let service = '';
       let reported: number | undefined;
-      const report = (service: string): void => {
+      const report = (): void => {
         const current = statusOf(service);
         if (current !== reported) sink.write({ status: current });
         reported = current;
       };
       return {
-        onMessage({ service }) {
-          timer = setInterval(report, pollMs, service);
-          report(service);
+        onMessage(request) {
+          service = request.service;
+          reports.add(report);
+          timer ??= setTimeout(poll, pollMs).unref();
+          report();
         },
-        onClose: () => clearInterval(timer),
+        onClose: () => void reports.delete(report),
       };
     },
   };

@@ -1,0 +1,113 @@
+/** Thousands of calls that wait for the same event. The tests count work instead of timing it. */
+import type { Steps } from '@synod/core';
+import { type Call, status } from '@synod/etcd-client/wire';
+import { KvStateMachine } from '@synod/kv';
+import { eventually } from '@synod/testing/processes';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { storeOf } from '../src/internal.js';
+import { LeaseExpiry } from '../src/replication/lease-expiry.js';
+import { ReadPacer } from '../src/services/backend.js';
+import { CallGate } from '../src/services/call-gate.js';
+import { jsonClient, started } from './support/clients.js';
+import { framed, rawClient, serve } from './wire/stub-server.js';
+
+const call: Call = {
+  metadata: (name) => (name === 'hasleader' ? 'true' : undefined),
+  commonName: undefined,
+  timeoutMs: undefined,
+  requestBytes: 0,
+  signal: new AbortController().signal,
+};
+const times = <Value>(length: number, create: () => Value) => Array.from({ length }, create);
+
+async function startedServices() {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const etcd = await started();
+  const [store] = etcd.nodes.map(storeOf);
+  if (store === undefined) throw new Error('the node does not run');
+  return { services: store.server.services, json: jsonClient(etcd) };
+}
+
+test('only a few long reads hold a partial result, and short ones pass them', async () => {
+  const pacer = new ReadPacer({ now: () => 0, after: () => () => undefined });
+  const holding = { now: 0, most: 0 };
+  function* read(steps: number): Steps<number> {
+    holding.most = Math.max(holding.most, ++holding.now);
+    try {
+      for (let step = 1; step < steps; step++) yield;
+      return steps;
+    } finally {
+      holding.now--;
+    }
+  }
+  const long = times(1000, () => pacer.run(call, () => read(20)));
+  expect(pacer.run(call, () => read(1))).toBe(1);
+  expect(await Promise.all(long)).toEqual(times(1000, () => 20));
+  expect(holding.most).toBeLessThan(100);
+});
+
+test('a read that waits for its turn is started once, and not at all if it was canceled', async () => {
+  let nowMs = 0;
+  const pacer = new ReadPacer({ now: () => nowMs++, after: () => () => undefined });
+  const query = vi.fn(function* (): Steps<void> {});
+  const reads = times(200, () => pacer.run(call, query));
+  expect(query.mock.calls.length).toBeLessThan(20);
+  await expect(pacer.run({ signal: AbortSignal.abort('canceled') }, query)).rejects.toBe('canceled');
+  await Promise.all(reads);
+  expect(query).toHaveBeenCalledTimes(200);
+});
+
+test('a result counts towards the memory for responses before it is encoded', async () => {
+  // Each result is encoded in 200 kB, so all encodings together would fit.
+  const leases = times(100_000, () => ({}));
+  const waiting: (() => void)[] = [];
+  const LeaseLeases = async () => {
+    await new Promise<void>((resolve) => {
+      if (waiting.push(resolve) === 10) for (const answer of waiting) answer();
+    });
+    return { leases };
+  };
+  const client = rawClient((await serve({ Lease: { LeaseLeases } }, { responsesBytesMax: 2_500_000 })).url);
+  const codes = await Promise.all(times(10, () => client.call('Lease/LeaseLeases', framed())));
+  expect(codes).toContain(status.unavailable);
+});
+
+test('the observers of an election share one read for each change', async () => {
+  const { services, json } = await startedServices();
+  const values = times(1000, (): string[] => []);
+  const streams = values.map((seen) =>
+    services.Election.Observe({ write: ({ kv }) => seen.push(`${kv?.version}`) > 0, end: vi.fn() }, call),
+  );
+  await json('kv/put', { key: btoa('e/1') });
+  await Promise.all(streams.map((stream) => stream.onMessage({ name: Buffer.from('e') })));
+  const reads = vi.spyOn(KvStateMachine.prototype, 'rangeInSteps');
+  streams[0]?.onClose?.();
+  await json('kv/put', { key: btoa('e/1') });
+  await eventually(() => expect(values).toEqual([['1'], ...times(999, () => ['1', '2'])]));
+  for (const stream of streams) stream.onClose?.();
+  await json('kv/put', { key: btoa('e/1') });
+  expect(reads).toHaveBeenCalledTimes(1);
+});
+
+test('streams share the limit on renewals in flight', async () => {
+  const { services } = await startedServices();
+  const renew = vi.spyOn(LeaseExpiry.prototype, 'remainingMs').mockReturnValue(new Promise(() => {}));
+  let open = times(50, () => services.Lease.LeaseKeepAlive({ write: () => true, end: vi.fn() }, call));
+  while (open.length > 0) open = open.filter((stream) => stream.onMessage({ ID: 1n }) === undefined);
+  expect(renew.mock.calls.length).toBeLessThan(5000);
+});
+
+test('streams that require a leader end a part at a time, and each once', async () => {
+  const { services } = await startedServices();
+  const gate = new CallGate(services, () => true);
+  let ended = 0;
+  const end = () => void ended++;
+  // Each end seems to take a millisecond.
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + ended);
+  times(5000, () => gate.services.Lease.LeaseKeepAlive({ write: () => true, end }, call));
+  gate.endStreamsThatRequireLeader();
+  gate.endStreamsThatRequireLeader();
+  expect(ended).toBeLessThan(1500);
+  await eventually(() => expect(ended).toBe(5000));
+});
