@@ -29,21 +29,25 @@ export class LargeMap<Value extends object | number> {
     this.#partSizeMax = partSizeMax;
   }
 
+  /** The number of entries. */
   get size(): number {
     let size = 0;
     for (const part of this.#parts) size += part.size;
     return size;
   }
 
+  /** Returns whether the id has a value. */
   has(id: bigint): boolean {
     return this.get(id) !== undefined;
   }
 
+  /** Returns the value of an id, or `undefined`. */
   get(id: bigint): Value | undefined {
     const key = seededKey(id);
     return this.#partOf(key).get(key);
   }
 
+  /** Sets the value of an id. An existing id keeps its place in the order. */
   set(id: bigint, value: Value): void {
     const key = seededKey(id);
     this.#partOf(key).set(key, value);
@@ -52,6 +56,7 @@ export class LargeMap<Value extends object | number> {
     this.#parts.add(this.#last);
   }
 
+  /** Removes an id, and returns whether it existed. */
   delete(id: bigint): boolean {
     const key = seededKey(id);
     const part = this.#partOf(key);
