@@ -4,6 +4,7 @@ import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { eventually } from '@synod/testing/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type EtcdSettings, startEtcd } from '../src/index.js';
+import { Http2Stream } from '../src/wire/http2-stream.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient } from './wire/stub-server.js';
 
@@ -145,21 +146,26 @@ test('concurrent puts that keep a large value cannot exceed the quota by more th
 test('concurrent reads of a large value are spread over event-loop iterations', async () => {
   const etcd = await started();
   await jsonClient(etcd)('kv/put', { key, value: btoa('x'.repeat(1_500_000)) });
-  const { range } = KvStateMachine.prototype;
-  let readsInFirstTurn = 0;
-  const spy = vi.spyOn(KvStateMachine.prototype, 'range').mockImplementationOnce(function (
-    this: KvStateMachine,
-    request,
-  ) {
-    setImmediate(() => {
-      readsInFirstTurn = spy.mock.calls.length;
-    });
-    return range.call(this, request);
-  });
   const client = rawClient(etcd.endpoint);
   const get = framed(codecOf('KV/Range')[1]({ key }));
+  // With a clock that jumps, each turn has time for only one step.
+  let [nowMs, bytesInTurn, bytesInTurnMax] = [performance.now(), 0, 0];
+  vi.spyOn(performance, 'now').mockImplementation(() => {
+    nowMs += 6;
+    return nowMs;
+  });
+  const { write } = Http2Stream.prototype;
+  vi.spyOn(Http2Stream.prototype, 'write').mockImplementation(function (this: Http2Stream, body, onWritten) {
+    setImmediate(() => {
+      bytesInTurn = 0;
+    });
+    bytesInTurn += body.length;
+    bytesInTurnMax = Math.max(bytesInTurnMax, bytesInTurn);
+    return write.call(this, body, onWritten);
+  });
   await Promise.all(Array.from({ length: 10 }, () => client.call('KV/Range', get)));
-  expect(readsInFirstTurn).toBeLessThan(5);
+  expect(bytesInTurnMax).toBeGreaterThan(1_500_000);
+  expect(bytesInTurnMax).toBeLessThan(5 * 1_500_000);
 });
 
 test('a long list is read and encoded over many event-loop iterations', async () => {
