@@ -24,7 +24,9 @@ export async function openStore(
 ): Promise<OpenStore> {
   const { machine = new KvStateMachine(widestKvLimits), settings } = serverOptions;
   const { commandBytesMax } = sizeLimits(settings?.requestBytesMax);
-  const node = await openNode({ ...options, machine, limits: { commandBytesMax } });
+  // One read barrier settles all pending reads in one step.
+  const limits = { commandBytesMax, pendingReadsMax: 32_768 };
+  const node = await openNode({ ...options, machine, limits });
   try {
     const server = new EtcdServer({ ...serverOptions, node, machine });
     if (node.ended.aborted) server.close();
