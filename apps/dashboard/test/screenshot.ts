@@ -24,7 +24,7 @@ export async function takeScreenshots(folder: string): Promise<void> {
     throw error;
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 1170 }, deviceScaleFactor: 1 });
+    const page = await browser.newPage({ viewport: { width: 1440, height: 1200 }, deviceScaleFactor: 1 });
     await page.goto(url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
