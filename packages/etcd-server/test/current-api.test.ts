@@ -33,22 +33,6 @@ test('reports etcd 3.6 with its fields, or an older version without them', async
   expect(await get(old, '/health')).toEqual([200, '{"health":"true"}']);
 });
 
-test.for([
-  { version: '3.6.6', anonymous: { message: 'etcdserver: user name is empty' } },
-  { version: '3.5.24', anonymous: { version: '3.5.24' } },
-])('the status needs a login from 3.6 on: $version', async ({ version, anonymous }) => {
-  const etcd = await started({ settings: { version } });
-  const call = jsonClient(etcd);
-  for (const name of ['root', 'guest']) await call('auth/user/add', { name, password: 'secret' });
-  await call('auth/user/grant', { user: 'root', role: 'root' });
-  await call('auth/enable');
-  expect(await call('maintenance/status')).toMatchObject(anonymous);
-  const { token } = await call('auth/authenticate', { name: 'guest', password: 'secret' });
-  expect(await jsonClient(etcd, { authorization: String(token) })('maintenance/status')).toMatchObject({
-    version,
-  });
-});
-
 test('probes name their checks, and leave out those that are excluded', async () => {
   const etcd = await started();
   const raise = (alarm: string) =>

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { encodeSetAlarm, type KvStateMachine } from '@synod/kv';
-import { anyUser, rootOnly } from '../auth/access-control.js';
+import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { isAtLeast } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
@@ -23,10 +23,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
   const { replica } = backend.kv;
   const alarmChanges = { inFlight: 0 };
   return {
-    async Status(_, call) {
-      if (isAtLeast(backend.settings.version, 6)) await access.authorize(call, anyUser);
-      return statusOf(backend);
-    },
+    Status: () => statusOf(backend),
     Alarm: async (request, call) => ({
       alarms: await alarm(backend, request, call, alarmChanges),
       header: backend.header(),
