@@ -100,16 +100,13 @@ importers:
         specifier: workspace:^
         version: link:../../packages/core
       '@synod/etcd-client':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/etcd-client
       '@synod/etcd-server':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/etcd-server
-      '@synod/kv':
-        specifier: workspace:^
-        version: link:../../packages/kv
       '@synod/node':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/node
       '@synod/paxos':
         specifier: workspace:^
@@ -117,14 +114,11 @@ importers:
       '@synod/raft':
         specifier: workspace:^
         version: link:../../packages/raft
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../../packages/replica
       '@synod/storage-wal':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/storage-wal
       '@synod/telemetry':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/telemetry
       '@synod/transport-ws':
         specifier: workspace:^
@@ -136,7 +130,7 @@ importers:
         specifier: 1.0.16
         version: 1.0.16
       synod:
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/synod
       yaml:
         specifier: 2.9.1
@@ -218,9 +212,6 @@ importers:
       '@synod/integrity':
         specifier: workspace:*
         version: link:../../packages/integrity
-      '@synod/kv':
-        specifier: workspace:*
-        version: link:../../packages/kv
       '@synod/linearizability':
         specifier: workspace:*
         version: link:../../packages/linearizability
@@ -233,9 +224,6 @@ importers:
       '@synod/raft':
         specifier: workspace:*
         version: link:../../packages/raft
-      '@synod/replica':
-        specifier: workspace:*
-        version: link:../../packages/replica
       '@synod/simulator':
         specifier: workspace:*
         version: link:../../packages/simulator
@@ -243,7 +231,7 @@ importers:
         specifier: workspace:*
         version: link:../../packages/storage-wal
       '@synod/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../../packages/testing
       '@synod/transport-ws':
         specifier: workspace:*
@@ -297,9 +285,6 @@ importers:
       '@synod/integrity':
         specifier: workspace:*
         version: link:../packages/integrity
-      '@synod/kv':
-        specifier: workspace:*
-        version: link:../packages/kv
       '@synod/node':
         specifier: workspace:*
         version: link:../packages/node
@@ -309,9 +294,6 @@ importers:
       '@synod/raft':
         specifier: workspace:*
         version: link:../packages/raft
-      '@synod/replica':
-        specifier: workspace:*
-        version: link:../packages/replica
       '@synod/simulator':
         specifier: workspace:*
         version: link:../packages/simulator
@@ -389,19 +371,13 @@ importers:
         specifier: workspace:^
         version: link:../core
       '@synod/etcd-client':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../etcd-client
-      '@synod/kv':
-        specifier: workspace:^
-        version: link:../kv
       '@synod/node':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../node
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../replica
       '@synod/telemetry':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../telemetry
       '@synod/transport-ws':
         specifier: workspace:^
@@ -428,6 +404,9 @@ importers:
       etcd3:
         specifier: 1.1.2
         version: 1.1.2
+      lmdb:
+        specifier: 3.5.9
+        version: 3.5.9
 
   packages/integrity:
     dependencies:
@@ -438,16 +417,6 @@ importers:
       '@node-rs/crc32':
         specifier: 1.10.8
         version: 1.10.8
-
-  packages/kv:
-    dependencies:
-      '@synod/core':
-        specifier: workspace:^
-        version: link:../core
-    devDependencies:
-      lmdb:
-        specifier: 3.5.9
-        version: 3.5.9
 
   packages/linearizability:
     dependencies:
@@ -469,16 +438,16 @@ importers:
       '@synod/raft':
         specifier: workspace:^
         version: link:../raft
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../replica
       '@synod/storage-wal':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../storage-wal
       '@synod/transport-ws':
         specifier: workspace:^
         version: link:../transport-ws
     devDependencies:
+      '@synod/linearizability':
+        specifier: workspace:*
+        version: link:../linearizability
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing
@@ -503,47 +472,19 @@ importers:
         specifier: workspace:^
         version: link:../testing
 
-  packages/replica:
-    dependencies:
-      '@synod/core':
-        specifier: workspace:^
-        version: link:../core
-      '@synod/integrity':
-        specifier: workspace:^
-        version: link:../integrity
-    devDependencies:
-      '@synod/linearizability':
-        specifier: workspace:^
-        version: link:../linearizability
-      '@synod/paxos':
-        specifier: workspace:^
-        version: link:../paxos
-      '@synod/raft':
-        specifier: workspace:^
-        version: link:../raft
-      '@synod/storage-wal':
-        specifier: workspace:^
-        version: link:../storage-wal
-      '@synod/transport-ws':
-        specifier: workspace:^
-        version: link:../transport-ws
-
   packages/simulator:
     dependencies:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
       '@synod/node':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../node
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../replica
       '@synod/storage-wal':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../storage-wal
       '@synod/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
     devDependencies:
       '@synod/raft':
@@ -569,7 +510,7 @@ importers:
         specifier: workspace:^
         version: link:../core
       '@synod/node':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../node
       '@synod/paxos':
         specifier: workspace:^
@@ -577,14 +518,11 @@ importers:
       '@synod/raft':
         specifier: workspace:^
         version: link:../raft
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../replica
       '@synod/storage-wal':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../storage-wal
       '@synod/telemetry':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../telemetry
       '@synod/transport-ws':
         specifier: workspace:^
@@ -618,11 +556,8 @@ importers:
         specifier: workspace:^
         version: link:../core
       '@synod/node':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../node
-      '@synod/replica':
-        specifier: workspace:^
-        version: link:../replica
       '@synod/transport-ws':
         specifier: workspace:^
         version: link:../transport-ws

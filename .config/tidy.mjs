@@ -6,17 +6,9 @@ import * as path from 'node:path';
 import ts from 'typescript';
 import { root, workspaces } from './pm.mjs';
 
-const pure = [
-  'core',
-  'integrity',
-  'balancer',
-  'raft',
-  'paxos',
-  'kv',
-  'linearizability',
-  'simulator',
-  'testing',
-];
+const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability', 'simulator', 'testing'];
+/** The state machine of the store is pure, unlike the rest of its package. */
+const pureFolder = 'packages/etcd-server/src/kv/';
 /** Exceptions for files and folders of pure packages, each with its reason. */
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
@@ -30,7 +22,7 @@ const allowedInPure = {
   // Detects the native checksum function without importing it.
   'packages/integrity/src/crc32c-native.ts': ['globalThis', 'node:'],
   // A separate entry point that keeps blocks in a file.
-  'packages/kv/src/lmdb.ts': ['node:', 'async', 'await'],
+  'packages/etcd-server/src/kv/lmdb.ts': ['node:', 'async', 'await'],
   // A separate entry point that starts processes and opens ports for tests.
   'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
   // The transport interface returns promises.
@@ -115,7 +107,7 @@ function checkFile(file) {
   if (/^packages\/node\/src\/(?!system\/)/.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
-    if (pure.includes(match[2])) checkPurity(file, source);
+    if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkPurity(file, source);
   }
 }
 

@@ -6,7 +6,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Bytes, DurableWrite, Entry } from '@synod/core';
-import { encodePut } from '@synod/kv';
+import { encodePut } from '@synod/etcd-server/kv';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';

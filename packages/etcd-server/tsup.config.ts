@@ -1,3 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/internal.ts', 'src/main.ts'] });
+export default library({
+  entry: ['src/index.ts', 'src/internal.ts', 'src/kv/index.ts', 'src/kv/lmdb.ts', 'src/main.ts'],
+});

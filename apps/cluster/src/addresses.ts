@@ -1,6 +1,6 @@
 /** Parses addresses given on the command line: `HOST:PORT`, `http://HOST:PORT`, and lists of `ID=URL` pairs. */
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseNodeId } from '@synod/core/internal';
+import { parseNodeId } from '@synod/core/toolkit';
 
 /** URL schemes that an address may have. */
 export type Scheme = 'http' | 'https' | 'ws' | 'wss';

@@ -3,7 +3,7 @@
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunctions, parseKnown, parseObject } from '@synod/core/internal';
+import { describeValue, parseFunctions, parseKnown, parseObject } from '@synod/core/toolkit';
 import { type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Health } from './health/health.js';

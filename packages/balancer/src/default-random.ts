@@ -3,7 +3,7 @@
  * the option `random`. Everything else follows from that seed and from the calls.
  */
 import { Random } from '@synod/core';
-import { parseFunctions } from '@synod/core/internal';
+import { parseFunctions } from '@synod/core/toolkit';
 
 /**
  * Returns the caller's generator, or a new one with a seed that differs between processes.

@@ -1,6 +1,6 @@
 /** Endpoints, and the numbers that identify them within a balancer. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseArray } from '@synod/core/internal';
+import { describeValue, parseArray } from '@synod/core/toolkit';
 import { isNumber } from './value-checks.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Converts readings of the caller's clock to a time that never decreases. */
-import { parseNumber } from '@synod/core/internal';
+import { parseNumber } from '@synod/core/toolkit';
 import { isNumber } from './value-checks.js';
 
 /**

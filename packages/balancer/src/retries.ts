@@ -7,7 +7,7 @@ import {
   parseKnown,
   parseNumber,
   timerDelayMsMax,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { MonotonicClock } from './monotonic-clock.js';
 import { checkDelay, checkTime, isNumber } from './value-checks.js';
 

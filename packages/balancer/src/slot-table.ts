@@ -3,7 +3,7 @@
  * keeps one slot from when it joins until it has left and its last request has ended. Strategies and health policies
  * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
-import { parseNumber } from '@synod/core/internal';
+import { parseNumber } from '@synod/core/toolkit';
 import { checkEndpoints, type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
 import type { HealthVerdicts } from './health/health.js';
 

@@ -1,6 +1,6 @@
 /** Argument checks that several classes of this package need, beyond those of `@synod/core`. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, timerDelayMsMax } from '@synod/core/internal';
+import { describeValue, timerDelayMsMax } from '@synod/core/toolkit';
 
 /** Returns whether a value is a finite number within a range, both ends included. */
 export function isNumber(value: unknown, least: number, most = Number.MAX_VALUE): value is number {

@@ -3,7 +3,7 @@
  * peer is suspected, and how long a crash stays unnoticed.
  */
 import { Random } from '@synod/core';
-import { naturalLogarithm } from '@synod/core/internal';
+import { naturalLogarithm } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
 import { PhiAccrualDetector, type PhiForm, suspicionLevel } from '../src/index.js';
 

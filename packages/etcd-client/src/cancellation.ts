@@ -1,6 +1,6 @@
 /** Signals and time limits: the options that carry them, and waits that obey them. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/internal';
+import { describeValue, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/toolkit';
 import { EtcdError } from './errors.js';
 
 /** Options of every operation that waits for the store. */

@@ -1,5 +1,5 @@
 /** The client: the one object from which keys, locks, elections and the registry are reached. */
-import { invariant, parseKnown } from '@synod/core/internal';
+import { invariant, parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
 import { Connection } from './connection/connection.js';
 import { type ClientOptions, type ConnectOptions, openChannels, optionNames } from './connection/settings.js';

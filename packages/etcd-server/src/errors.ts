@@ -1,7 +1,7 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
 import { isSynodError, type SynodError } from '@synod/core';
-import { parseString } from '@synod/core/internal';
+import { parseString } from '@synod/core/toolkit';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
 const errors = {

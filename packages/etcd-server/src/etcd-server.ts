@@ -2,11 +2,11 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
-import { parseKnown, parseObject, sleep } from '@synod/core/internal';
+import { parseKnown, parseObject, sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
-import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from '@synod/kv';
 import type { ClusterNode, NodeEvent } from '@synod/node';
 import { etcdError } from './errors.js';
+import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
 import { setFrozen } from './replication/freezing.js';
 import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';

@@ -1,6 +1,7 @@
 /**
  * A store with etcd's v3 API inside a Node.js process: durable with {@link embed}, or in memory with {@link startEtcd}.
  *
+ * @mergeModuleWith <project>
  * @packageDocumentation
  */
 

@@ -1,6 +1,6 @@
 /** Settings of a server, their defaults and their validation. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseChoice, parseInteger, parseKnown } from '@synod/core/internal';
+import { describeValue, parseChoice, parseInteger, parseKnown } from '@synod/core/toolkit';
 import { memoryLimit } from '@synod/node/internal';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 

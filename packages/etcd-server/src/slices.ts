@@ -1,6 +1,6 @@
 /** Runs long work in the time that each turn of the event loop has for clients, so that heartbeats are not delayed. */
 import type { Steps } from '@synod/core';
-import { isStepFull, nextStep } from '@synod/core/internal';
+import { isStepFull, nextStep } from '@synod/core/toolkit';
 import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 
 /** Options of {@link inSlices}. */

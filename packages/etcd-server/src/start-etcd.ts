@@ -2,12 +2,11 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EngineKind, Membership, NodeId } from '@synod/core';
-import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
-import { memoryPlatform, timingDefaults } from '@synod/node';
-import { ClosedError, NotReadyError } from '@synod/replica';
+import { ClosedError, memoryPlatform, NotReadyError, timingDefaults } from '@synod/node';
 import type { NamedMember } from './members/cluster-members.js';
 import { ClientPort } from './node/client-port.js';
 import { directChannel } from './node/direct-channel.js';

@@ -1,9 +1,10 @@
 /** Ids, names and lists that a client chooses cannot make lookups slow. */
-import { encodeSetMetadata } from '@synod/kv';
+
 import { eventually } from '@synod/testing/processes';
 import { expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
 import { storeOf } from '../src/internal.js';
+import { encodeSetMetadata } from '../src/kv/index.js';
 import { jsonClient, started } from './support/clients.js';
 import { recordKeys } from './support/hashed-keys.js';
 

@@ -1,8 +1,9 @@
 /** What etcd 3.5 and 3.6 have added: versions, probes, downgrades, lease checkpoints and the initial corruption check. */
-import { KvStateMachine } from '@synod/kv';
+
 import { eventually } from '@synod/testing/processes';
 import { expect, test, vi } from 'vitest';
 import type { Etcd } from '../src/index.js';
+import { KvStateMachine } from '../src/kv/index.js';
 import { followerOf, type Json, jsonClient, started } from './support/clients.js';
 
 const key = btoa('key');

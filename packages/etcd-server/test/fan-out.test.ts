@@ -1,11 +1,11 @@
 /** Thousands of calls that wait for the same event. The tests count work instead of timing it. */
 import type { Steps } from '@synod/core';
 import { type Call, status } from '@synod/etcd-client/wire';
-import { KvStateMachine } from '@synod/kv';
 import { eventually } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Accounts } from '../src/auth/accounts.js';
 import { storeOf } from '../src/internal.js';
+import { KvStateMachine } from '../src/kv/index.js';
 import { LeaseExpiry } from '../src/replication/lease-expiry.js';
 import { Backend, ReadPacer } from '../src/services/backend.js';
 import { CallGate } from '../src/services/call-gate.js';

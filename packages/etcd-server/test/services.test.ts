@@ -1,9 +1,9 @@
 /** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
 import { generateKeyPairSync } from 'node:crypto';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { eventually } from '@synod/testing/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type EtcdSettings, startEtcd } from '../src/index.js';
+import { KvStateMachine, widestKvLimits } from '../src/kv/index.js';
 import { Http2Stream } from '../src/wire/http2-stream.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient } from './wire/stub-server.js';

@@ -5,15 +5,6 @@ import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { status } from '@synod/etcd-client/wire';
-import {
-  encodeCompact,
-  encodeDeleteRange,
-  encodeGrantLease,
-  encodePut,
-  encodeSetMetadata,
-  KvStateMachine,
-  widestKvLimits,
-} from '@synod/kv';
 import { eventually } from '@synod/testing/processes';
 import { afterAll, expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
@@ -23,6 +14,15 @@ import {
   readEtcdSnapshot,
   readRestoredEtcdDirectory,
 } from '../src/index.js';
+import {
+  encodeCompact,
+  encodeDeleteRange,
+  encodeGrantLease,
+  encodePut,
+  encodeSetMetadata,
+  KvStateMachine,
+  widestKvLimits,
+} from '../src/kv/index.js';
 import { snapshotHandler } from '../src/services/maintenance-service.js';
 import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
 import { bucketsOf, loadDatabase } from '../src/snapshot/etcd-snapshot.js';

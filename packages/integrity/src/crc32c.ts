@@ -3,7 +3,7 @@
  * if it is installed. All others are computed with 16 tables, 16 bytes per step ("slicing": Kounavis and Berry, "Novel
  * Table Lookup-Based Algorithms for High-Performance CRC Generation", IEEE Transactions on Computers 57 (11), 2008).
  */
-import { parseBytes, parseInteger } from '@synod/core/internal';
+import { parseBytes, parseInteger } from '@synod/core/toolkit';
 import {
   type Backend,
   type BackendReport,

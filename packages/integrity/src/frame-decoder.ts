@@ -5,7 +5,7 @@
  * has sent, up to `frameBytesMax`.
  */
 import { type Bytes, InvalidArgumentError, SynodError } from '@synod/core';
-import { describeThrown, parseBytes, parseFunction } from '@synod/core/internal';
+import { describeThrown, parseBytes, parseFunction } from '@synod/core/toolkit';
 import {
   checkExpectation,
   type FrameDamage,

@@ -23,7 +23,7 @@
  */
 
 import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
-import { describeValue, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import { describeValue, parseBytes, parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
 import { crc32cOfRange } from './crc32c.js';
 
 /** Size of a frame without its payload, in bytes: 16. */

@@ -4,7 +4,7 @@
  * Synod's write-ahead log and network protocol therefore use CRC-32C instead.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseBytes, parseInteger } from '@synod/core/internal';
+import { parseBytes, parseInteger } from '@synod/core/toolkit';
 
 const primeMax = 4_294_967_291; // the greatest prime below 2^32
 

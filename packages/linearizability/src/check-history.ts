@@ -1,7 +1,7 @@
 /** Entry point: checks a history against a model. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, invariant, parseArray, parseFunctions, parseKnown } from '@synod/core/internal';
+import { describeValue, invariant, parseArray, parseFunctions, parseKnown } from '@synod/core/toolkit';
 import type { CheckResult, Failure, Limit, PartitionReport, Verdict } from './check-result.js';
 import { checkInterval, type Operation } from './history.js';
 import type { Model } from './model.js';

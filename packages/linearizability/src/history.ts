@@ -3,7 +3,7 @@
  * "Linearizability: a correctness condition for concurrent objects", 1990, section 2.1).
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseObject } from '@synod/core/internal';
+import { describeValue, parseObject } from '@synod/core/toolkit';
 import type { Model } from './model.js';
 
 /**

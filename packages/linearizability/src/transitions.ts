@@ -3,7 +3,7 @@
  * combination of state and kind. Numbers are assigned by exact comparison of keys, so equal numbers mean equal states.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeContent, invariant } from '@synod/core/internal';
+import { describeContent, invariant } from '@synod/core/toolkit';
 import type { Operation } from './history.js';
 import type { Behaviour, Model, StateKey } from './model.js';
 

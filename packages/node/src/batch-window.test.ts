@@ -1,6 +1,6 @@
-import { systemClock, systemDefer } from '@synod/replica';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { BatchWindow } from './batch-window.js';
+import { systemClock, systemDefer } from './replica/index.js';
 
 let window: BatchWindow;
 /** Functions that end the started requests with their position in this list. */

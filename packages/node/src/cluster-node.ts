@@ -8,7 +8,15 @@ import {
   type NodeId,
   type SynodError,
 } from '@synod/core';
-import { BytePool } from '@synod/core/internal';
+import { BytePool } from '@synod/core/toolkit';
+import { BatchWindow } from './batch-window.js';
+import { EarlyElections, handOver } from './leadership.js';
+import type { AddressBook } from './members/address-book.js';
+import type { NodeUrls } from './members/addresses.js';
+import { MemberService } from './members/member-service.js';
+import type { NodeEvent, NodeOptions, NodeSettings, NodeTiming } from './node-options.js';
+import type { PeerCalls } from './peer-calls.js';
+import type { Platform } from './platform.js';
 import {
   type CallOptions,
   ClosedError,
@@ -18,15 +26,7 @@ import {
   type Replica,
   type ReplicaHost,
   type ReplicaStatus,
-} from '@synod/replica';
-import { BatchWindow } from './batch-window.js';
-import { EarlyElections, handOver } from './leadership.js';
-import type { AddressBook } from './members/address-book.js';
-import type { NodeUrls } from './members/addresses.js';
-import { MemberService } from './members/member-service.js';
-import type { NodeEvent, NodeOptions, NodeSettings, NodeTiming } from './node-options.js';
-import type { PeerCalls } from './peer-calls.js';
-import type { Platform } from './platform.js';
+} from './replica/index.js';
 import { Retries } from './retries.js';
 import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-report.js';
 

@@ -11,7 +11,7 @@ import type {
   MessageCodec,
 } from '@synod/core';
 import type { SharedLimits } from '@synod/core/engine-parts';
-import { parseChoice } from '@synod/core/internal';
+import { parseChoice } from '@synod/core/toolkit';
 import {
   createMultiPaxosEngine,
   formatBallot,

@@ -37,4 +37,5 @@ export { openNode, PeersMismatchError } from './open-node.js';
 export type { PeerCallHandler, PeerCalls } from './peer-calls.js';
 export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
 export { memoryPlatform } from './platform.js';
+export * from './replica/index.js';
 export type { WaitingEvent } from './waiting-report.js';

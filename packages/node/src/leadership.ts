@@ -1,9 +1,9 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
 import { majority, type NodeId, type Term, votersOf } from '@synod/core';
-import { sleep } from '@synod/core/internal';
-import type { Replica } from '@synod/replica';
+import { sleep } from '@synod/core/toolkit';
 import type { NodeTiming } from './node-options.js';
 import type { Platform } from './platform.js';
+import type { Replica } from './replica/index.js';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;

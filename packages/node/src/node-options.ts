@@ -11,12 +11,12 @@ import {
   type NodeId,
   type StateMachine,
 } from '@synod/core';
-import { parseChoice, parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/internal';
-import type { HostEvent, ReplicaLimits } from '@synod/replica';
+import { parseChoice, parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import type { EngineChoice } from './engines.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './members/addresses.js';
 import type { PeerCalls } from './peer-calls.js';
 import type { Platform, PlatformEvent } from './platform.js';
+import type { HostEvent, ReplicaLimits } from './replica/index.js';
 import type { WaitingEvent } from './waiting-report.js';
 
 /** Timing of the consensus engine. Use the same values on all nodes. */

@@ -6,8 +6,7 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { parseFunctions, parseKnown, parseObject } from '@synod/core/internal';
-import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
+import { parseFunctions, parseKnown, parseObject } from '@synod/core/toolkit';
 import { ClusterNode } from './cluster-node.js';
 import { type EngineChoice, withEngine } from './engines.js';
 import { AddressBook } from './members/address-book.js';
@@ -21,6 +20,7 @@ import {
   parseNodeOptions,
 } from './node-options.js';
 import { PeerCalls } from './peer-calls.js';
+import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from './replica/index.js';
 import { PeerProblems } from './waiting-report.js';
 
 /**

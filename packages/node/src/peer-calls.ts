@@ -17,7 +17,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import type { Platform } from './platform.js';
 
 /**

@@ -8,13 +8,13 @@ import {
   Random,
   type Transport,
 } from '@synod/core';
-import { parseFunctions } from '@synod/core/internal';
 import type { MemoryNetwork } from '@synod/core/memory';
-import { systemClock, systemDefer } from '@synod/replica';
+import { parseFunctions } from '@synod/core/toolkit';
 import type { WalEvent } from '@synod/storage-wal';
 import type { TransportEvent } from '@synod/transport-ws';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
+import { systemClock, systemDefer } from './replica/index.js';
 
 /** An event of the storage or the transport. */
 export type PlatformEvent = TransportEvent | WalEvent;

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { NotLeaderError } from '@synod/replica';
 import { expect, it } from 'vitest';
+import { NotLeaderError } from './replica/index.js';
 import { Retries } from './retries.js';
 
 const requests = 5000;

@@ -1,8 +1,8 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
-import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '@synod/replica';
 import { Pacer } from './pacer.js';
 import type { Platform } from './platform.js';
+import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from './replica/index.js';
 
 const delayMsMax = 40;
 /** Maximum number of requests that wait for their next attempt. */

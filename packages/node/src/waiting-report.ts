@@ -3,8 +3,8 @@
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
 import type { Clock, NodeId } from '@synod/core';
-import type { HostStatus, ReplicaStatus } from '@synod/replica';
 import type { PlatformEvent } from './platform.js';
+import type { HostStatus, ReplicaStatus } from './replica/index.js';
 
 /** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
 export type WaitingEvent = {

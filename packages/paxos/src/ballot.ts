@@ -7,7 +7,7 @@
  * prevents a ballot from being issued twice, even across restarts.
  */
 import { type Member, membersMax, type Term } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 
 const ordinals = membersMax + 1;
 

@@ -8,7 +8,7 @@
  */
 
 import { InvalidArgumentError, majority, type NodeId, SynodError, type VoteResult } from '@synod/core';
-import { parseArray, parseChoice, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import { parseArray, parseChoice, parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
 import { disjointByWeight, type QuorumShape, reached, voteResult } from './quorum-shape.js';
 
 /** A rule that defines the quorums of a group. */

@@ -20,7 +20,7 @@ import {
   type Term,
   writeMembership,
 } from '@synod/core';
-import { entryKinds, unreachable } from '@synod/core/internal';
+import { entryKinds, unreachable } from '@synod/core/toolkit';
 import { appendEntriesMax, type RaftMessage } from './messages.js';
 
 /** Wire numbers of the message types. Never reused. */

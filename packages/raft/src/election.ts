@@ -6,7 +6,7 @@
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
 import { isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';
 import type { RequestVote, Vote } from './messages.js';

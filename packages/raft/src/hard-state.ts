@@ -10,7 +10,7 @@ import {
   type NodeId,
   type Term,
 } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 
 /** The durable record that is stored beside the log. */
 export interface HardState {

@@ -6,7 +6,7 @@
  *
  * @remarks Follows "In Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro and Ousterhout,
  * with pre-vote and read index from Ongaro's dissertation. To run it with real time, disks and sockets, use
- * `@synod/replica`.
+ * `@synod/node`.
  *
  * @packageDocumentation
  */

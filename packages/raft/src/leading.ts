@@ -13,7 +13,7 @@ import type {
   Term,
 } from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
-import { entryBytes } from '@synod/core/internal';
+import { entryBytes } from '@synod/core/toolkit';
 import { commitByCounting } from './commitment.js';
 import type { AppendAccepted, AppendRefused, HeartbeatAnswer } from './messages.js';
 import type { Progress } from './progress.js';

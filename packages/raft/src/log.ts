@@ -18,7 +18,7 @@ import {
   type Term,
 } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
-import { entryBytes as entryBytesOf, invariant } from '@synod/core/internal';
+import { entryBytes as entryBytesOf, invariant } from '@synod/core/toolkit';
 import { appendEntriesMax } from './messages.js';
 import { NumberPairs } from './number-pairs.js';
 

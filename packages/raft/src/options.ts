@@ -6,7 +6,7 @@ import {
   type SharedSettings,
   type StartOptions,
 } from '@synod/core/engine-parts';
-import { entryDataBytesMax, parseChoice, parseInteger, resolveSizes } from '@synod/core/internal';
+import { entryDataBytesMax, parseChoice, parseInteger, resolveSizes } from '@synod/core/toolkit';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
 export interface RaftLimits extends SharedLimits {

@@ -6,7 +6,7 @@
 
 import type { FingerprintBuilder, FingerprintView, LogIndex, NodeId } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { NumberPairs } from './number-pairs.js';
 
 /** State of replication to one follower. */

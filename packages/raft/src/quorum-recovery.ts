@@ -16,7 +16,7 @@ import {
   nextMembership,
 } from '@synod/core';
 import { encodeMembership } from '@synod/core/engine-parts';
-import { parseArray, parseKnown, parseNodeId, parseObject } from '@synod/core/internal';
+import { parseArray, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import { createState, type RaftState, takeSave } from './state.js';
 
 /** Input of {@link recoverQuorum}: the node, the content of its storage, and the surviving nodes. */

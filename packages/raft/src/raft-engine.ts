@@ -30,7 +30,7 @@ import {
   withTiming,
   writeCheckpoint,
 } from '@synod/core/engine-parts';
-import { invariant, sameMembership, unreachable } from '@synod/core/internal';
+import { invariant, sameMembership, unreachable } from '@synod/core/toolkit';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
   adoptTermOf,

@@ -30,7 +30,7 @@ import {
   resolveStart,
   type Transfer,
 } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
 import { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';

@@ -1,8 +1,8 @@
 /** Operators who change the members through the nodes' own API and check the result, or change those of a further group. */
 import { type GroupId, isSynodError, type Member, nextMembership, type Random, votersOf } from '@synod/core';
-import { nextOrdinal } from '@synod/core/internal';
+import { nextOrdinal } from '@synod/core/toolkit';
 import type { ClusterMember, MemberService } from '@synod/node';
-import { changeMembershipWhenCaughtUp } from '@synod/replica';
+import { changeMembershipWhenCaughtUp } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { OpenReplica, RuntimeNode } from './runtime-node.js';

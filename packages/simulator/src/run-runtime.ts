@@ -1,6 +1,6 @@
 /** Runs one simulation of real nodes: faults under load, then recovery, then the final checks. */
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
 import { checkDamage, checkRemovedNodes, recover, recoveryMsMax } from './cluster-checks.js';
 import { injectFault } from './inject-fault.js';

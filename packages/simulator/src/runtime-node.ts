@@ -11,9 +11,9 @@ import {
   type Random,
   type StateMachine,
 } from '@synod/core';
-import { sleep } from '@synod/core/internal';
+import { sleep } from '@synod/core/toolkit';
+import type { Replica } from '@synod/node';
 import { type ClusterNode, type NodeEvent, openNode, type Platform } from '@synod/node';
-import type { Replica } from '@synod/replica';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, type ThrowingCommands, WatchedStateMachine } from './applied-commands.js';
 import { checkingOrder } from './checked-storage.js';

@@ -1,7 +1,7 @@
 /** The script of a simulated run of the runtime: drawn from a seed, printed as JSON, replayed and reduced. */
 
 import { InvalidArgumentError, type NodeId, Random } from '@synod/core';
-import { parseKnown, parseString } from '@synod/core/internal';
+import { parseKnown, parseString } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
 
 /** Kinds of faults, and of changes by operators. */

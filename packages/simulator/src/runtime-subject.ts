@@ -17,8 +17,7 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import type { ClusterNode, openNode } from '@synod/node';
-import type { Replica } from '@synod/replica';
+import type { ClusterNode, openNode, Replica } from '@synod/node';
 import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeRule } from './world.js';

@@ -8,7 +8,7 @@ import type {
   Random,
   StateMachine,
 } from '@synod/core';
-import { parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import { parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
 import {
   type BatchTotals,
   type ClockGuarantee,

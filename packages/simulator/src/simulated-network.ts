@@ -14,7 +14,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
-import { checkPayload } from '@synod/core/internal';
+import { checkPayload } from '@synod/core/toolkit';
 import { exponential } from '@synod/testing/simulation';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';

@@ -3,7 +3,7 @@
  * different reactions, so each has its own class and code.
  */
 import { SynodError } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 
 const corruptAdvice =
   'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data: ' +

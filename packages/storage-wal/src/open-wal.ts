@@ -5,7 +5,7 @@
  */
 
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageCorruptError, StorageRetiredError } from './errors.js';
 import {
   listIfExists,

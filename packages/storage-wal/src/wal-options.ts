@@ -6,7 +6,7 @@ import {
   InvalidArgumentError,
   isIncarnation,
 } from '@synod/core';
-import { describeAsyncValue, parseInteger } from '@synod/core/internal';
+import { describeAsyncValue, parseInteger } from '@synod/core/toolkit';
 
 /** Limits and event listener of a storage; every field has a default. */
 export interface WalSettings {

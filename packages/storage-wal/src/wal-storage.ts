@@ -8,7 +8,7 @@ import {
   type SnapshotMeta,
   type StorageSpace,
 } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { replaceFile } from './files/file-operations.js';
 import { IncarnationFile } from './files/identity-file.js';

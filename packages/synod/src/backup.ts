@@ -1,6 +1,6 @@
 /** Takes, checks and restores backups. The file format is loaded at the first use. */
 import { DecodeError, type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeValue, parseKnown, parseNodeId, parseString } from '@synod/core/internal';
+import { describeValue, parseKnown, parseNodeId, parseString } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import type { ReplicatedMachine } from './machine/replicated-machine.js';
 import { parseEngine } from './options.js';

@@ -17,7 +17,7 @@
  */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { call, events, parseInput, read, watch } from './clients/client-requests.js';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { EventLog, LoggedEvent } from './machine/event-log.js';

@@ -1,4 +1,4 @@
-/** Errors of commands. Calls can also fail with the errors of `@synod/replica`. */
+/** Errors of commands. Calls can also fail with the errors of `@synod/node`. */
 import { type Effect, SynodError } from '@synod/core';
 
 /** The handler of a command threw. The state is unchanged. Code `COMMAND_FAILED`. */

@@ -1,6 +1,6 @@
 /** Opens a node that uses the real disk and network. */
 
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import {
   type ApplicationOptions,
   applicationOptionNames,

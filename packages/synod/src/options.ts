@@ -10,7 +10,7 @@ import {
   parseInteger,
   parseKnown,
   timerDelayMsMax,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import type { EventCursor } from './machine/event-log.js';
 
 /** Default time limit of a call, in milliseconds. */

@@ -1,7 +1,7 @@
 /** Observes one node: collects its events and measurements, and derives status, metrics and diagnosis from them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogIndex, NodeId } from '@synod/core';
-import { parseInteger, parseKnown, parseNodeId } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
 import type { ExplainDocument, Finding } from './documents/explain-documents.js';
 import { describeNode } from './documents/node-status.js';

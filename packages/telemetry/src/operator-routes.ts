@@ -1,5 +1,5 @@
 /** The HTTP routes that every node has. Their JSON documents are described in the folder `documents`. */
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { type ClusterNode, parseMemberRequest } from '@synod/node';
 import type { ResyncDocument } from './documents/status-documents.js';
 import { streamEvents } from './events/event-feed.js';

@@ -1,7 +1,7 @@
 /** Serves the routes of a node on the application's own HTTP server. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/internal';
+import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/toolkit';
 import { runInOrder } from '@synod/transport-ws/internal';
 import { ClientAccess } from './http/client-access.js';
 import { HttpRequest } from './http/http-request.js';

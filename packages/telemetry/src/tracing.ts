@@ -27,7 +27,7 @@ import {
   type NodeId,
   wrapEngine,
 } from '@synod/core';
-import { parseFunction, parseObject, parseString } from '@synod/core/internal';
+import { parseFunction, parseObject, parseString } from '@synod/core/toolkit';
 import { IndexTimes } from './index-times.js';
 
 /** Calls between nodes, as `@synod/transport-ws` provides them. */

@@ -13,7 +13,7 @@ import {
   type PeerProgress,
   readMembership,
 } from '@synod/core';
-import { parseArray, parseObject } from '@synod/core/internal';
+import { parseArray, parseObject } from '@synod/core/toolkit';
 
 const shownCharactersMax = 24;
 

@@ -8,7 +8,14 @@ type Callable = (...values: unknown[]) => unknown;
 
 const packages = fileURLToPath(new URL('../..', import.meta.url));
 /** Entry points for the packages of this repository, not for applications. */
-const internalEntries = ['./internal', './engine-parts', './processes', './wire', './package.json'];
+const internalEntries = [
+  './internal',
+  './toolkit',
+  './engine-parts',
+  './processes',
+  './wire',
+  './package.json',
+];
 /** Functions whose options belong to another library. */
 const foreignOptions = ['inSpan'];
 /** Functions that work without arguments, and would start something. */

@@ -24,7 +24,7 @@ import {
   parseKnown,
   parseObject,
   timerDelayMs,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { ThrottledCounts, type TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
 

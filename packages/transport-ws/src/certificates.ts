@@ -30,7 +30,7 @@ import { isIPv4, isIPv6 } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseArray, parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import { describeValue, parseArray, parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
 
 /** A certificate and its private key, both in PEM. */
 export interface KeyPair {

@@ -17,7 +17,7 @@ import {
   parseKnown,
   parseNodeId,
   timerDelayMsMax,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { Callbacks, type CallHandler, guardClock, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
 import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';

@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 import type { Defer, NodeId } from '@synod/core';
-import { parseFunctions, parseKnown } from '@synod/core/internal';
+import { parseFunctions, parseKnown } from '@synod/core/toolkit';
 import type { PeerSocket } from './connection/peer-socket.js';
 import { parseOptions, portableOptionNames, type WebSocketTransportOptions } from './options.js';
 import type { WebSocketTransport } from './transport-contract.js';

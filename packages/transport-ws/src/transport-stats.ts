@@ -1,6 +1,6 @@
 /** Counters of a transport. */
 import type { HelloRefusalCode, Lane, NodeId } from '@synod/core';
-import { helloRefusalCodes } from '@synod/core/internal';
+import { helloRefusalCodes } from '@synod/core/toolkit';
 import { type DropReason, type RejectReason, rejectReasons } from './events.js';
 
 /** Counters since the transport was created, and its current state. */

@@ -27,7 +27,7 @@ import {
   parseKnown,
   parseNodeId,
   timerDelayMsMax,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { type CallHandler, checkSignal, completeHandler, type TransportCallbacks } from './callbacks.js';
 import type { Exchange } from './calls/exchange.js';
 import { definiteFailure, ExchangeError } from './calls/exchange-error.js';

@@ -1,7 +1,7 @@
 /** Validates and describes each kind of injected fault. */
 
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeValue, parseInteger } from '@synod/core/internal';
+import { describeValue, parseInteger } from '@synod/core/toolkit';
 import { fieldOf } from '@synod/telemetry/internal';
 import type { ActiveFault, FaultType } from './rest-documents.js';
 

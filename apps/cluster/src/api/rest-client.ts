@@ -1,6 +1,6 @@
 /** Client of the REST interface, for the commands. */
 import type { IncomingMessage } from 'node:http';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';

@@ -1,5 +1,5 @@
 import { InvalidArgumentError, StateMachineError, SynodError } from '@synod/core';
-import { OutcomeUnknownError } from '@synod/replica';
+import { OutcomeUnknownError } from '@synod/node';
 import { errorDocument, readErrorDocument, restErrorOf } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
 import { describeError, exitCodeOf } from '../exit-codes.js';

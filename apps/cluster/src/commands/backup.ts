@@ -3,7 +3,7 @@
  */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger, parseNodeId } from '@synod/core/internal';
+import { parseInteger, parseNodeId } from '@synod/core/toolkit';
 import { formatTerm } from '@synod/node';
 import {
   applicationKind,

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
 import * as path from 'node:path';
-import { parseInteger, parseNodeId } from '@synod/core/internal';
+import { parseInteger, parseNodeId } from '@synod/core/toolkit';
 import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import type { Command } from 'commander';
 import { readSecurityFile } from '../security/security-files.js';

@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { formatTerm } from '@synod/node';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { type Command, Option } from 'commander';
 import { parseUrl } from '../addresses.js';
 import { encodeKey } from '../api/key-encoding.js';

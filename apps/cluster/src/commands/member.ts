@@ -1,5 +1,5 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
-import { parseInteger, parseNodeId } from '@synod/core/internal';
+import { parseInteger, parseNodeId } from '@synod/core/toolkit';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';

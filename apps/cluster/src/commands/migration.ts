@@ -11,7 +11,7 @@ import {
   prepareEtcd,
   readEtcdSnapshot,
 } from '@synod/etcd-server';
-import type { KvStateMachine } from '@synod/kv';
+import type { KvStateMachine } from '@synod/etcd-server/kv';
 import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { formatAmount } from '@synod/telemetry/internal';

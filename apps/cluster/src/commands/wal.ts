@@ -2,7 +2,7 @@
 
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import {
   inspectWal,

@@ -1,7 +1,7 @@
 /** Reads etcd's flags from the command line (in the syntax of Go's package `flag`), the environment, or a YAML file. */
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { closest } from 'fastest-levenshtein';
 import { describeError } from '../exit-codes.js';
 import {

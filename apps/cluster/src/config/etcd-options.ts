@@ -1,9 +1,9 @@
 /** Translates etcd's flags into the options of a node. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { timerDelayMsMax } from '@synod/core/internal';
+import { timerDelayMsMax } from '@synod/core/toolkit';
 import { type EtcdSettings, type EtcdUrl, etcdVersion, parseEtcdUrl, parseVersion } from '@synod/etcd-server';
-import { widestKvLimits } from '@synod/kv';
+import { widestKvLimits } from '@synod/etcd-server/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
 import type { ListenAddress } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';

@@ -1,7 +1,7 @@
 /** Tells the operator of `synod node` how to replace a node whose disk was lost. */
 import * as path from 'node:path';
 import { SynodError } from '@synod/core';
-import { IncarnationLostError } from '@synod/replica';
+import { IncarnationLostError } from '@synod/node';
 import { isWildcard } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { securityFileFlags } from '../security/security-options.js';

@@ -1,6 +1,6 @@
 /** Translates the flags of `synod node` into the options of a node. */
 import { type EngineKind, InvalidArgumentError, type LogPosition } from '@synod/core';
-import { parseChoice, parseInteger, parseNodeId } from '@synod/core/internal';
+import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
 import {
   type HostPort,
   isWildcard,

@@ -5,7 +5,7 @@
 
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import {
   checkHost,

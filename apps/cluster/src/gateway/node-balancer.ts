@@ -17,7 +17,7 @@ import {
   SmoothWeightedRoundRobin,
 } from '@synod/balancer';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeValue } from '@synod/core/internal';
+import { describeValue } from '@synod/core/toolkit';
 import type { EventDocument } from '@synod/telemetry';
 
 /** A node that was selected for one request. */

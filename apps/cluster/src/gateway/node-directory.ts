@@ -6,7 +6,7 @@
 
 import { PhiAccrualDetector } from '@synod/balancer';
 import type { NodeId } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import type { EventDocument, NodeStatusDocument } from '@synod/telemetry';
 import { isServing, readNodeStatus } from '@synod/telemetry/internal';
 import type { NodeAddress } from '../addresses.js';

@@ -7,7 +7,7 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { RestError } from '@synod/telemetry/internal';
 import { parseHostPort, type Scheme, urlOf } from '../addresses.js';
 import type { ActiveFault } from '../api/rest-documents.js';

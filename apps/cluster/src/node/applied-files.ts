@@ -1,6 +1,6 @@
 /** Selects the files of a recording that a running node may hand out. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Replica } from '@synod/replica';
+import type { Replica } from '@synod/node';
 import { type NodeRecording, type RecordingFile, RestError } from '@synod/telemetry/internal';
 
 /**

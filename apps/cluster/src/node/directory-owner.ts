@@ -4,9 +4,8 @@
  */
 import * as fs from 'node:fs/promises';
 import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { PeersMismatchError } from '@synod/node';
+import { IdentityMismatchError, PeersMismatchError } from '@synod/node';
 import { UnprotectedNodeError } from '@synod/node/system';
-import { IdentityMismatchError } from '@synod/replica';
 
 /** Rewrites an error of a node's start so that the message names the options of the command line. */
 export function withOptionNames(error: unknown, data: string): unknown {

@@ -1,6 +1,6 @@
 /** Metrics of the etcd API. */
 import { type CallInterceptor, type ClientProtocols, type MethodName, status } from '@synod/etcd-server';
-import type { KvStateMachine } from '@synod/kv';
+import type { KvStateMachine } from '@synod/etcd-server/kv';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 
 /** Names of gRPC's status codes, by number. */

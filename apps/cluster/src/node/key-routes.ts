@@ -3,7 +3,7 @@
  * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseChoice, parseInteger } from '@synod/core/internal';
+import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
 import { preview } from '@synod/etcd-server/internal';
 import {
@@ -14,7 +14,7 @@ import {
   readDeleteRange,
   readPut,
   type SessionSequence,
-} from '@synod/kv';
+} from '@synod/etcd-server/kv';
 import {
   fieldOf,
   type HttpAnswer,

@@ -1,9 +1,9 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
-import { encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import type { Replica } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
-import type { Replica } from '@synod/replica';
 import { backupRoute, type DownloadLimits } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
 import { HttpServer } from '../api/http-server.js';

@@ -6,7 +6,7 @@ import {
   encodeDeleteRange,
   encodeOpenSession,
   encodePut,
-} from '@synod/kv';
+} from '@synod/etcd-server/kv';
 import { LogTail } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
 import { sizeLimits } from '@synod/etcd-server';
 import { fitQuota, openStore } from '@synod/etcd-server/internal';
-import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import type { ClusterNode, NodeUrls } from '@synod/node';
 import { storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';

@@ -6,9 +6,9 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
+import type { ReplicaStatus } from '@synod/node';
 import { timingDefaults } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import type { ReplicaStatus } from '@synod/replica';
 import {
   type HttpRequest,
   NodeRecording,

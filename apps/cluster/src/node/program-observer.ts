@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { liveBackup, StoreObserver } from '@synod/etcd-server/internal';
-import type { KvStateMachine } from '@synod/kv';
+import type { KvStateMachine } from '@synod/etcd-server/kv';
 import type { MemberRequest } from '@synod/node';
 import type {
   MembersDocument,

@@ -1,4 +1,10 @@
-import { encodeCompact, encodeDeleteRange, encodeGrantLease, encodePut, KvStateMachine } from '@synod/kv';
+import {
+  encodeCompact,
+  encodeDeleteRange,
+  encodeGrantLease,
+  encodePut,
+  KvStateMachine,
+} from '@synod/etcd-server/kv';
 import { expect, it } from 'vitest';
 import { changesOf, historyOf, leasesOf } from './store-browsing.js';
 

@@ -2,7 +2,13 @@
  * Queries of the REST interface for keys, history, changes, leases and locks. Each query limits its work and the size
  * of its response.
  */
-import { type KeyRange, type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '@synod/kv';
+import {
+  type KeyRange,
+  type KeyValue,
+  type KvStateMachine,
+  keyText,
+  prefixRangeEnd,
+} from '@synod/etcd-server/kv';
 import { base64Of, textOf } from '../api/key-encoding.js';
 import type {
   ChangeDocument,

@@ -2,9 +2,9 @@
 
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { invariant } from '@synod/core/internal';
-import type { Block, BlockStore } from '@synod/kv';
-import type { LmdbBlocks } from '@synod/kv/lmdb';
+import { invariant } from '@synod/core/toolkit';
+import type { Block, BlockStore } from '@synod/etcd-server/kv';
+import type { LmdbBlocks } from '@synod/etcd-server/lmdb';
 import { describeError } from '../exit-codes.js';
 
 /** Description of the option, for the help. */
@@ -27,7 +27,7 @@ export class StoreFile implements BlockStore {
     data: string,
     onEvent: (event: { type: 'storeFileFailed'; message: string }) => void,
   ): Promise<void> {
-    const lmdb = await import('@synod/kv/lmdb').catch((error: unknown) => {
+    const lmdb = await import('@synod/etcd-server/lmdb').catch((error: unknown) => {
       throw new InvalidArgumentError(
         `--store lmdb needs the npm package lmdb: install it beside @synod/cluster (${describeError(error)})`,
       );

@@ -3,8 +3,8 @@ import * as http from 'node:http';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
+import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import { crc32c, sealFrame } from '@synod/integrity';
-import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@synod/kv';
 import {
   BackupDamagedError,
   type BackupHeader,

@@ -12,7 +12,7 @@ import {
   type RecoveredState,
   SynodError,
 } from '@synod/core';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
+import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import { withEngine } from '@synod/node';
 import {
   type BackupHeader,

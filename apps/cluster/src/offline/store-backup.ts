@@ -1,6 +1,6 @@
 /** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod up`. */
 
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
+import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import {
   BackupDamagedError,
   type BackupSummary,

@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {

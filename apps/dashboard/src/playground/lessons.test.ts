@@ -1,6 +1,6 @@
 // Checks every sentence of every lesson against the trace that the page shows.
 import type { EngineKind } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { describe, expect, it } from 'vitest';
 import { describeEntry } from '../viewer/describe-message.js';
 import { describeStep } from '../viewer/describe-step.js';

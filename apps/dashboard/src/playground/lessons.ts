@@ -3,7 +3,7 @@
  * exact timing.
  */
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import type { Step } from '../viewer/trace.js';
 import { parseAction } from './script.js';
 import { type Run, Simulation } from './simulation.js';

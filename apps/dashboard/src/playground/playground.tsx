@@ -1,6 +1,6 @@
 /** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
 
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { messageOf } from '../formatting.js';
 import { protocols } from '../viewer/protocols.js';

@@ -12,7 +12,7 @@ import {
   type NodeId,
   Random,
 } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { type NodeActivity, SteppedCluster, type SteppedNode } from '@synod/testing';
 import { type Message, messageName, protocols, throughCodec } from '../viewer/protocols.js';
 import { StepBuilder } from '../viewer/step-builder.js';

@@ -7,7 +7,7 @@ import { open } from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@synod/core';
-import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/replica';
+import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/node';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
 import { quantile, type Row, times } from '../measuring.js';

@@ -19,7 +19,7 @@ interface Round {
 const rounds = 10;
 const command = new Uint8Array(64).fill(0x78);
 
-/** Commands between two snapshots, as in the defaults of `@synod/replica`. */
+/** Commands between two snapshots, as in the defaults of `@synod/node`. */
 const snapshotCommands = 10_000;
 
 /** Measures both engines with several numbers of commands in flight. Each round has a new cluster and a warm-up. */

@@ -1,5 +1,5 @@
 /**
- * Runs three nodes in one thread, in the same way as `@synod/replica`: effects are taken after a turn of inputs,
+ * Runs three nodes in one thread, in the same way as `@synod/node`: effects are taken after a turn of inputs,
  * messages are encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each
  * node applies committed entries. Only the disk and the sockets are missing.
  */

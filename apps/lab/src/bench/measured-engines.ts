@@ -1,8 +1,8 @@
 /** The engines that the benchmarks compare, independent of their message types. */
 import type { EngineMessage, StateMachine, StateMachineRestore } from '@synod/core';
+import type { Replica, ReplicaHost } from '@synod/node';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import type { Replica, ReplicaHost } from '@synod/replica';
 import { type EngineUnderTest, InMemoryCluster } from './in-memory-cluster.js';
 
 /** An engine to measure. */

@@ -1,7 +1,7 @@
 /** `npm run lab -- etcd`: compares `synod etcd` with etcd, through etcd's own client. */
 import { writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import { runCommand } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';

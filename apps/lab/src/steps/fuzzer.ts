@@ -12,7 +12,7 @@ import type { Random } from '@synod/core';
 import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
 import { storeOf } from '@synod/etcd-server/internal';
-import { encodeGrantLease } from '@synod/kv';
+import { encodeGrantLease } from '@synod/etcd-server/kv';
 import { type Chooser, keyAt, kinds, putsFrom, type Request, revocation, sharedLease } from './requests.js';
 
 /** Options of {@link fuzzSteps}. */

@@ -3,7 +3,7 @@
  * arrived completely.
  */
 
-import { onAbort, timerDelayMs } from '@synod/core/internal';
+import { onAbort, timerDelayMs } from '@synod/core/toolkit';
 import type { Pick } from '../pick.js';
 import { Exchange, wasNeverSent } from './exchange.js';
 import { FetchObserver } from './observers.js';

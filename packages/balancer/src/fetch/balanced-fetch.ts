@@ -1,6 +1,6 @@
 /** `fetch` over a set of servers. */
 
-import { parseInteger, timerDelayMs } from '@synod/core/internal';
+import { parseInteger, timerDelayMs } from '@synod/core/toolkit';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { RetryBudget } from '../retries.js';

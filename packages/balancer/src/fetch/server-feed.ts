@@ -1,5 +1,5 @@
 /** Follows a source of server sets, such as a service registry. */
-import { deferred, onAbort } from '@synod/core/internal';
+import { deferred, onAbort } from '@synod/core/toolkit';
 import { NoServerError, type Server } from './server.js';
 
 type Servers = readonly (string | URL | Server)[];

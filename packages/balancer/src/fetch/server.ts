@@ -1,7 +1,7 @@
 /** Servers as endpoints of a balancer, and the error for a request that no server can take. */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import type { Endpoint } from '../endpoint.js';
 
 /** A server: its address, and the settings of its endpoint. */

@@ -7,7 +7,7 @@ import {
   parseFunction,
   parseFunctions,
   parseKnown,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';

@@ -3,7 +3,7 @@
  * checks and supplies the time.
  */
 import type { Random } from '@synod/core';
-import { parseArray, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseArray, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { MonotonicClock } from '../monotonic-clock.js';
 import { checkDelay } from '../value-checks.js';

@@ -6,7 +6,7 @@
  * What the policy knows can be out of date: an ejected endpoint may have restarted long ago. So by default it only
  * orders the endpoints and never fails a request: one that has no fit endpoint left gets an unfit one as a last resort.
  */
-import { CallbackGuard, parseChoice } from '@synod/core/internal';
+import { CallbackGuard, parseChoice } from '@synod/core/toolkit';
 import type { Slot } from '../endpoint.js';
 import type { Outcome } from '../pick.js';
 import { isNumber } from '../value-checks.js';

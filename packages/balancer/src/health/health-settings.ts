@@ -1,5 +1,5 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
-import { parseChoice, parseFunction, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseChoice, parseFunction, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { checkTime } from '../value-checks.js';
 import type { SuccessRateSettings } from './outlier-arithmetic.js';
 import { type SlowStartOptions, settleSlowStart } from './slow-start.js';

@@ -1,6 +1,6 @@
 /** Slow start: a new or recovered endpoint gets its full weight gradually, because its caches are cold. */
 
-import { parseKnown, parseNumber } from '@synod/core/internal';
+import { parseKnown, parseNumber } from '@synod/core/toolkit';
 import { checkTime } from '../value-checks.js';
 
 /** Settings of a slow start. */

@@ -1,5 +1,5 @@
 /** Options of the phi-accrual failure detector, with their ranges and validation. */
-import { parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { type PhiForm, phiForms } from './suspicion-level.js';
 
 /** Settings of a {@link PhiAccrualDetector}. Times are in milliseconds. */

@@ -4,7 +4,7 @@
  * distribution, a suspicion is wrong with a probability of 10 % at phi 1, and of 1 % at phi 2. Three distributions are
  * supported; see {@link PhiForm}.
  */
-import { naturalLogarithm, parseChoice, parseObject } from '@synod/core/internal';
+import { naturalLogarithm, parseChoice, parseObject } from '@synod/core/toolkit';
 
 /**
  * Assumed distribution of the intervals between heartbeats.

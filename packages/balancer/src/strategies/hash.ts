@@ -5,7 +5,7 @@
  * allocates unsigned numbers above 2^31 on the heap.
  */
 
-import { mixBits } from '@synod/core/internal';
+import { mixBits } from '@synod/core/toolkit';
 
 const c1 = 0xcc9e2d51;
 const c2 = 0x1b873593;

@@ -3,7 +3,7 @@
  * to the first endpoint from that position on that can be picked and is below the load bound.
  */
 import type { Random } from '@synod/core';
-import { parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { PickContext } from '../pick.js';

@@ -3,7 +3,7 @@
  * its requests longer, so it gets fewer. The weighted form lets requests in flight reduce the weights of a round robin.
  */
 
-import { parseKnown, parseNumber } from '@synod/core/internal';
+import { parseKnown, parseNumber } from '@synod/core/toolkit';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';

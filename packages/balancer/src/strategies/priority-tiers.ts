@@ -6,7 +6,7 @@
  * in proportion to what each can take.
  */
 import type { Random } from '@synod/core';
-import { parseFunction, parseFunctions, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseFunction, parseFunctions, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';

@@ -4,7 +4,7 @@
  * the endpoint's id, its weight and the seed, so an endpoint that leaves or joins moves only its own keys.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';
 import { hashEndpoint, hashPair } from './hash.js';

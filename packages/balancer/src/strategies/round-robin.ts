@@ -1,6 +1,6 @@
 /** Round robin: the endpoints take turns, also while the list of endpoints changes. */
 import type { Random } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';

@@ -5,7 +5,7 @@
  * randomness also keeps independent clients from all picking the same least loaded endpoint.
  */
 import type { Random } from '@synod/core';
-import { parseInteger, parseKnown, parseNumber } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Outcome, PickContext } from '../pick.js';

@@ -3,7 +3,7 @@
  * spread out instead of consecutive.
  */
 import type { Random } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';

@@ -1,7 +1,7 @@
 /** Calls to a cluster: the choice of the server, retries that cannot apply a write twice, time limits, and the login. */
 
 import { Balancer, type Endpoint, EndpointHealth, type Pick, RoundRobin } from '@synod/balancer';
-import { type Deferred, deferred, describeThrown, invariant, onAbort } from '@synod/core/internal';
+import { type Deferred, deferred, describeThrown, invariant, onAbort } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import { abortError, EtcdError, isTransient } from '../errors.js';
 import type { Channel, ChannelRequest } from '../wire/channel.js';

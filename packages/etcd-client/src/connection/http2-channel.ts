@@ -2,7 +2,7 @@
 import * as http2 from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import { ByteQueue } from '../wire/byte-queue.js';
 import type { Channel, ChannelRequest, Exchange, Receiver } from '../wire/channel.js';
 import { prefixBytes } from '../wire/protobuf.js';

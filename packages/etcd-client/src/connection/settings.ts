@@ -1,7 +1,7 @@
 /** The options of a client, their checks and their defaults. */
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, parseFunction, parseKnown, parseString } from '@synod/core/internal';
+import { describeThrown, describeValue, parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
 import { parseOptions } from '../cancellation.js';
 import type { Channel } from '../wire/channel.js';
 import { Http2Channel } from './http2-channel.js';

@@ -1,6 +1,6 @@
 /** How values are converted to the bytes in the store and back. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, parseBytes } from '@synod/core/internal';
+import { describeThrown, describeValue, parseBytes } from '@synod/core/toolkit';
 import { EtcdError } from '../errors.js';
 import { parseText } from './ranges.js';
 

@@ -1,6 +1,6 @@
 /** The keys under a prefix, with typed values. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunction, parseInteger, parseObject } from '@synod/core/internal';
+import { describeValue, parseFunction, parseInteger, parseObject } from '@synod/core/toolkit';
 import {
   backoffMs,
   type CallOptions,

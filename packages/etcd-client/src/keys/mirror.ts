@@ -1,5 +1,5 @@
 /** A local copy of the keys under a prefix, kept current by a watch. */
-import { deferred, describeValue, onAbort } from '@synod/core/internal';
+import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
 import { type CallOptions, cancellable, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isTransient } from '../errors.js';

@@ -1,6 +1,6 @@
 /** Ranges of keys, and reading them in pages. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseString } from '@synod/core/internal';
+import { describeValue, parseString } from '@synod/core/toolkit';
 import type { CallOptions } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import type { Wire } from '../wire/messages.js';

@@ -1,6 +1,6 @@
 /** Transactions: conditions, and writes that are applied together if all conditions hold. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseArray, parseKnown } from '@synod/core/internal';
+import { describeValue, parseArray, parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions } from '../cancellation.js';
 import type { Connection, Sparse } from '../connection/connection.js';
 import type { Wire } from '../wire/messages.js';

@@ -1,5 +1,5 @@
 /** A watch that continues across broken connections without skipping or repeating an event. */
-import { describeValue } from '@synod/core/internal';
+import { describeValue } from '@synod/core/toolkit';
 import { backoffMs, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';

@@ -1,5 +1,5 @@
 /** Leader election: a lock that is acquired again whenever it is lost, and whose holder others can observe. */
-import { parseFunction } from '@synod/core/internal';
+import { parseFunction } from '@synod/core/toolkit';
 import {
   backoffMs,
   cancellable,

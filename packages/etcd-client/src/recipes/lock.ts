@@ -5,7 +5,7 @@
  * Each attempt has a lease of its own, and a release revokes it. So tasks of one client exclude each other, and a delayed
  * copy of a request can neither create the key again nor delete that of a later attempt.
  */
-import { describeValue, parseInteger, parseString } from '@synod/core/internal';
+import { describeValue, parseInteger, parseString } from '@synod/core/toolkit';
 import { parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { abortError, hasCode, isTransient } from '../errors.js';

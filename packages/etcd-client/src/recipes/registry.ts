@@ -13,7 +13,7 @@ import {
   parseObject,
   parseString,
   timerDelayMsMax,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import {
   backoffMs,
   type CallOptions,

@@ -1,6 +1,6 @@
 /** Sessions: leases that are renewed in the background, and whose signal is aborted before the store can expire them. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/internal';
+import { describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { EtcdError, hasCode } from '../errors.js';

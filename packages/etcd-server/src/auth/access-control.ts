@@ -2,7 +2,7 @@
 
 import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, parseChoice } from '@synod/core/internal';
+import { describeThrown, parseChoice } from '@synod/core/toolkit';
 import { type Call, RpcError, status } from '@synod/etcd-client/wire';
 import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 import { etcdError } from '../errors.js';

@@ -1,7 +1,7 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
-import { parseBytes, type SeededKey, seededKey } from '@synod/core/internal';
+import { parseBytes, type SeededKey, seededKey } from '@synod/core/toolkit';
 import { RpcError, status, type Wire } from '@synod/etcd-client/wire';
-import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '@synod/kv';
+import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '../kv/index.js';
 
 /** A stored user. */
 export interface User {

@@ -4,9 +4,9 @@
  * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
-import { encodeSetMetadata } from '@synod/kv';
 import type { ClusterNode, MemberRequest } from '@synod/node';
 import { etcdError } from '../errors.js';
+import { encodeSetMetadata } from '../kv/index.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import { numericIdOf, transportAddressOf } from './member-addresses.js';
 

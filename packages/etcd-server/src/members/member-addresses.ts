@@ -1,7 +1,7 @@
 /** URLs and ids of members in etcd's form, and their conversion to the addresses and ids of nodes. */
 import { createHash } from 'node:crypto';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseArray, parseString } from '@synod/core/internal';
+import { parseArray, parseString } from '@synod/core/toolkit';
 
 /** A URL in the form that etcd's flags and membership API accept. */
 export interface EtcdUrl {

@@ -1,6 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { isUtf8 } from 'node:buffer';
-import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '@synod/kv';
+import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '../kv/index.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {

@@ -1,9 +1,8 @@
 /** Implements `embed`: the store on a real disk and network, with its observer, its client and an optional port. */
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/internal';
+import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { createClient } from '@synod/etcd-client/wire';
-import { KvStateMachine, widestKvLimits } from '@synod/kv';
 import { parseUrls } from '@synod/node';
 import { checkAbsent, storeKind, writeBackupFile } from '@synod/node/internal';
 import {
@@ -18,6 +17,7 @@ import { createRequestHandler } from '@synod/telemetry';
 import { ClientAccess, parseTokens } from '@synod/telemetry/internal';
 import { TransportListenError } from '@synod/transport-ws';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
+import { KvStateMachine, widestKvLimits } from '../kv/index.js';
 import { type EtcdSettings, fitQuota, resolveSettings, sizeLimits } from '../settings.js';
 import { countCalls } from './call-traffic.js';
 import { ClientPort } from './client-port.js';

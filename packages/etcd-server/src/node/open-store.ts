@@ -1,7 +1,8 @@
 /** Assembles the store on a node. `embed`, `startEtcd` and the program `synod` all do so with this file. */
-import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
+
 import { type ClusterNode, type NodeOptions, openNode } from '@synod/node';
 import { EtcdServer, type EtcdServerOptions } from '../etcd-server.js';
+import { type KvResult, KvStateMachine, widestKvLimits } from '../kv/index.js';
 import { sizeLimits } from '../settings.js';
 
 /** A running node with its store and etcd's services. */

@@ -1,8 +1,7 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics and backups. */
 import { frozenMessage } from '@synod/etcd-client/wire';
-import type { KvStateMachine } from '@synod/kv';
+import type { Replica } from '@synod/node';
 import { type BackupHeader, takeBackup } from '@synod/node/internal';
-import type { Replica } from '@synod/replica';
 import {
   type Download,
   type MetricValues,
@@ -14,6 +13,7 @@ import {
 } from '@synod/telemetry';
 import { formatAmount, formatBytes, RestError, startingError } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
+import type { KvStateMachine } from '../kv/index.js';
 import { isFrozen } from '../replication/freezing.js';
 import { inSlices } from '../slices.js';
 import { describeCommand } from './command-summary.js';

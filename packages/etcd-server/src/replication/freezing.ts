@@ -8,7 +8,7 @@
 
 import { SynodError } from '@synod/core';
 import { frozenMessage } from '@synod/etcd-client/wire';
-import { encodeSetMetadata, type KvStateMachine } from '@synod/kv';
+import { encodeSetMetadata, type KvStateMachine } from '../kv/index.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
 const name = 'frozen';

@@ -1,5 +1,5 @@
-import { encodeGrantLease, KvStateMachine } from '@synod/kv';
 import { expect, it, vi } from 'vitest';
+import { encodeGrantLease, KvStateMachine } from '../kv/index.js';
 import { resolveSettings } from '../settings.js';
 import { LeaseExpiry } from './lease-expiry.js';
 import type { ReplicatedKv } from './replicated-kv.js';

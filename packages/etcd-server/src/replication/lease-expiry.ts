@@ -18,9 +18,9 @@
  * A renewal is then confirmed only after the checkpoint has been cleared.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
-import { LargeMap, sleep } from '@synod/core/internal';
-import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '@synod/kv';
-import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/replica';
+import { LargeMap, sleep } from '@synod/core/toolkit';
+import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
+import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '../kv/index.js';
 import type { EtcdSettings } from '../settings.js';
 import { checkNotFrozen, isFrozen } from './freezing.js';
 import type { ReplicatedKv } from './replicated-kv.js';

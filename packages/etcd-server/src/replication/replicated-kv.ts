@@ -14,10 +14,10 @@
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
-import { sleep } from '@synod/core/internal';
-import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '@synod/kv';
+import { sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
-import { ClosedError, OutcomeUnknownError, OverloadedError, type Replica } from '@synod/replica';
+import { ClosedError, OutcomeUnknownError, OverloadedError, type Replica } from '@synod/node';
+import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '../kv/index.js';
 
 /** Options of a write. */
 export interface WriteOptions {

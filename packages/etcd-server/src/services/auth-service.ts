@@ -1,8 +1,7 @@
 /** The service `Auth`: logins, and the management of users and roles. */
 import { randomBytes } from 'node:crypto';
-import { listOf } from '@synod/core/internal';
+import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
-import { encodeSetMetadata } from '@synod/kv';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import {
   type Accounts,
@@ -15,6 +14,7 @@ import {
   type User,
 } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
+import { encodeSetMetadata } from '../kv/index.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
 

@@ -1,19 +1,19 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
 import { type Clock, isSynodError, type Steps } from '@synod/core';
-import { finishSteps, nextStep } from '@synod/core/internal';
+import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Call, Wire } from '@synod/etcd-client/wire';
+import { Pacer } from '@synod/node/internal';
+import { runLater } from '@synod/transport-ws/internal';
+import { AccessControl, type Rule } from '../auth/access-control.js';
+import { etcdError } from '../errors.js';
 import {
   type Alarm,
   CommandRefusedError,
   encodeSetAlarm,
   type KvResult,
   type KvStateMachine,
-} from '@synod/kv';
-import { Pacer } from '@synod/node/internal';
-import { runLater } from '@synod/transport-ws/internal';
-import { AccessControl, type Rule } from '../auth/access-control.js';
-import { etcdError } from '../errors.js';
+} from '../kv/index.js';
 import type { ClusterMembers } from '../members/cluster-members.js';
 import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';

@@ -3,9 +3,9 @@
  * version of the cluster. It is complete on a member once that member reports the target version.
  */
 import type { Call, Wire } from '@synod/etcd-client/wire';
-import { encodeSetMetadata } from '@synod/kv';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
+import { encodeSetMetadata } from '../kv/index.js';
 import type { Backend } from './backend.js';
 
 /** Name of the metadata that holds the target version. */

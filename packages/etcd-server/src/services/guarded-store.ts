@@ -1,4 +1,8 @@
 /** The store for other APIs on the same node, such as a REST interface, under the rules of etcd's API. */
+
+import { type Rule, rootOnly } from '../auth/access-control.js';
+import { root } from '../auth/accounts.js';
+import { etcdError } from '../errors.js';
 import {
   encodeOpenSession,
   encodeTransaction,
@@ -8,10 +12,7 @@ import {
   readSession,
   type SessionSequence,
   type Transaction,
-} from '@synod/kv';
-import { type Rule, rootOnly } from '../auth/access-control.js';
-import { root } from '../auth/accounts.js';
-import { etcdError } from '../errors.js';
+} from '../kv/index.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
 import { transact } from './kv-service.js';

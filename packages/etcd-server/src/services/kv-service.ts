@@ -1,8 +1,11 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
-import { type SeededKey, seededKey } from '@synod/core/internal';
+import { type SeededKey, seededKey } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
-import type * as kv from '@synod/kv';
+import { type Rule, rootOnly } from '../auth/access-control.js';
+import type { Rights } from '../auth/accounts.js';
+import { etcdError } from '../errors.js';
+import type * as kv from '../kv/index.js';
 import {
   encodeCompact,
   encodeTransaction,
@@ -18,10 +21,7 @@ import {
   readPut,
   readTransaction,
   type Transaction,
-} from '@synod/kv';
-import { type Rule, rootOnly } from '../auth/access-control.js';
-import type { Rights } from '../auth/accounts.js';
-import { etcdError } from '../errors.js';
+} from '../kv/index.js';
 import type { Backend, Query } from './backend.js';
 
 /** Creates the handlers. */
@@ -159,7 +159,7 @@ function contains({ success = [], failure = [] }: Transaction<Uint8Array>, type:
   return success.some(matches) || failure.some(matches);
 }
 
-// Converts between the messages of etcd's KV service and the types of `@synod/kv`, and validates requests.
+// Converts between the messages of etcd's KV service and the types of `@synod/etcd-server/kv`, and validates requests.
 
 // Indexed by the numeric values of etcd's enums.
 const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;

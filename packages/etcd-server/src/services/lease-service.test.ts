@@ -1,6 +1,6 @@
-import { finishSteps, nextStep } from '@synod/core/internal';
-import { encodeGrantLease, encodePut, encodeRevokeLease, KvStateMachine, keyText } from '@synod/kv';
+import { finishSteps, nextStep } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
+import { encodeGrantLease, encodePut, encodeRevokeLease, KvStateMachine, keyText } from '../kv/index.js';
 import { keysOfLease } from './lease-service.js';
 
 it('lists the many keys of a lease as they were at the first step', () => {

@@ -1,11 +1,11 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
 import type { Steps } from '@synod/core';
-import { isStepFull, listOf } from '@synod/core/internal';
+import { isStepFull, listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
-import { encodeGrantLease, encodeRevokeLease, type KeyValue, type KvStateMachine } from '@synod/kv';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
+import { encodeGrantLease, encodeRevokeLease, type KeyValue, type KvStateMachine } from '../kv/index.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';

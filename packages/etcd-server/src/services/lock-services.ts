@@ -5,6 +5,7 @@
  */
 
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import { etcdError, toEtcdError } from '../errors.js';
 import {
   encodeTransaction,
   intervalOf,
@@ -17,8 +18,7 @@ import {
   readPut,
   readTransaction,
   type Transaction,
-} from '@synod/kv';
-import { etcdError, toEtcdError } from '../errors.js';
+} from '../kv/index.js';
 import { inSlices, visitInSteps } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
 import type { Backend } from './backend.js';

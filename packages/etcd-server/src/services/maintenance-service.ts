@@ -1,9 +1,9 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
-import { encodeSetAlarm, type KvStateMachine } from '@synod/kv';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
+import { encodeSetAlarm, type KvStateMachine } from '../kv/index.js';
 import { isAtLeast } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
 import type { Backend } from './backend.js';

@@ -1,10 +1,10 @@
 /** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
 
 import type { Steps } from '@synod/core';
-import { isStepFull, sleep } from '@synod/core/internal';
+import { isStepFull, sleep } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
-import { intervalOf } from '@synod/kv';
 import { etcdError, toEtcdError } from '../errors.js';
+import { intervalOf } from '../kv/index.js';
 import { inSlices, startSteps, visitInSlices } from '../slices.js';
 import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';

@@ -3,16 +3,8 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, type Steps, SynodError } from '@synod/core';
-import { isStepFull, parseObject, sortInSteps } from '@synod/core/internal';
+import { isStepFull, parseObject, sortInSteps } from '@synod/core/toolkit';
 import { decode, encode } from '@synod/etcd-client/wire';
-import {
-  type KeyValue,
-  type KvContents,
-  KvStateMachine,
-  keyText,
-  type Lease,
-  widestKvLimits,
-} from '@synod/kv';
 import {
   Accounts,
   accountChanges,
@@ -22,6 +14,14 @@ import {
   permissionOf,
   type User,
 } from '../auth/accounts.js';
+import {
+  type KeyValue,
+  type KvContents,
+  KvStateMachine,
+  keyText,
+  type Lease,
+  widestKvLimits,
+} from '../kv/index.js';
 import { inSlices, visitInSteps } from '../slices.js';
 import { BboltReader, type Buckets, type ByteFile, bboltFile, byKey, type Entry } from './bbolt.js';
 

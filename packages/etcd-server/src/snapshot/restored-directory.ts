@@ -8,9 +8,9 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { DecodeError } from '@synod/core';
-import { parseString } from '@synod/core/internal';
+import { parseString } from '@synod/core/toolkit';
 import { decode } from '@synod/etcd-client/wire';
-import type { KvStateMachine } from '@synod/kv';
+import type { KvStateMachine } from '../kv/index.js';
 import type { ByteFile } from './bbolt.js';
 import { EtcdSnapshotError, loadDatabase, withFile } from './etcd-snapshot.js';
 

@@ -4,10 +4,10 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseInteger, parseObject } from '@synod/core/internal';
+import { parseInteger, parseObject } from '@synod/core/toolkit';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
-import type { KeyValue, KvStateMachine } from '@synod/kv';
+import type { KeyValue, KvStateMachine } from '../kv/index.js';
 import { readEtcdSnapshot } from './etcd-snapshot.js';
 
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -4,8 +4,14 @@
  * does not affect them. Those that do not fit into it are read from the history.
  */
 import type { Steps } from '@synod/core';
-import { addWork, isStepFull, listOf, type SeededKey, seededKey, sortInSteps } from '@synod/core/internal';
-import { type Change, type KeyInterval, type KvStateMachine, keyText, type RevisionChanges } from '@synod/kv';
+import { addWork, isStepFull, listOf, type SeededKey, seededKey, sortInSteps } from '@synod/core/toolkit';
+import {
+  type Change,
+  type KeyInterval,
+  type KvStateMachine,
+  keyText,
+  type RevisionChanges,
+} from '../kv/index.js';
 import { startSteps } from '../slices.js';
 
 /** Receives the changes of an interval of keys. */

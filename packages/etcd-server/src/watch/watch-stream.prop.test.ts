@@ -1,7 +1,9 @@
 import { deepStrictEqual } from 'node:assert';
 import type { Steps } from '@synod/core';
-import { finishSteps, nextStep } from '@synod/core/internal';
+import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Wire } from '@synod/etcd-client/wire';
+import fc from 'fast-check';
+import { expect, test, vi } from 'vitest';
 import {
   encodeCompact,
   encodeDeleteRange,
@@ -10,9 +12,7 @@ import {
   intervalOf,
   KvStateMachine,
   keyText,
-} from '@synod/kv';
-import fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+} from '../kv/index.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import { ChangeFeed } from './change-feed.js';
 import { type WatchContext, WatchStream } from './watch-stream.js';

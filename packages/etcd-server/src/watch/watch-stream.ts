@@ -6,10 +6,10 @@
  */
 
 import type { Steps } from '@synod/core';
-import { finishSteps, isStepFull, LargeMap, listOf } from '@synod/core/internal';
+import { finishSteps, isStepFull, LargeMap, listOf } from '@synod/core/toolkit';
 import type { Sink, Wire } from '@synod/etcd-client/wire';
-import type { Change, KeyInterval, KvStateMachine } from '@synod/kv';
 import { etcdError } from '../errors.js';
+import type { Change, KeyInterval, KvStateMachine } from '../kv/index.js';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
 import { type ChangeFeed, IntervalIndex, type Subscriber } from './change-feed.js';
 

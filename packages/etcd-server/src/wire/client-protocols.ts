@@ -5,7 +5,7 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/wire';
 import { memoryLimit } from '@synod/node/internal';
 import { paceInput } from '@synod/transport-ws/internal';

@@ -3,7 +3,7 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
-import { finishSteps } from '@synod/core/internal';
+import { finishSteps } from '@synod/core/toolkit';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { runInOrder } from '@synod/transport-ws/internal';
 import { decodeJson, decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';

@@ -1,4 +1,4 @@
-import { finishSteps } from '@synod/core/internal';
+import { finishSteps } from '@synod/core/toolkit';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { parseJsonInSteps } from './json-parser.js';

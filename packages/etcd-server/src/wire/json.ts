@@ -2,7 +2,7 @@
  * The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values.
  */
 import type { Steps } from '@synod/core';
-import { finishSteps, isStepFull } from '@synod/core/internal';
+import { finishSteps, isStepFull } from '@synod/core/toolkit';
 import {
   type Field,
   isOmitted,

@@ -1,7 +1,7 @@
 /** The encodings of all messages, compared with the message classes of protobuf.js. */
 import { deepStrictEqual } from 'node:assert';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
-import { finishSteps } from '@synod/core/internal';
+import { finishSteps } from '@synod/core/toolkit';
 import {
   decode,
   encode,

@@ -8,7 +8,7 @@ import {
   parseKnown,
   parseNumber,
   parseObject,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 
 /**
  * State that a sender needs to continue its session after a restart. Plain data: store it together with your blocks.

@@ -18,7 +18,7 @@
  */
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError, isSynodError } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import {
   beginFrame,
   endFrame,

@@ -1,6 +1,6 @@
 /** The sending end: holds each block until the receiver has acknowledged it, and retransmits it when necessary. */
 import { Random } from '@synod/core';
-import { parseArray, parseBytes } from '@synod/core/internal';
+import { parseArray, parseBytes } from '@synod/core/toolkit';
 import {
   checkInput,
   parseSenderOptions,

@@ -1,5 +1,5 @@
 /** Model of a key-value store with text values and the operations get, put, append, delete and compare-and-set. */
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import type { Behaviour, Model, Step } from '../model.js';
 
 /** Reads or deletes a key. */

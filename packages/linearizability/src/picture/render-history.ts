@@ -1,7 +1,7 @@
 /** Draws the result of a check: a self-contained HTML page with a timeline that marks where linearization fails. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import type { CheckResult, PartitionReport } from '../check-result.js';
 import type { Model } from '../model.js';
 import { type Scene, sceneOf } from './scene.js';

@@ -2,7 +2,7 @@
  * Content of a picture: some operations of one partition, the longest linearization that was found, its states, and the
  * place where it fails.
  */
-import { describeContent } from '@synod/core/internal';
+import { describeContent } from '@synod/core/toolkit';
 import type { CheckResult, Failure, PartitionReport, Verdict } from '../check-result.js';
 import type { Operation } from '../history.js';
 import type { Model } from '../model.js';

@@ -1,6 +1,6 @@
 /** The addresses of a node: their forms, their checks, and how the log stores them. */
 import { type EngineKind, InvalidArgumentError, type LogIndex, type NodeId } from '@synod/core';
-import { describeValue, parseObject } from '@synod/core/internal';
+import { describeValue, parseObject } from '@synod/core/toolkit';
 
 /** Known addresses of one node. */
 export interface NodeUrls {

@@ -3,7 +3,7 @@
  * The platform delivers the request, and checks that its sender has the cluster's credentials.
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/internal';
+import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
 import { stoppedCodes } from '../peer-calls.js';

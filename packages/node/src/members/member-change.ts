@@ -1,7 +1,7 @@
 /**
  * Executes a planned membership change on the leader, after two checks. A majority of the new voters must be reachable,
  * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
- * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts` of `@synod/replica`).
+ * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts` of `@synod/node`).
  */
 
 import {
@@ -13,9 +13,14 @@ import {
   type PeerHello,
   votersOf,
 } from '@synod/core';
-import { sleep } from '@synod/core/internal';
-import { changeMembershipWhenCaughtUp, NotLeaderError, NotReadyError, type Replica } from '@synod/replica';
+import { sleep } from '@synod/core/toolkit';
 import type { Platform } from '../platform.js';
+import {
+  changeMembershipWhenCaughtUp,
+  NotLeaderError,
+  NotReadyError,
+  type Replica,
+} from '../replica/index.js';
 import type { MemberPlan } from './member-plan.js';
 
 /** What a change needs. */

@@ -8,7 +8,7 @@ import {
   nextMembership,
   SynodError,
 } from '@synod/core';
-import { nextOrdinal } from '@synod/core/internal';
+import { nextOrdinal } from '@synod/core/toolkit';
 
 /** A request to add a member, to change a member's role or address, or to replace one member with another. */
 interface MemberUpdate {

@@ -8,7 +8,7 @@ import {
   type Member,
   type NodeId,
 } from '@synod/core';
-import { describeValue, parseChoice, parseInteger, parseNodeId, parseObject } from '@synod/core/internal';
+import { describeValue, parseChoice, parseInteger, parseNodeId, parseObject } from '@synod/core/toolkit';
 import { type NodeUrls, parseUrls } from './addresses.js';
 
 /** A member of the cluster. */

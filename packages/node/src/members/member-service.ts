@@ -13,10 +13,16 @@ import {
   type PeerHello,
   SynodError,
 } from '@synod/core';
-import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/internal';
-import { ConflictError, NotLeaderError, NotReadyError, type Replica, type ReplicaHost } from '@synod/replica';
+import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/toolkit';
 import type { PeerCalls } from '../peer-calls.js';
 import type { Platform } from '../platform.js';
+import {
+  ConflictError,
+  NotLeaderError,
+  NotReadyError,
+  type Replica,
+  type ReplicaHost,
+} from '../replica/index.js';
 import type { Retries } from '../retries.js';
 import type { AddressBook } from './address-book.js';
 import { memberFields, type NodeUrls, parseUrls, readAddress, writeAddress } from './addresses.js';

@@ -9,10 +9,10 @@ import {
   parseKnown,
   parseNodeId,
   parseObject,
-} from '@synod/core/internal';
-import { IdentityMismatchError } from '@synod/replica';
+} from '@synod/core/toolkit';
 import { type NodeUrls, parseAddress, parseUrls } from '../members/addresses.js';
 import type { NodeEvent, NodeOptions, NodeTiming } from '../node-options.js';
+import { IdentityMismatchError } from '../replica/index.js';
 import type { PeerCredentials } from './join-route.js';
 import { readMemberFile } from './member-file.js';
 import { eventWarnings } from './node-warnings.js';

@@ -7,7 +7,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { isNodeId, isSynodError, type NodeId, SynodError } from '@synod/core';
-import { describeThrown, onAbort, parseKnown, parseObject } from '@synod/core/internal';
+import { describeThrown, onAbort, parseKnown, parseObject } from '@synod/core/toolkit';
 import type { Pem, TransportTls } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../members/member-request.js';

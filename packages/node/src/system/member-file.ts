@@ -2,7 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import type { SavedMembers } from '../members/addresses.js';
 import { isMemberList } from '../members/member-request.js';
 

@@ -2,7 +2,7 @@
  * Emits process warnings for problems that need an operator. Without a warning, the affected node would appear to work.
  */
 import type { NodeId } from '@synod/core';
-import { parseObject, parseString } from '@synod/core/internal';
+import { parseObject, parseString } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeEvent } from '../node-options.js';
 

@@ -2,8 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
-import { describeValue, parseKnown } from '@synod/core/internal';
-import { systemClock, systemDefer } from '@synod/replica';
+import { describeValue, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
@@ -14,6 +13,7 @@ import {
 } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
+import { systemClock, systemDefer } from '../replica/index.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';

@@ -16,7 +16,7 @@ import {
   type Term,
   writeMembership,
 } from '@synod/core';
-import { entryKinds, unreachable } from '@synod/core/internal';
+import { entryKinds, unreachable } from '@synod/core/toolkit';
 import { itemsMax, type MultiPaxosMessage, type Vote } from './messages.js';
 import type { SlotRange } from './slot-ranges.js';
 

@@ -6,7 +6,7 @@
  */
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import type { SlotRange } from './slot-ranges.js';
 
 /** Votes in one ballot for values that were first proposed in earlier ballots. */

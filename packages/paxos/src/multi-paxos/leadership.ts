@@ -9,7 +9,7 @@
  */
 import type { NodeId, Term } from '@synod/core';
 import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { nextBallot } from '../ballot.js';
 import { hasActiveLeader } from './acceptor.js';
 import { announce, requestDecisions } from './catch-up.js';

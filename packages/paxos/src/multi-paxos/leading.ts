@@ -3,7 +3,7 @@
  */
 import type { LogIndex, NodeId, ProposedCommand, Refusal } from '@synod/core';
 import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
-import { entryBytes } from '@synod/core/internal';
+import { entryBytes } from '@synod/core/toolkit';
 import { requestDecisions } from './catch-up.js';
 import { countVotes, newMembersHaveChange } from './decisions.js';
 import { prepare } from './leadership.js';

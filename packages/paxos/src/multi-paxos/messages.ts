@@ -5,7 +5,7 @@
  */
 import type { EngineMessage, Entry, LogIndex, SnapshotMeta, Term } from '@synod/core';
 import { field, messageCheck } from '@synod/core/engine-parts';
-import { parseArray, parseObject } from '@synod/core/internal';
+import { parseArray, parseObject } from '@synod/core/toolkit';
 import type { SlotRange } from './slot-ranges.js';
 
 /** Maximum number of values, votes or ranges in one message. */

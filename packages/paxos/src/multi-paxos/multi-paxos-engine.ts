@@ -27,7 +27,7 @@ import {
   withTiming,
   writeCheckpoint,
 } from '@synod/core/engine-parts';
-import { unreachable } from '@synod/core/internal';
+import { unreachable } from '@synod/core/toolkit';
 import { isBallot, roundMax, roundOf } from '../ballot.js';
 import { acknowledge, receiveAccept, receiveHeartbeat, receivePrepare } from './acceptor.js';
 import { receiveLearn, receiveLearned } from './catch-up.js';

@@ -6,7 +6,7 @@ import {
   type SharedSettings,
   type StartOptions,
 } from '@synod/core/engine-parts';
-import { entryDataBytesMax, parseInteger, resolveSizes } from '@synod/core/internal';
+import { entryDataBytesMax, parseInteger, resolveSizes } from '@synod/core/toolkit';
 import type { QuorumRule } from '../quorum-system.js';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */

@@ -6,7 +6,7 @@
  */
 import type { Bytes, Entry, LogIndex, NodeId, Term } from '@synod/core';
 import { holdsMembership, Lease } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { learn, rememberReplaced } from './decisions.js';
 import type { Nack, PromiseGiven, Vote } from './messages.js';
 import { slotsAheadMax } from './options.js';

@@ -16,7 +16,7 @@ import {
   reasonNotLeader,
   reasonTooLarge,
 } from '@synod/core/engine-parts';
-import { entryBytes } from '@synod/core/internal';
+import { entryBytes } from '@synod/core/toolkit';
 import { newMembersHaveChange } from './decisions.js';
 import { knowsDecisions } from './reads.js';
 import { findRuleProblem, mayLead } from './roles.js';

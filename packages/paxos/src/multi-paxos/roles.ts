@@ -10,7 +10,7 @@ import {
   votersOf,
 } from '@synod/core';
 import { endTransfer, type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage } from './messages.js';
 import type { PaxosState, Proposer } from './state.js';

@@ -15,7 +15,7 @@ import {
   type Term,
 } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
-import { entryBytes as entryBytesOf, invariant } from '@synod/core/internal';
+import { entryBytes as entryBytesOf, invariant } from '@synod/core/toolkit';
 import type { VotesAgain } from './hard-state.js';
 import { itemsMax } from './messages.js';
 

@@ -3,7 +3,7 @@
  * them.
  */
 import type { NodeId, SnapshotMeta } from '@synod/core';
-import { invariant, sameMembership } from '@synod/core/internal';
+import { invariant, sameMembership } from '@synod/core/toolkit';
 import { refuseReplacedThrough, rememberReplaced } from './decisions.js';
 import { applySnapshotMembership } from './membership.js';
 import type { InstallSnapshot } from './messages.js';

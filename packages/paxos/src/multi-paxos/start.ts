@@ -8,7 +8,7 @@ import {
   resetElectionClock,
   resolveStart,
 } from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { blankHardState, decodeHardState } from './hard-state.js';
 import { type MultiPaxosOptions, ownOptionNames, resolveOptions } from './options.js';
 import { QuorumReads } from './quorum-rounds.js';

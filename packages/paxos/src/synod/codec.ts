@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Term,
 } from '@synod/core';
-import { unreachable } from '@synod/core/internal';
+import { unreachable } from '@synod/core/toolkit';
 import { isBallot } from '../ballot.js';
 import type { SynodMessage, SynodVote } from './messages.js';
 

@@ -1,7 +1,7 @@
 /** The messages of single-decree Synod (Paxos Made Simple §2.2, §2.3). */
 import type { EngineMessage, Term } from '@synod/core';
 import { field, messageCheck } from '@synod/core/engine-parts';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 
 /** An acceptor's vote for the value of a ballot. */
 export interface SynodVote {

@@ -29,7 +29,7 @@ import {
   parseNodeId,
   parseObject,
   unreachable,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';

@@ -11,7 +11,7 @@ import {
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { parseString } from '@synod/core/internal';
+import { parseString } from '@synod/core/toolkit';
 import { hasCode, lacksDescriptors } from '../errors.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type FileSystem, InvalidArgumentError } from '@synod/core';
-import { parseKnown, parseString } from '@synod/core/internal';
+import { parseKnown, parseString } from '@synod/core/toolkit';
 import { isOutOfSpace } from '../errors.js';
 import { reservePath } from '../files/reserve.js';
 import { openWal } from '../open-wal.js';

@@ -9,7 +9,7 @@
 import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import type { FileHandle, FileSystem } from '@synod/core';
-import { deferred } from '@synod/core/internal';
+import { deferred } from '@synod/core/toolkit';
 import { hasCode, StorageLostError } from '../errors.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { nodeFileSystem } from './node-file-system.js';

@@ -28,7 +28,7 @@ import {
   type NodeIdentity,
   StorageFullError,
 } from '@synod/core';
-import { parseNodeId, readNodeId } from '@synod/core/internal';
+import { parseNodeId, readNodeId } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
 import type { InspectedIdentity as Identity } from '../inspect/inspection.js';
 import { replaceFile } from './file-operations.js';

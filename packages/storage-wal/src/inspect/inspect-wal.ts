@@ -11,7 +11,7 @@ import {
   isSynodError,
   type LogPosition,
 } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import { type Corruption, StorageCorruptError } from '../errors.js';
 import {
   listIfExists,

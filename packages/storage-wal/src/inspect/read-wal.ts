@@ -4,7 +4,7 @@
  */
 
 import type { FileSystem, GroupId, RecoveredState, SnapshotReader } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import { StorageCorruptError } from '../errors.js';
 import { rootDirectory } from '../files/file-operations.js';
 import { identityPath } from '../files/identity-file.js';

@@ -5,7 +5,7 @@
  */
 
 import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { directoryOf, listIfExists, replaceFile, rootDirectory, withFile } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
 import { retire } from '../files/marks.js';

@@ -16,7 +16,7 @@ import {
   type GroupIdentity,
   InvalidArgumentError,
 } from '@synod/core';
-import { entryKinds, parseBytes } from '@synod/core/internal';
+import { entryKinds, parseBytes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 
 /** Number of bytes in a batch before its first record. */

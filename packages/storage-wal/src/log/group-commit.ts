@@ -14,7 +14,7 @@ import {
   isSynodError,
   StorageFullError,
 } from '@synod/core';
-import { type Deferred, deferred } from '@synod/core/internal';
+import { type Deferred, deferred } from '@synod/core/toolkit';
 import { StorageClosedError, StorageFailedError } from '../errors.js';
 import type { Reserve } from '../files/reserve.js';
 import type { WalLimits } from '../wal-options.js';

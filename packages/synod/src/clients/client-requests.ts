@@ -1,6 +1,6 @@
 /** The calls, reads, watches and event streams of a client. */
 import { compareBytes, type Effect, SynodError } from '@synod/core';
-import { onAbort, parseKnown } from '@synod/core/internal';
+import { onAbort, parseKnown } from '@synod/core/toolkit';
 import { CallTimeoutError, StaleError } from '../errors.js';
 import type { EventCursor, LoggedEvent } from '../machine/event-log.js';
 import { checkInputSize } from '../machine/input-size.js';

@@ -9,7 +9,7 @@ import {
   parseFunctions,
   parseInteger,
   parseKnown,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 import { isLoopback } from '@synod/node/system';
 import { mountAt } from '@synod/transport-ws';
 import { paceInput } from '@synod/transport-ws/internal';

@@ -4,7 +4,7 @@
  */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { describeValue } from '@synod/core/internal';
+import { describeValue } from '@synod/core/toolkit';
 import { type ClientMessage, decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
 
 /** The part of the platform's WebSocket that is used. */

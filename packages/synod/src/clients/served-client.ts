@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { isSynodError, SynodError } from '@synod/core';
-import { describeThrown, describeValue, parseInteger } from '@synod/core/internal';
+import { describeThrown, describeValue, parseInteger } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
 import { checkDecodedSize } from '../machine/input-size.js';

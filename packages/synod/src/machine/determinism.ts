@@ -3,7 +3,7 @@
  * node it never decides the outcome of a command in the log: it refuses a call before the call is sent, or it warns.
  * The run whose effects count is not watched, because a handler could notice the wrappers.
  */
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import { copyPlain, isSameData } from '../state/plain-data.js';

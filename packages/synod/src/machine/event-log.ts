@@ -1,6 +1,6 @@
 /** Numbered events in the state, which consumers read in order from a position. */
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { describeValue } from '@synod/core/internal';
+import { describeValue } from '@synod/core/toolkit';
 import { plainSize } from '../state/plain-data.js';
 
 /**

@@ -3,8 +3,8 @@
  * effect on every node.
  */
 import { InvalidArgumentError, type StateMachineRestore, SynodError } from '@synod/core';
-import { describeAsyncValue, describeThrown } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
+import { describeAsyncValue, describeThrown } from '@synod/core/toolkit';
 import { CommandFailedError, NotDeterministicError } from '../errors.js';
 import { encode } from '../state/codec.js';
 import { digestOf } from '../state/digest.js';

@@ -8,7 +8,7 @@ import {
   parseInteger,
   parseKnown,
   parseObject,
-} from '@synod/core/internal';
+} from '@synod/core/toolkit';
 
 /** A result that a handler can return: any plain data, but no promise. */
 export type Result =

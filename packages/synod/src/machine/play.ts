@@ -1,7 +1,7 @@
 /** Runs a machine in memory, without a cluster and without waiting, for unit tests. */
 
 import type { SynodError } from '@synod/core';
-import { parseInteger } from '@synod/core/internal';
+import { parseInteger } from '@synod/core/toolkit';
 import { copyPlain } from '../state/plain-data.js';
 import { runChecked } from './determinism.js';
 import { type Machine, parseMachine } from './machine.js';

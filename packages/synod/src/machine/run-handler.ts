@@ -1,7 +1,7 @@
 /** Runs handlers on the state. */
 import { format } from 'node:util';
 import { InvalidArgumentError, Random } from '@synod/core';
-import { describeAsyncValue, timerDelayMsMax } from '@synod/core/internal';
+import { describeAsyncValue, timerDelayMsMax } from '@synod/core/toolkit';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import type { Draft } from '../state/draft.js';

@@ -6,7 +6,7 @@
  * separately, for a fixed time.
  */
 import { type NodeId, SynodError } from '@synod/core';
-import { OverloadedError } from '@synod/replica';
+import { OverloadedError } from '@synod/node';
 import type { Key } from '../state/container.js';
 import { plainSize } from '../state/plain-data.js';
 import type { StateTree } from '../state/state-tree.js';

@@ -1,6 +1,6 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
 import { type EngineKind, InvalidArgumentError, type LogIndex, type Random, SynodError } from '@synod/core';
-import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/internal';
+import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/toolkit';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import type { Workload } from '@synod/simulator';

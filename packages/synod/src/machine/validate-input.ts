@@ -1,5 +1,5 @@
 /** Validates a command's input against the machine's schema for that command. */
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
 import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } from './machine.js';

@@ -1,6 +1,6 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { SynodError } from '@synod/core';
-import { describeAsyncValue, describeThrown } from '@synod/core/internal';
+import { describeAsyncValue, describeThrown } from '@synod/core/toolkit';
 import { guardBuiltIns, noticeData } from '../state/built-ins.js';
 import { copyPlain, isSameData } from '../state/plain-data.js';
 import type { Machine } from './machine.js';

@@ -3,9 +3,9 @@
  * runs the tasks of the application.
  */
 import { type Clock, type StorageSpace, SynodError } from '@synod/core';
-import { describeThrown, sleep } from '@synod/core/internal';
+import { describeThrown, sleep } from '@synod/core/toolkit';
+import type { Replica } from '@synod/node';
 import { warn } from '@synod/node/system';
-import type { Replica } from '@synod/replica';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState, Stamp } from '../machine/machine-state.js';

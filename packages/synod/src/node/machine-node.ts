@@ -1,15 +1,17 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
-import { parseFunction } from '@synod/core/internal';
+import { parseFunction } from '@synod/core/toolkit';
 import {
+  ClosedError,
   type ClusterNode,
+  IncarnationLostError,
   type MemberOptions,
   type NodeEvent,
   type NodeOptions,
+  NotLeaderError,
   openNode,
 } from '@synod/node';
 import { warn, withApplicationAdvice } from '@synod/node/system';
-import { ClosedError, IncarnationLostError, NotLeaderError } from '@synod/replica';
 import type {
   ExplainDocument,
   HandlerOptions,

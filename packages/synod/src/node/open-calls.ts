@@ -6,8 +6,8 @@
  */
 
 import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
-import { onAbort } from '@synod/core/internal';
-import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/replica';
+import { onAbort } from '@synod/core/toolkit';
+import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';

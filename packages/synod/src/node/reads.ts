@@ -1,6 +1,6 @@
 /** Reads, watches and event streams of one node. */
 import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodError } from '@synod/core';
-import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/internal';
+import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { StaleError } from '../errors.js';
 import { type EventCursor, type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';

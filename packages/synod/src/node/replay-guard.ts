@@ -8,9 +8,8 @@ import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
-import type { ClusterNode } from '@synod/node';
+import type { ClusterNode, Replica } from '@synod/node';
 import { warn } from '@synod/node/system';
-import type { Replica } from '@synod/replica';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';

@@ -1,8 +1,8 @@
 /** A cluster in one process, with memory instead of disks and network. */
 
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseInteger, parseKnown } from '@synod/core/internal';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { parseInteger, parseKnown } from '@synod/core/toolkit';
 import { memoryPlatform } from '@synod/node';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { parseEngine } from '../options.js';

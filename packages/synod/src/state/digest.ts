@@ -9,7 +9,7 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { mixBits } from '@synod/core/internal';
+import { mixBits } from '@synod/core/toolkit';
 import {
   type Container,
   hasKey,

@@ -5,7 +5,7 @@
  */
 /// <reference lib="es2024.string" />
 import { compareBytes, SynodError } from '@synod/core';
-import { isBytes } from '@synod/core/internal';
+import { isBytes } from '@synod/core/toolkit';
 import { type Key, startOf } from './container.js';
 
 /** A value is not plain data. Nothing was changed. Code `NOT_PLAIN_DATA`. */

@@ -2,7 +2,7 @@
  * The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. Routes
  * read and change the level while the node runs.
  */
-import { parseChoice } from '@synod/core/internal';
+import { parseChoice } from '@synod/core/toolkit';
 import type { EventDocument } from '../documents/status-documents.js';
 import { fieldOf, parseJson } from '../http/rest-errors.js';
 import { get, type HttpHandler, type HttpRoute, json } from '../http/routes.js';

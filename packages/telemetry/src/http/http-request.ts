@@ -1,6 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { parseChoice, parseInteger } from '@synod/core/internal';
+import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import { parseJson, RestError } from './rest-errors.js';
 
 /** The parts of a request's target. They are not decoded or normalized. */

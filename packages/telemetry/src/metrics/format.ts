@@ -1,5 +1,5 @@
 /** Values of metrics, including histograms, and their format for Prometheus (text format, version 0.0.4). */
-import { parseKnown, parseObject } from '@synod/core/internal';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { type MetricDefinition, type MetricName, metricDefinitions } from './definitions.js';
 
 /** The value of one series. `true` is 1, `false` is 0, and `undefined` leaves the series out. */

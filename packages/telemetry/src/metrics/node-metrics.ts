@@ -1,7 +1,6 @@
 /** Metrics of a node. They are defined in definitions.ts. */
 import type { NodeId } from '@synod/core';
-import type { NodeEvent, Platform } from '@synod/node';
-import type { Replica } from '@synod/replica';
+import type { NodeEvent, Platform, Replica } from '@synod/node';
 import type { TransportStats } from '@synod/transport-ws';
 import { systemOf } from '../documents/node-status.js';
 import type { CertificateDocument, NodeStatusDocument } from '../documents/status-documents.js';

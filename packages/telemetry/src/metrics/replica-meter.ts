@@ -1,8 +1,8 @@
 /** Metrics of a replica, derived from its status and its events. There is one event per batch, not per entry. */
 
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
-import { parseFunctions } from '@synod/core/internal';
-import type { HostEvent, Replica } from '@synod/replica';
+import { parseFunctions } from '@synod/core/toolkit';
+import type { HostEvent, Replica } from '@synod/node';
 import { IndexTimes } from '../index-times.js';
 import { Histogram, type MetricValues } from './format.js';
 

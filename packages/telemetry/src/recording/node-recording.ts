@@ -9,8 +9,8 @@ import {
   type LogIndex,
   wrapEngine,
 } from '@synod/core';
-import { describeValue, parseInteger, parseKnown } from '@synod/core/internal';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
+import { describeValue, parseInteger, parseKnown } from '@synod/core/toolkit';
 import type { EngineChoice, NodeTiming } from '@synod/node';
 import { describeCauses } from '../events/causes.js';
 import { type Advice, adviceFor } from '../explain/advice.js';

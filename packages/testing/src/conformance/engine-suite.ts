@@ -11,7 +11,7 @@ import {
   isSynodError,
   Random,
 } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
 import {
   assertCommands,

@@ -15,7 +15,7 @@ import {
   type ReadMode,
   type Term,
 } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
 import type { SteppedCluster } from '../stepped/stepped-cluster.js';
 

@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, type HelloRefusal, isSynodError } from '@synod/core';
-import { deferred } from '@synod/core/internal';
+import { deferred } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
 import type { ConformanceCase } from './engine-trial.js';
 import { incarnationOf, RecordingNode, TransportTrial, type TransportUnderTest } from './transport-trial.js';

@@ -6,7 +6,7 @@
  */
 
 import { type FileSystem, InvalidArgumentError, Random } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { DriveContents, driveError } from './drive-contents.js';
 import type { DriveFile } from './drive-file.js';
 import {

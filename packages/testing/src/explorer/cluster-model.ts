@@ -8,7 +8,7 @@
  */
 
 import { createMembership, type EngineInput, type EngineMessage, InvalidArgumentError } from '@synod/core';
-import { invariant, parseKnown, parseObject } from '@synod/core/internal';
+import { invariant, parseKnown, parseObject } from '@synod/core/toolkit';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { ClusterParts, type KnownNode } from './cluster-parts.js';
 import { checkCluster } from './cluster-rules.js';

@@ -10,7 +10,7 @@ import {
   FingerprintBuilder,
   type NodeId,
 } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { type CheckedNode, writtenLog } from './cluster-rules.js';
 import type { ExploredEngine, ExploredNode } from './explored-node.js';
 import { StateHash } from './state-hash.js';

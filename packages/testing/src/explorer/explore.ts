@@ -4,7 +4,7 @@
  */
 
 import { InvalidArgumentError } from '@synod/core';
-import { invariant, parseKnown, parseObject } from '@synod/core/internal';
+import { invariant, parseKnown, parseObject } from '@synod/core/toolkit';
 import { SimulationViolation } from '../simulation/checks/violation.js';
 import { StateHash } from './state-hash.js';
 

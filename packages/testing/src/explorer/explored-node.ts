@@ -20,7 +20,7 @@ import {
   type PendingSave,
   type Term,
 } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { checkClaim, checkRestartTerm, durableVote } from '../simulation/checks/claims.js';
 import { check, guardEngine } from '../simulation/checks/violation.js';
 import type { CheckedEngine } from '../simulation/subject.js';

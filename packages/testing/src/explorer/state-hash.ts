@@ -3,7 +3,7 @@
  * domain), one lane for each word.
  */
 
-import { mixBits } from '@synod/core/internal';
+import { mixBits } from '@synod/core/toolkit';
 /** Computes the hash of a sequence of words. */
 export class StateHash {
   /** Lower half; final after {@link StateHash.finish}. */

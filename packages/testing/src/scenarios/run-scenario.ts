@@ -9,7 +9,7 @@ import {
   type RecoveredState,
   votersOf,
 } from '@synod/core';
-import { parseObject, parseString } from '@synod/core/internal';
+import { parseObject, parseString } from '@synod/core/toolkit';
 import {
   describeProgress,
   describeStatus,

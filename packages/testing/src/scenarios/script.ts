@@ -2,7 +2,7 @@
  * Format of scenario files: comment lines explain the scenario, directives begin at the start of a line, and indented
  * lines contain the results of the directive above them. Only the indented lines are ever rewritten.
  */
-import { parseString } from '@synod/core/internal';
+import { parseString } from '@synod/core/toolkit';
 
 /** A scenario is invalid, or one of its claims is false. */
 export class ScenarioError extends Error {

@@ -1,7 +1,7 @@
 /** Random choices beyond integers: one of several items, exponentially distributed times, and membership changes. */
 
 import type { NodeId, Random } from '@synod/core';
-import { naturalLogarithm, parseArray, parseObject } from '@synod/core/internal';
+import { naturalLogarithm, parseArray, parseObject } from '@synod/core/toolkit';
 import type { MembershipPlan } from './scripts/script.js';
 
 /**

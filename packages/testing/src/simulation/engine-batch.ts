@@ -4,7 +4,7 @@
  */
 
 import { type EngineMessage, InvalidArgumentError, type StateMachine } from '@synod/core';
-import { parseInteger, parseKnown, parseObject } from '@synod/core/internal';
+import { parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
 import { Coverage } from './coverage.js';
 import { type RunReport, runScript } from './run-script.js';
 import { drawScript, type ScriptOptions } from './scripts/draw-script.js';

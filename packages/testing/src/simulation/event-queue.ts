@@ -1,7 +1,7 @@
 /** Virtual time: a queue of events, ordered by time and then by insertion. */
 import { FingerprintBuilder } from '@synod/core';
-import { invariant } from '@synod/core/internal';
 import { Timetable } from '@synod/core/memory';
+import { invariant } from '@synod/core/toolkit';
 
 /** Clock and event queue of a simulation. Times are integers in microseconds. */
 export class EventQueue {

@@ -5,8 +5,8 @@
  */
 
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { check, type InvariantName, SimulationViolation } from './checks/violation.js';
 import { Faults } from './cluster/faults.js';
 import { SimulatedCluster } from './cluster/simulated-cluster.js';

@@ -5,7 +5,7 @@
  */
 
 import type { EngineMessage, StateMachine } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/internal';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { type RunReport, runScript } from './run-script.js';
 import type { Conditions, Script, ScriptStep } from './scripts/script.js';
 import type { Subject } from './subject.js';

@@ -18,7 +18,7 @@ import {
   type MessageCodec,
   type NodeId,
 } from '@synod/core';
-import { invariant, parseKnown, parseString } from '@synod/core/internal';
+import { invariant, parseKnown, parseString } from '@synod/core/toolkit';
 import { ContractChecker } from './contract-check.js';
 import { DiskModel } from './disk-model.js';
 import { type NodeActivity, type NodeEnvironment, SteppedNode } from './stepped-node.js';

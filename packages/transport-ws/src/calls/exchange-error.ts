@@ -1,6 +1,6 @@
 /** The error of failed calls. Its `effect` tells whether the other side may have executed the request. */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import type { Failure } from './exchange-items.js';
 
 /**

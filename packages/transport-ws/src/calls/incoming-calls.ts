@@ -3,7 +3,7 @@
  * call inherits the caller's deadline.
  */
 import { DecodeError, type NodeId } from '@synod/core';
-import { type CallbackGuard, describeValue, isBytes, timerDelayMs } from '@synod/core/internal';
+import { type CallbackGuard, describeValue, isBytes, timerDelayMs } from '@synod/core/toolkit';
 import { type CallHandler, createGuardedController, type IncomingCall } from '../callbacks.js';
 import type { TransportSettings } from '../options.js';
 import { definiteFailure, ExchangeError, failureOf, indefiniteFailure } from './exchange-error.js';

@@ -3,7 +3,7 @@
  * aborted, or when the connection ends.
  */
 import type { Clock } from '@synod/core';
-import { onAbort, timerDelayMsMax } from '@synod/core/internal';
+import { onAbort, timerDelayMsMax } from '@synod/core/toolkit';
 import { definiteFailure, ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 

@@ -12,7 +12,7 @@ import {
   type NodeId,
   type PeerHello,
 } from '@synod/core';
-import { describeThrown } from '@synod/core/internal';
+import { describeThrown } from '@synod/core/toolkit';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
 import type { ExchangeItem, ExchangeLink } from '../calls/exchange-items.js';

@@ -6,7 +6,7 @@
  * has a backlog queues the payloads of each group separately and serves the groups in turn.
  */
 import { ByteWriter, type GroupId, groupIdMax } from '@synod/core';
-import { BytePool } from '@synod/core/internal';
+import { BytePool } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 import { batchItemBytes, writeBatchItem } from './batch.js';
 import { FairBacklog } from './fair-backlog.js';

@@ -5,7 +5,7 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type HelloRefusal, type Lane, type NodeId, type PeerHello, SynodError } from '@synod/core';
-import { onAbort } from '@synod/core/internal';
+import { onAbort } from '@synod/core/toolkit';
 import { jitterOf } from '../callbacks.js';
 import { definiteFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';

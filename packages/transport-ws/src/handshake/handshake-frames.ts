@@ -26,7 +26,7 @@ import {
   isNodeId,
   type NodeId,
 } from '@synod/core';
-import { helloRefusalCodes } from '@synod/core/internal';
+import { helloRefusalCodes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
 
 /** First payload byte of each kind of frame. */

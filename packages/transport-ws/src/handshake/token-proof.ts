@@ -6,7 +6,7 @@
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
-import { parseArray } from '@synod/core/internal';
+import { parseArray } from '@synod/core/toolkit';
 import { type HandshakeRole, nonceBytes } from './handshake-frames.js';
 
 /** Minimum length of a token in UTF-8, in bytes. An eavesdropper can guess tokens offline. */

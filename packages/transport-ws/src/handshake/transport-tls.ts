@@ -9,7 +9,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { isBytes, parseChoice, parseFunction, parseKnown } from '@synod/core/internal';
+import { isBytes, parseChoice, parseFunction, parseKnown } from '@synod/core/toolkit';
 
 /** Data in PEM format. */
 export type Pem = string | Uint8Array;

@@ -6,7 +6,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Server as TlsServer } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
-import { parseFunctions, parseString } from '@synod/core/internal';
+import { parseFunctions, parseString } from '@synod/core/toolkit';
 import { parseServer } from '../options.js';
 
 /** Receives the requests for one path. */

@@ -1,7 +1,7 @@
 /** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
 import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
 import { EtcdServer, type EtcdServices, etcdError } from '@synod/etcd-server';
-import { encodePut, type KvResult, KvStateMachine, widestKvLimits } from '@synod/kv';
+import { encodePut, type KvResult, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import { checkHistory, History, type RevisionKeyValueOutput, revisionKeyValue } from '@synod/linearizability';
 import type { ClusterNode } from '@synod/node';
 import type { ReportFailure, RuntimeClient, RuntimeWorkload } from '@synod/simulator';

@@ -17,7 +17,7 @@ import {
   readPut,
   readSession,
   type SessionSequence,
-} from '@synod/kv';
+} from '@synod/etcd-server/kv';
 import {
   checkHistory,
   History,

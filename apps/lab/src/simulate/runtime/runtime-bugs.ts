@@ -15,9 +15,13 @@ const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
   { transport: true },
 );
 
-const inStore = bugsIn<typeof import('@synod/kv')>('@synod/kv', 'index.ts', (changed) => ({
-  createStore: () => new changed.KvStateMachine(),
-}));
+const inStore = bugsIn<typeof import('@synod/etcd-server/kv')>(
+  '@synod/etcd-server/kv',
+  'index.ts',
+  (changed) => ({
+    createStore: () => new changed.KvStateMachine(),
+  }),
+);
 
 const bugs: readonly PlantedBug[] = [
   inNode('send-before-save', 'sends messages before the save that they rely on is durable', {

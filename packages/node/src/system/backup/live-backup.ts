@@ -1,6 +1,6 @@
 /** Takes a backup of a running node. */
 import { SynodError } from '@synod/core';
-import type { Replica } from '@synod/replica';
+import type { Replica } from '../../replica/index.js';
 import { type BackupHeader, backupBytes } from './backup-format.js';
 
 /** The state of a machine at one moment. The machine may change while `content` is read. */

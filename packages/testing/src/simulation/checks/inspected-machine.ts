@@ -11,7 +11,7 @@ import {
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 
 /** Parameters of an {@link InspectedMachine}. */
 export interface InspectionParts<Output> {

@@ -16,7 +16,7 @@ import {
   StateMachineError,
   type Term,
 } from '@synod/core';
-import { CheckedStateMachine, describeAsyncValue, invariant } from '@synod/core/internal';
+import { CheckedStateMachine, describeAsyncValue, invariant } from '@synod/core/toolkit';
 import { InspectedMachine, joined } from '../checks/inspected-machine.js';
 import type { SafetyLedger } from '../checks/safety-ledger.js';
 import { check, SimulationViolation } from '../checks/violation.js';

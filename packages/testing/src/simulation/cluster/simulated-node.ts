@@ -20,7 +20,7 @@ import {
   type SnapshotOffer,
   type Term,
 } from '@synod/core';
-import { invariant } from '@synod/core/internal';
+import { invariant } from '@synod/core/toolkit';
 import { beginFrame, endFrame } from '@synod/integrity';
 import { checkRestartTerm, durableVote } from '../checks/claims.js';
 import type { LeaseWatch } from '../checks/lease-watch.js';

@@ -5,7 +5,7 @@
  */
 
 import { Random } from '@synod/core';
-import { parseKnown } from '@synod/core/internal';
+import { parseKnown } from '@synod/core/toolkit';
 import { drawPlan, exponential, type NodesOfScript, pick } from '../drawing.js';
 import {
   drawLeaseFaults,

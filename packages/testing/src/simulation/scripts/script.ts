@@ -4,7 +4,7 @@
  */
 
 import { DecodeError, type NodeId } from '@synod/core';
-import { parseObject } from '@synod/core/internal';
+import { parseObject } from '@synod/core/toolkit';
 
 /**
  * The node that a fault affects: a node id, `leader` for the current leader, or `it` for the node on which the fault's

@@ -1,0 +1,80 @@
+/**
+ * Checks that a transaction changes each key at most once (etcd: "duplicate key given in txn request"). The `success`
+ * and `failure` operations of the same transaction may change the same key, because only one of the lists is executed.
+ * Deletions may overlap. Takes O(n log n) for each level of nesting.
+ */
+import type { Steps } from '@synod/core';
+import { addWork, isStepFull } from '@synod/core/toolkit';
+import { contains, intervalOf, type KeyInterval } from '../key-range.js';
+import type { Operation, Transaction } from './transaction.js';
+
+/** A put or a deletion. */
+interface Write extends KeyInterval {
+  readonly isPut: boolean;
+  /** The operation of the list being checked that is, or contains, this write. */
+  owner: Operation<Uint8Array>;
+}
+
+/** Returns whether operations that can be executed together put the same key twice, or put and delete it. */
+export function* hasDuplicateKey(transaction: Required<Transaction<Uint8Array>>): Steps<boolean> {
+  return !isSingleOperation(transaction) && (yield* writesOf(transaction)) === undefined;
+}
+
+/** Returns whether a transaction is too small to contain a duplicate, which is true of most. */
+export function isSingleOperation({ success, failure }: Required<Transaction<Uint8Array>>): boolean {
+  return (
+    Math.max(success.length, failure.length) <= 1 &&
+    success[0]?.type !== 'transaction' &&
+    failure[0]?.type !== 'transaction'
+  );
+}
+
+// Returns the writes of both lists, or `undefined` when a duplicate was found.
+function* writesOf({ success = [], failure = [] }: Transaction<Uint8Array>): Steps<Write[] | undefined> {
+  let all: Write[] = [];
+  for (const operations of [success, failure]) {
+    const writes: Write[] = [];
+    for (const owner of operations) {
+      if (owner.type === 'transaction') {
+        const nested = yield* writesOf(owner);
+        if (nested === undefined) return undefined;
+        for (const write of nested) {
+          write.owner = owner;
+          addWork(write.first.length);
+          writes.push(write);
+        }
+      } else if (owner.type !== 'range') {
+        const { first, end } = intervalOf(owner);
+        writes.push({ first, end, isPut: owner.type === 'put', owner });
+      }
+      if (isStepFull()) yield;
+    }
+    if (operations.length > 1 && hasConflict(writes.sort(byKey))) return undefined;
+    all = all.concat(writes);
+  }
+  return all;
+}
+
+// A deletion comes before a put of its first key.
+function byKey(left: Write, right: Write): number {
+  if (left.first === right.first) return Number(left.isPut) - Number(right.isPut);
+  return left.first < right.first ? -1 : 1;
+}
+
+// Returns whether a put overlaps a write of another owner. Among the writes so far, `furthest` ends last, and `second`
+// ends last among those of other owners.
+function hasConflict(sorted: readonly Write[]): boolean {
+  let furthest: Write | undefined;
+  let second: Write | undefined;
+  for (const write of sorted) {
+    const other = write.owner === furthest?.owner ? second : furthest;
+    if (write.isPut && other !== undefined && contains(other, write.first)) return true;
+    if (endsAfter(write, furthest)) [furthest, second] = [write, other];
+    else if (write.owner !== furthest?.owner && endsAfter(write, second)) second = write;
+  }
+  return false;
+}
+
+function endsAfter({ end }: Write, other: Write | undefined): boolean {
+  return other === undefined || (other.end !== undefined && (end === undefined || end > other.end));
+}

@@ -1,0 +1,76 @@
+/** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
+import { LargeMap } from '@synod/core/toolkit';
+import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
+import type { KeyText } from '../key-range.js';
+import { KeyTree } from '../versions/key-tree.js';
+import { hashOfText } from './state-digest.js';
+
+/** A lease, the log index at which it was granted, and its last checkpoint. */
+export interface GrantedLease extends Lease, LeaseCheckpoint {}
+
+/** All leases, in the order in which they were granted. */
+export class LeaseTable {
+  /** Sum of the hashes of all leases. */
+  hash = 0;
+  readonly #leases = new LargeMap<GrantedLease & { keys: KeyTree | undefined }>();
+
+  /** The leases by id. */
+  get granted(): Omit<LargeMap<GrantedLease>, 'set' | 'delete'> {
+    return this.#leases;
+  }
+
+  /** Adds a lease; returns `false` if its id is in use. */
+  grant({ id, ttlSeconds }: Lease, index: number): boolean {
+    if (this.#leases.has(id)) return false;
+    this.#leases.set(id, { id, ttlSeconds, index, usedMs: 0, keys: undefined });
+    this.hash = (this.hash + hashOfLease(id, ttlSeconds, 0)) >>> 0;
+    return true;
+  }
+
+  /** Records a checkpoint, if its lease still exists. */
+  checkpoint({ id, index, usedMs }: LeaseCheckpoint): void {
+    const lease = this.#leases.get(id);
+    if (lease?.index !== index) return;
+    const { ttlSeconds, keys } = lease;
+    // A new object, because a snapshot in progress refers to the old one.
+    this.#leases.set(id, { id, ttlSeconds, index, usedMs, keys });
+    this.hash =
+      (this.hash - hashOfLease(id, ttlSeconds, lease.usedMs) + hashOfLease(id, ttlSeconds, usedMs)) >>> 0;
+  }
+
+  /** Removes a lease; returns whether it existed. */
+  revoke(id: bigint): boolean {
+    const lease = this.#leases.get(id);
+    if (lease !== undefined) this.hash = (this.hash - hashOfLease(id, lease.ttlSeconds, lease.usedMs)) >>> 0;
+    return this.#leases.delete(id);
+  }
+
+  /** Moves a key from one lease to another. Ids that are not granted, such as 0, are ignored. */
+  move(key: KeyText, from: bigint, to: bigint): void {
+    if (from === to) return;
+    if (from !== 0n) this.#leases.get(from)?.keys?.delete(key);
+    const lease = to === 0n ? undefined : this.#leases.get(to);
+    if (lease === undefined) return;
+    lease.keys ??= new KeyTree();
+    lease.keys.set(key, 0);
+  }
+
+  /** Returns the first `countMax` keys of a lease that are not below `first`, in ascending order. */
+  keysOf(id: bigint, countMax = Number.POSITIVE_INFINITY, first: KeyText = ''): KeyText[] {
+    const tree = this.#leases.get(id)?.keys;
+    const interval = { first, end: undefined };
+    // Allocated at once, because growing an array of millions of keys takes several times as long as filling it.
+    const keys = new Array<KeyText>(Math.min(countMax, tree?.count(interval) ?? 0));
+    let filled = 0;
+    if (keys.length === 0) return keys;
+    tree?.visit(interval, (key) => {
+      keys[filled++] = key;
+      return filled < keys.length;
+    });
+    return keys;
+  }
+}
+
+function hashOfLease(id: bigint, ttlSeconds: number, usedMs: number): number {
+  return hashOfText(usedMs === 0 ? `${id} ${ttlSeconds}` : `${id} ${ttlSeconds} ${usedMs}`);
+}

@@ -1,0 +1,242 @@
+import { readFileSync } from 'node:fs';
+import { DecodeError, encodeUtf8 } from '@synod/core';
+import { describe, expect, it } from 'vitest';
+import {
+  encodeCompact,
+  encodeGrantLease,
+  encodePut,
+  encodeSetAlarm,
+  encodeSetMetadata,
+  encodeTransaction,
+  KvStateMachine,
+  LimitsDifferError,
+  widestKvLimits,
+} from '../../src/kv/index.js';
+import { joined, restoreFrom, TestStore } from './support/machine.js';
+
+function hex(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+function storeWithAllRecordKinds(): TestStore {
+  const store = new TestStore();
+  const [first, second] = [store.openSession(), store.openSession()];
+  store.openSession();
+  store.put('a', '1');
+  store.put('b', Uint8Array.of(0, 255));
+  store.put('a', '2');
+  const success = [
+    { type: 'put', key: 'c', value: '', prevKv: true },
+    { type: 'deleteRange', key: 'b', prevKv: true },
+    { type: 'transaction', success: [{ type: 'range', key: 'a' }] },
+  ] as const;
+  store.apply(encodeTransaction({ success }, { session: first, sequence: 9 }));
+  store.apply(encodePut({ key: 'x', ignoreValue: true }, { session: second, sequence: 1 }));
+  store.apply(encodeGrantLease({ id: -2n, ttlSeconds: 60 }));
+  store.apply(encodeSetMetadata([['name', 'value']]));
+  store.apply(encodeCompact(4));
+  return store;
+}
+
+describe('snapshots', () => {
+  it('of format 1 can be restored, also with wider limits', () => {
+    const lines = [
+      '73796e6f642d6b7601', // name and version
+      '16000000' + '0107' + '8020' + '808040' + '808060' + '8001' + 'a08d06' + '904e' + '8020', // header: 7 limits
+      '050302', // revision 5, 3 sessions, 2 keys
+      '04000000' + '02030000', // session 3: no command yet
+      '29000000' + '020109' + '0201050003', // session 1: sequence 9, a transaction, 3 responses
+      '020500', // a put at 5, no previous key
+      '03050101' + '0162' + '03030100' + '0200ff', // a deletion at 5 of 1 key, which was b
+      '04050101' + '0105010001' + '0161' + '02040200' + '0132', // a transaction with a range that found a
+      '05000000' + '0202010108', // session 2: sequence 1, refused for KEY_NOT_FOUND
+      '09000000' + '030161' + '02040200' + '0132', // a
+      '08000000' + '030163' + '05050100' + '00', // c
+    ];
+    const end = `120000000410${hex(encodeUtf8('e8183466a193703d'))}`;
+    const bytes = Buffer.from(lines.join('') + end, 'hex');
+    const original = storeWithAllRecordKinds().machine;
+    const restored = new KvStateMachine(widestKvLimits);
+    restoreFrom(restored, bytes);
+    expect(restored.hashAt()).toEqual({ ...original.hashAt(), compactRevision: 5 });
+    const retry = encodeTransaction({}, { session: 1, sequence: 9 });
+    expect(restored.apply(100, retry)).toEqual(original.apply(100, retry));
+    expect(() => restoreFrom(new KvStateMachine({ keyBytesMax: 9 }), bytes)).toThrow(LimitsDifferError);
+  });
+
+  it('have a stable encoding, and those of format 2 can be restored', async () => {
+    const store = storeWithAllRecordKinds();
+    store.put('leased', '', { lease: -2n });
+    store.apply(encodeSetAlarm({ member: 2n ** 64n - 1n, type: 'NOSPACE' }, true));
+    const lines = hex(joined(store.machine.snapshot())).replace(/.{1,64}/g, '$&\n');
+    await expect(lines).toMatchFileSnapshot('golden/snapshot-v3.hex');
+    const format2 = readFileSync(new URL('golden/snapshot-v2.hex', import.meta.url), 'utf8');
+    const restored = new KvStateMachine();
+    restoreFrom(restored, Buffer.from(format2.replaceAll('\n', ''), 'hex'));
+    expect(restored.hash()).toBe(store.machine.hash());
+  });
+
+  it('restore keys, revision and sessions, so that a retry is still recognized', () => {
+    const store = storeWithAllRecordKinds();
+    const restored = new KvStateMachine();
+    restoreFrom(restored, joined(store.machine.snapshot()), 1);
+    expect(restored.hash()).toBe(store.machine.hash());
+    expect(restored.stats()).toEqual(store.machine.stats());
+    const retry = encodePut({ key: 'x', ignoreValue: true }, { session: 2, sequence: 1 });
+    expect(restored.apply(100, retry)).toEqual(store.machine.apply(100, retry));
+    const other = encodeTransaction({}, { session: 1, sequence: 9 });
+    expect(restored.apply(101, other)).toEqual(store.machine.apply(101, other));
+    expect(restored.apply(101, other)).toMatchObject({ type: 'transaction', revision: 5, succeeded: true });
+  });
+
+  it('of an empty store can be restored', () => {
+    const restored = storeWithAllRecordKinds().machine;
+    restoreFrom(restored, joined(new KvStateMachine().snapshot()));
+    expect(restored.stats()).toEqual({ revision: 1, keys: 0, bytes: 0, totalBytes: 0, sessions: 0 });
+  });
+
+  it('are written in chunks of at most 64 KiB and can be restored from chunks of any size', () => {
+    const store = new TestStore();
+    for (let number = 0; number < 500; number++) store.put(`key ${number}`, 'v'.repeat(number % 100));
+    store.put('large', new Uint8Array(150_000).fill(7));
+    const chunks = [...store.machine.snapshot()];
+    expect(Math.max(...chunks.map((chunk) => chunk.length))).toBe(64 * 1024);
+    // The header, the small versions, three parts of the large one, and the end.
+    expect(chunks.length).toBe(6);
+    for (const size of [7, 4096, 1_000_000]) {
+      const restored = new KvStateMachine();
+      restoreFrom(restored, joined(chunks), size);
+      expect(restored.hash()).toBe(store.machine.hash());
+    }
+  });
+
+  it('share the memory of the store, and are refused if that was damaged', () => {
+    const store = new TestStore();
+    store.put('large', new Uint8Array(30_000));
+    const value = store.machine.get('large')?.value;
+    expect([...store.machine.snapshot()].some((chunk) => chunk.buffer === value?.buffer)).toBe(true);
+    value?.fill(1, 0, 1);
+    expect(() => restoreFrom(new KvStateMachine(), joined(store.machine.snapshot()))).toThrow(/digest/);
+  });
+
+  it('can be read more than once', () => {
+    const store = storeWithAllRecordKinds();
+    const snapshot = store.machine.snapshot();
+    const first = joined(snapshot);
+    store.put('z', 'later');
+    expect(joined(snapshot)).toEqual(first);
+  });
+
+  it('onRestore is called after the state has been replaced', () => {
+    const calls: number[] = [];
+    const machine = new KvStateMachine();
+    machine.subscribe({ onRestore: () => calls.push(machine.revision) });
+    const restore = machine.restore();
+    restore.write(joined(storeWithAllRecordKinds().machine.snapshot()));
+    expect([calls, machine.revision]).toEqual([[], 1]);
+    restore.finish();
+    expect(calls).toEqual([5]);
+  });
+
+  it('onChange is called for writes after a restore', () => {
+    const calls: number[] = [];
+    const machine = new KvStateMachine();
+    machine.subscribe({ onChange: (revision) => calls.push(revision) });
+    restoreFrom(machine, joined(storeWithAllRecordKinds().machine.snapshot()));
+    machine.apply(50, encodePut({ key: 'n', value: '' }));
+    expect(calls).toEqual([6]);
+  });
+});
+
+describe('listeners that throw', () => {
+  it('do not prevent a command or a snapshot from being applied, and are reported', async () => {
+    const errors: unknown[] = [];
+    const fail = () => {
+      throw new Error('now');
+    };
+    const onListenerError = (error: unknown) => errors.push(String(error));
+    const machine = new KvStateMachine({ onListenerError });
+    machine.subscribe({ onChange: fail, onRestore: fail });
+    restoreFrom(machine, joined(storeWithAllRecordKinds().machine.snapshot()));
+    machine.apply(50, encodePut({ key: 'n', value: '' }));
+    const later = new KvStateMachine({ onListenerError });
+    later.subscribe({ onChange: (): unknown => Promise.reject(new Error('later')) });
+    later.apply(1, encodePut({ key: 'n', value: '' }));
+    await Promise.resolve();
+    expect([machine.revision, later.revision, errors]).toEqual([
+      6,
+      2,
+      ['Error: now', 'Error: now', 'Error: later'],
+    ]);
+    const unreported = new KvStateMachine();
+    unreported.subscribe({ onChange: fail });
+    expect(() => unreported.apply(1, encodePut({ key: 'n', value: '' }))).not.toThrow();
+  });
+});
+
+describe('damaged snapshots', () => {
+  const whole = joined(storeWithAllRecordKinds().machine.snapshot());
+
+  function expectRestoreToFail(bytes: Uint8Array): void {
+    const store = new TestStore();
+    store.put('old', 'state');
+    const before = store.machine.hash();
+    expect(() => restoreFrom(store.machine, bytes, 16)).toThrow(DecodeError);
+    expect(store.machine.hash()).toBe(before);
+    expect(store.show('old')).toEqual(['state', 2, 2, 1]);
+  }
+
+  it('with any single flipped bit are refused, and the old state remains', () => {
+    for (let bit = 0; bit < whole.length * 8; bit++) {
+      const damaged = whole.slice();
+      damaged[bit >>> 3] = (damaged[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+      expectRestoreToFail(damaged);
+    }
+  });
+
+  it('truncated at any byte are refused, and the old state remains', () => {
+    for (let length = 0; length < whole.length; length++) expectRestoreToFail(whole.subarray(0, length));
+  });
+
+  it('with additional bytes at the end are refused', () => {
+    expectRestoreToFail(Uint8Array.of(...whole, 0));
+  });
+
+  it('of another kind or of a later format are refused with an error that says so', () => {
+    const machine = new KvStateMachine();
+    expect(() => restoreFrom(machine, encodeUtf8('something else'))).toThrow(/not a snapshot of a key-value/);
+    const later = whole.slice();
+    later[8] = 4;
+    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 4 is unknown/);
+  });
+
+  it('with other limits are refused with LimitsDifferError, unless they are damaged', () => {
+    const store = new TestStore({ sessionsMax: 9 });
+    store.put('old', 'state');
+    expect(() => restoreFrom(store.machine, whole)).toThrow(LimitsDifferError);
+    expect(() => restoreFrom(store.machine, whole)).toThrow(
+      /4096, 1048576, .*10000.* but this store has .* 9,/,
+    );
+    expect(() => restoreFrom(store.machine, whole.subarray(0, -1))).toThrow(DecodeError);
+    expect(store.show('old')).toEqual(['state', 2, 2, 1]);
+    expect(store.machine.hash()).not.toBe(new KvStateMachine().hash());
+    expect(new KvStateMachine({ sessionsMax: 9 }).hash()).not.toBe(new KvStateMachine().hash());
+  });
+
+  it('with a wrong record length are refused without allocating that length', () => {
+    const damaged = whole.slice();
+    damaged.set([0xff, 0xff, 0xff, 0x3f], 9);
+    expectRestoreToFail(damaged);
+    damaged.set([0xff, 0xff, 0xff, 0xff], 9);
+    expectRestoreToFail(damaged);
+  });
+
+  it('cannot be restored after the first error, even if valid data follows', () => {
+    const machine = new KvStateMachine();
+    const restore = machine.restore();
+    expect(() => restore.write(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9))).toThrow(DecodeError);
+    expect(() => restore.write(whole)).toThrow(DecodeError);
+    expect(() => restore.finish()).toThrow(DecodeError);
+    expect(machine.revision).toBe(1);
+  });
+});

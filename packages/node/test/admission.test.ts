@@ -1,0 +1,161 @@
+import { type HelloRefusal, StorageFullError } from '@synod/core';
+import { MemoryNodeStorage } from '@synod/core/memory';
+import { describe, expect, it } from 'vitest';
+import { IncarnationLostError } from '../src/replica/index.js';
+import { settled } from './scripted-engine.js';
+import { incarnation, openSolo } from './single-node.js';
+
+const other = 'f'.repeat(32);
+const lost: HelloRefusal = { code: 'INCARNATION_LOST', reason: 'recorded with another incarnation' };
+const voters = ['n1', 'n2', 'n3'];
+
+async function openFirstTime() {
+  const solo = await openSolo({ membershipIds: voters, actsAlone: false });
+  return { ...solo, types: () => solo.events.map(({ event }) => event.type) };
+}
+
+describe('a node before its admission', () => {
+  it('does not process ticks, messages or proposals, and reports what it waits for', async () => {
+    const { host, replica, engine, transport, tick } = await openFirstTime();
+    await tick(5);
+    transport.handler.onPayload('n2', 0, new Uint8Array([1, 1, 0x61, 0, 0]));
+    await settled();
+    expect(engine.inputs).toEqual([]);
+    await expect(replica.propose(new Uint8Array())).rejects.toMatchObject({
+      code: 'NOT_ADMITTED',
+      effect: 'none',
+      retryable: true,
+      message: expect.stringContaining('2 other voters must accept it, but only 0 did'),
+    });
+    await expect(replica.read(() => 1)).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
+    expect(replica.status()).toMatchObject({ state: 'waitingForAdmission' });
+    expect(host.status().admission).toEqual({
+      admitted: false,
+      acceptedBy: [],
+      acceptancesNeeded: 2,
+      refusedBy: [],
+    });
+    await host.close();
+    await expect(host.admitted).rejects.toMatchObject({ code: 'CLOSED' });
+  });
+
+  it('takes part after enough peers have recorded it, and its admission is durable', async () => {
+    const { host, replica, engine, transport, tick, storage, types } = await openFirstTime();
+    transport.connect('n2');
+    transport.connect('n2');
+    transport.connect('stranger');
+    await tick();
+    expect(replica.status().state).toBe('waitingForAdmission');
+    transport.connect('n3');
+    await host.admitted;
+    await tick();
+    expect(replica.status().state).toBe('running');
+    expect(engine.inputsOf('tick').length).toBe(1);
+    expect(storage.reopen().incarnations.admitted).toBe(true);
+    expect(types()).toContain('admitted');
+  });
+
+  it('stops permanently if a peer has recorded another incarnation, with an error that contains the remedy', async () => {
+    const { host, replica, transport, tick, engine } = await openFirstTime();
+    transport.connect('n2');
+    transport.handler.onRefused('n3', lost);
+    const failure: unknown = await host.failed.catch((error: unknown) => error);
+    expect(failure).toBeInstanceOf(IncarnationLostError);
+    expect(failure).toMatchObject({ code: 'INCARNATION_LOST', peer: 'n3', effect: 'none', retryable: false });
+    expect(String(failure)).toMatch(/Restore its original directory .*, or remove it .* with a new id/);
+    await expect(host.admitted).rejects.toBe(failure);
+    await expect(replica.failed).rejects.toMatchObject({ cause: failure });
+    transport.connect('n3');
+    await tick(3);
+    expect(engine.inputs).toEqual([]);
+    expect(host.status().state).toBe('failed');
+  });
+
+  it('continues after other refusals, and removes them when the peer accepts it', async () => {
+    const { host, transport } = await openFirstTime();
+    transport.handler.onRefused('n3', { code: 'UNKNOWN_NODE', reason: 'not configured yet' });
+    expect(host.status().admission.refusedBy.map(({ peer }) => peer)).toEqual(['n3']);
+    transport.connect('n3');
+    expect(host.status().admission).toMatchObject({ acceptedBy: ['n3'], refusedBy: [] });
+  });
+});
+
+describe('an admitted node', () => {
+  async function openAdmitted() {
+    const storage = new MemoryNodeStorage(incarnation);
+    await storage.incarnations.admit({ id: 'n1', founders: voters });
+    return openSolo({ membershipIds: voters, actsAlone: false, storage: storage.reopen() });
+  }
+
+  it('takes part immediately after a restart', async () => {
+    const { engine, tick, host } = await openAdmitted();
+    await host.admitted;
+    await tick();
+    expect(engine.inputsOf('tick').length).toBe(1);
+  });
+
+  it('continues if one peer refuses it, and shows this in its status', async () => {
+    const { host, replica, transport, events } = await openAdmitted();
+    transport.handler.onRefused('n3', lost);
+    expect(host.status()).toMatchObject({
+      state: 'running',
+      admission: { refusedBy: [{ peer: 'n3', refusal: lost }] },
+    });
+    expect(replica.status().state).toBe('running');
+    expect(events.map(({ event }) => event.type)).toContain('refusedByPeer');
+  });
+});
+
+describe('a hello of a peer', () => {
+  it('is answered only after the incarnation is recorded durably', async () => {
+    const { transport, storage, saves, host } = await openSolo({ holdsSaves: true });
+    const answer = transport.handler.admit({ id: 'n2', incarnation: other });
+    await settled();
+    expect(storage.incarnations.known('n2')).toBeUndefined();
+    await saves.release();
+    expect(await answer).toBeUndefined();
+    expect(storage.incarnations.known('n2')).toBe(other);
+    await Promise.all([host.close(), settled().then(() => saves.release())]);
+  });
+
+  it('with the recorded incarnation is accepted, with another one refused with the remedy', async () => {
+    const { transport, events } = await openSolo();
+    expect(await transport.handler.admit({ id: 'n2', incarnation: other })).toBeUndefined();
+    expect(await transport.handler.admit({ id: 'n2', incarnation: other })).toBeUndefined();
+    const refusal = await transport.handler.admit({ id: 'n2', incarnation: 'e'.repeat(32) });
+    expect(refusal).toMatchObject({
+      code: 'INCARNATION_LOST',
+      reason: expect.stringContaining('its votes are lost'),
+    });
+    expect(events.at(-1)?.event).toEqual({ type: 'peerRefused', peer: 'n2', refusal });
+  });
+
+  it('with two incarnations at the same time is recorded for the first one only', async () => {
+    const { transport, storage } = await openSolo();
+    const answers = await Promise.all([
+      transport.handler.admit({ id: 'n2', incarnation: other }),
+      transport.handler.admit({ id: 'n2', incarnation: 'e'.repeat(32) }),
+    ]);
+    expect(answers.map((answer) => answer?.code)).toEqual([undefined, 'INCARNATION_LOST']);
+    expect(storage.incarnations.known('n2')).toBe(other);
+  });
+
+  it('that cannot be recorded because the disk is full is refused, and the node continues', async () => {
+    const { transport, storage, host } = await openSolo();
+    const record = storage.incarnations.record.bind(storage.incarnations);
+    storage.incarnations.record = () => Promise.reject(new StorageFullError('the register'));
+    const refusal = await transport.handler.admit({ id: 'n2', incarnation: other });
+    expect(refusal).toMatchObject({ reason: expect.stringContaining('disk is full') });
+    expect(host.status().state).toBe('running');
+    storage.incarnations.record = record;
+    expect(await transport.handler.admit({ id: 'n2', incarnation: other })).toBeUndefined();
+  });
+
+  it('that cannot be recorded because the storage failed is refused, and the node stops', async () => {
+    const { transport, storage, host } = await openSolo();
+    storage.fail('the disk failed');
+    const refusal = await transport.handler.admit({ id: 'n2', incarnation: other });
+    expect(refusal).toMatchObject({ reason: expect.stringContaining('storage failed') });
+    await expect(host.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+  });
+});

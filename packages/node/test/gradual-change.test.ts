@@ -1,0 +1,138 @@
+import type { Member, Membership } from '@synod/core';
+import { afterEach, describe, expect, it } from 'vitest';
+import {
+  ConflictError,
+  changeMembershipWhenCaughtUp,
+  NotLeaderError,
+  TimedOutError,
+} from '../src/replica/index.js';
+import { add } from './counter.js';
+import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
+
+let cluster: TestCluster;
+
+afterEach(() => cluster.stopAll());
+
+async function startThree(options?: TestClusterOptions): Promise<TestNode> {
+  cluster = new TestCluster(3, options);
+  await cluster.startAll();
+  const leader = await cluster.leader();
+  for (let count = 0; count < 20; count++) await leader.replica.propose(add(1));
+  return leader;
+}
+
+/** Returns voters whose ordinals are the numbers in their ids. */
+function voters(...ids: readonly string[]): Membership {
+  const members = ids.map((id): Member => ({ id, ordinal: Number(id.slice(1)), role: 'voter' }));
+  return { members, outgoingVoters: [] };
+}
+
+function membersOf({ replica }: TestNode): readonly string[] {
+  return replica.status().engine.membership.members.map(({ id, role }) => `${id} ${role}`);
+}
+
+/** Returns the error of a change that is expected to fail. */
+async function stopped(change: Promise<unknown>): Promise<Error> {
+  const error = await change.then(
+    () => undefined,
+    (reason: unknown) => reason,
+  );
+  if (error instanceof Error) return error;
+  throw new Error(`an error was expected, not ${String(error)}`);
+}
+
+/** Learners must have the whole log to be promoted. */
+const strict = { raft: { promotionLagEntriesMax: 0 } };
+
+describe('changeMembershipWhenCaughtUp', () => {
+  it('adds a new node as a learner, and replaces another node by it when it has caught up', async () => {
+    const leader = await startThree(strict);
+    const leaver = cluster.ids.find((id) => id !== leader.id) ?? '';
+    const newcomer = await cluster.start('n4');
+    const target = voters(...cluster.ids.filter((id) => id !== leaver), 'n4');
+    const seen: string[] = [];
+    leader.replica.onEvent(({ event }) => {
+      if (event.type === 'membershipChanged') seen.push(JSON.stringify(event));
+    });
+    const index = await changeMembershipWhenCaughtUp(leader.replica, target);
+    expect(leader.replica.status().engine).toMatchObject({ membershipIndex: index, membership: target });
+    expect(seen.length).toBe(3);
+    await cluster.stop(leaver);
+    expect((await leader.replica.propose(add(1))).result.total).toBe(21);
+    await eventually(() => newcomer.counter.total === 21);
+  });
+
+  it('waits for a node that is down, and continues when it is up', async () => {
+    const leader = await startThree(strict);
+    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2', 'n3', 'n4'));
+    await eventually(() => membersOf(leader).includes('n4 learner'));
+    // The voters commit entries without it in the meantime.
+    expect((await leader.replica.propose(add(1))).result.total).toBe(21);
+    const newcomer = await cluster.start('n4');
+    await change;
+    expect(newcomer.counter.total).toBe(21);
+    expect(membersOf(leader)).toContain('n4 voter');
+  });
+
+  it('times out with the reason for which it waited: the learner remains, and a second call continues', async () => {
+    const leader = await startThree(strict);
+    const target = voters('n1', 'n2', 'n3', 'n4');
+    const error = await stopped(changeMembershipWhenCaughtUp(leader.replica, target, { timeoutMs: 150 }));
+    expect(error).toBeInstanceOf(TimedOutError);
+    expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
+    expect(membersOf(leader)).toContain('n4 learner');
+    await cluster.start('n4');
+    const index = await changeMembershipWhenCaughtUp(leader.replica, target);
+    expect(membersOf(leader)).toContain('n4 voter');
+    expect(await changeMembershipWhenCaughtUp(leader.replica, target)).toBe(index);
+  });
+
+  it('stops if the members are changed concurrently', async () => {
+    const leader = await startThree(strict);
+    const change = stopped(changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2', 'n3', 'n4')));
+    await eventually(() => membersOf(leader).includes('n4 learner'));
+    await eventually(() => leader.replica.status().pendingProposals === 0);
+    await leader.replica.changeMembership(voters('n1', 'n2', 'n3'));
+    const error = await change;
+    expect(error).toBeInstanceOf(ConflictError);
+    expect(membersOf(leader)).toEqual(['n1 voter', 'n2 voter', 'n3 voter']);
+  });
+
+  it('reports a conflict if another change has taken the ordinal of its new node', async () => {
+    const leader = await startThree();
+    const { members } = voters('n1', 'n2', 'n3');
+    const adding = (id: string): Membership => ({
+      members: [...members, { id, ordinal: 4, role: 'learner' }],
+      outgoingVoters: [],
+    });
+    await leader.replica.changeMembership(adding('n4'));
+    const change = changeMembershipWhenCaughtUp(leader.replica, adding('n5'), { ifMembershipIndex: 0 });
+    expect(await stopped(change)).toBeInstanceOf(ConflictError);
+  });
+
+  it('does nothing on a node that is not the leader, and names the leader', async () => {
+    const leader = await startThree();
+    const follower = cluster.ids.find((id) => id !== leader.id) ?? '';
+    for (const target of [voters('n1', 'n2', 'n3', 'n4'), voters('n1', 'n2', 'n3')]) {
+      const error = await stopped(changeMembershipWhenCaughtUp(cluster.node(follower).replica, target));
+      expect(error).toMatchObject({ effect: 'none', leader: leader.id });
+      expect(error).toBeInstanceOf(NotLeaderError);
+    }
+    expect(membersOf(leader).length).toBe(3);
+  });
+
+  it('rejects an invalid target before it changes anything', async () => {
+    const leader = await startThree();
+    await expect(changeMembershipWhenCaughtUp(leader.replica, voters())).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+    });
+    expect(membersOf(leader).length).toBe(3);
+  });
+
+  it('accepts the membership index that the caller read as a condition', async () => {
+    const leader = await startThree();
+    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2'), { ifMembershipIndex: 7 });
+    expect(await stopped(change)).toMatchObject({ code: 'CONFLICT' });
+    expect(membersOf(leader).length).toBe(3);
+  });
+});

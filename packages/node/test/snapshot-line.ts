@@ -1,0 +1,147 @@
+/**
+ * The sender and receiver of a snapshot transfer, with a connection that loses, duplicates and delays payloads on
+ * request.
+ */
+import { ByteReader, createMembership, type Lane, type SnapshotMeta, type Transport } from '@synod/core';
+import { MemoryNodeStorage } from '@synod/core/memory';
+import { type ReplicaSettings, resolveLimits } from '../src/replica/limits.js';
+import { readSnapshotMessage } from '../src/replica/snapshots/snapshot-messages.js';
+import { SnapshotReceiver } from '../src/replica/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../src/replica/snapshots/snapshot-sender.js';
+import { SnapshotStore } from '../src/replica/snapshots/snapshot-store.js';
+import { type Note, noteCodec, settled } from './scripted-engine.js';
+
+const membership = createMembership(['a', 'b']);
+export const settings: ReplicaSettings = resolveLimits({ snapshotChunkBytes: 100, snapshotRetryTicks: 3 });
+
+export function meta(index: number): SnapshotMeta {
+  return { index, term: 1, membership };
+}
+
+export async function storeWith(bytes: Uint8Array | undefined, index: number) {
+  const storage = new MemoryNodeStorage('a'.repeat(32));
+  if (bytes !== undefined) {
+    const writer = await storage.group(0).beginSnapshot(meta(index));
+    await writer.write(bytes);
+    await writer.commit();
+  }
+  const { snapshot } = storage.group(0).recover();
+  return { storage, store: new SnapshotStore(storage.group(0), snapshot, setImmediate) };
+}
+
+/** Number of times that a payload is delivered, or that it is refused. */
+type Fate = 0 | 1 | 2 | 'refuse';
+
+class Line {
+  readonly sent: Lane[] = [];
+  /** Offsets of the sent chunks, in order. */
+  readonly pieces: number[] = [];
+  fate: () => Fate = () => 1;
+  underWay = 0;
+  underWayMost = 0;
+
+  transport(local: string, deliver: (payload: Uint8Array) => void): Transport {
+    return {
+      local,
+      payloadBytesMax: Number.POSITIVE_INFINITY,
+      start: async () => undefined,
+      connected: () => [],
+      close: async () => undefined,
+      send: (_to, _group, payload, lane = 'protocol') => {
+        const fate = this.fate();
+        if (fate === 'refuse') return false;
+        this.sent.push(lane);
+        const copy = new Uint8Array(payload);
+        const message = readSnapshotMessage(new ByteReader(copy));
+        if (message.type === 'snapshotChunk') this.pieces.push(message.offset);
+        for (let time = 0; time < fate; time++) {
+          this.underWay++;
+          this.underWayMost = Math.max(this.underWayMost, this.underWay);
+          setImmediate(() => {
+            this.underWay--;
+            deliver(copy);
+          });
+        }
+        return true;
+      },
+    };
+  }
+}
+
+export async function openTransfer(
+  bytes: Uint8Array | undefined,
+  index = 10,
+  changed: Partial<ReplicaSettings> = {},
+) {
+  const line = new Line();
+  const from = await storeWith(bytes, index);
+  const to = await storeWith(undefined, 0);
+  const limits = { ...settings, ...changed };
+  const ended: boolean[] = [];
+  const durable: Note[] = [];
+  const events: string[] = [];
+  const applied = { index: 0 };
+  const emit = (event: { readonly type: string; readonly reason?: string; readonly offset?: number }) =>
+    events.push(`${event.type} ${event.reason ?? event.offset ?? ''}`.trim());
+  const senderOf = (store: SnapshotStore): SnapshotSender<Note> =>
+    new SnapshotSender({
+      group: 0,
+      codec: noteCodec,
+      transport: line.transport('a', (payload) => {
+        const reader = new ByteReader(payload);
+        const sent = readSnapshotMessage(reader);
+        if (sent.type === 'snapshotChunk') receiver.chunk('a', sent);
+        if (sent.type === 'snapshotSeal') receiver.seal('a', sent);
+        if (sent.type === 'snapshotRestart') receiver.restart('a', sent.transfer);
+        if (sent.type !== 'snapshotBegin') return;
+        const message = noteCodec.decode(reader, 'a', 'b');
+        if (message.snapshot !== undefined) receiver.begin('a', sent, message.snapshot, message);
+      }),
+      snapshots: store,
+      settings: limits,
+      emit,
+      ended: (_peer, delivered) => ended.push(delivered),
+    });
+  let sender = senderOf(from.store);
+  const receiver: SnapshotReceiver<Note> = new SnapshotReceiver<Note>({
+    group: 0,
+    transport: line.transport('b', (payload) => {
+      const sent = readSnapshotMessage(new ByteReader(payload));
+      if (sent.type === 'snapshotResume') sender.resume('b', sent);
+      if (sent.type === 'snapshotProgress') sender.progress('b', sent);
+    }),
+    snapshots: to.store,
+    settings: limits,
+    emit,
+    durable: (message) => durable.push(message),
+    failed: (cause) => events.push(`failed ${cause}`),
+    appliedIndex: () => applied.index,
+  });
+  const offer = (least: number) => {
+    const message: Note = { from: 'a', to: 'b', text: 'install', snapshot: meta(least) };
+    sender.send({ type: 'send', to: 'b', meta: meta(least), message });
+  };
+  const tick = async (count: number) => {
+    for (let round = 0; round < count && ended.length === 0; round++) {
+      sender.tick();
+      receiver.tick();
+      await settled(6);
+    }
+  };
+  /** Interrupts the connection. If bytes are given, another sender with these bytes replaces the first one. */
+  const cut = async (other?: Uint8Array) => {
+    sender.peerDown('b');
+    receiver.peerDown('a');
+    if (other !== undefined) sender = senderOf((await storeWith(other, index)).store);
+    await settled(10);
+    ended.length = 0;
+  };
+  return { line, sender, receiver, from, to, ended, durable, events, applied, offer, tick, cut };
+}
+
+export async function stored(storage: MemoryNodeStorage): Promise<Uint8Array | undefined> {
+  const reader = await storage.group(0).openSnapshot();
+  return reader?.read(0, reader.bytesTotal);
+}
+
+export const bytesOf = (length: number) => Uint8Array.from({ length }, (_, position) => (position * 7) % 251);

@@ -1,3 +1,0 @@
-import { library } from '../../.config/tsup.preset.ts';
-
-export default library();
