@@ -213,14 +213,14 @@ export class EtcdServer {
     this.#memoryAlarm?.tick(nowMs);
     if (this.#reclaimed !== machine.compactRevision && !machine.reclaim())
       this.#reclaimed = machine.compactRevision;
-    if (kv.replica.leader !== undefined) this.#leaderSeenMs = nowMs;
+    if (kv.node.leader !== undefined) this.#leaderSeenMs = nowMs;
     // Wait three election timeouts, as etcd does, so that an ordinary election does not end any stream.
     else if (nowMs - this.#leaderSeenMs > 3 * settings.electionTimeoutMs)
       this.#gate.endStreamsThatRequireLeader();
   }
 
   /**
-   * Handles an event of the replica. Any call to the replica is deferred, because the replica emits events in the
+   * Handles an event of the node. Any call to the node is deferred, because the node emits events in the
    * middle of a step.
    */
   #handleEvent({ event }: NodeEvent): void {
@@ -237,7 +237,7 @@ export class EtcdServer {
 
   #handleDivergence(differing: readonly NodeId[]): void {
     const { kv, members, settings } = this.#backend;
-    if (differing.includes(kv.replica.id)) this.#gate.endStreams(etcdError('corrupt'));
+    if (differing.includes(kv.node.id)) this.#gate.endStreams(etcdError('corrupt'));
     if (!settings.corruptAlarm) return;
     // If raising the alarm fails, the next comparison of the replicas' states tries again.
     for (const node of differing) this.#backend.setAlarm('CORRUPT', true, members.idOf(node)).catch(() => {});
@@ -267,7 +267,7 @@ class AutoCompactor {
 
   tick(nowMs: number): void {
     if (nowMs < this.#nextMs) return;
-    const { machine, replica } = this.#kv;
+    const { machine, node } = this.#kv;
     const policy = this.#policy;
     const isPeriodic = policy.mode === 'periodic';
     this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
@@ -282,7 +282,7 @@ class AutoCompactor {
       )
       .at(-1);
     const revision = (due?.revision ?? 0) - (isPeriodic ? 0 : policy.revisions);
-    if (!replica.isLeader || revision <= machine.compactRevision) return;
+    if (!node.isLeader || revision <= machine.compactRevision) return;
     // If the compaction fails, it is retried in the next interval.
     this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});
   }

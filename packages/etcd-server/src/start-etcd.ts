@@ -161,7 +161,7 @@ class Cluster implements Etcd {
   async leader(): Promise<Node> {
     for (const endMs = performance.now() + leaderTimeoutMs; performance.now() < endMs; await sleep(10)) {
       if (this.isClosed) throw new ClosedError('the cluster');
-      const leader = this.nodes.find(({ running }) => running?.node.replica.isLeader);
+      const leader = this.nodes.find(({ running }) => running?.node.isLeader);
       if (leader !== undefined) return leader;
     }
     throw new NotReadyError(`no leader was elected in ${leaderTimeoutMs} ms: start a majority of the nodes`);

@@ -34,7 +34,9 @@ import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-rep
 export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
 
 /** The state of a node at one moment. */
-export interface NodeStatus {
+export interface NodeStatus
+  extends Omit<ReplicaStatus, 'state'>,
+    Pick<HostStatus, 'founders' | 'admission' | 'mismatches' | 'connected'> {
   /** Lifecycle state. */
   readonly state: NodeState;
   /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
@@ -43,10 +45,6 @@ export interface NodeStatus {
   readonly isRemoved: boolean;
   /** Why the node has failed, what it waits for, or which peers it cannot work with; `undefined` if all is well. */
   readonly reason: string | undefined;
-  /** Admission and connections. */
-  readonly host: HostStatus;
-  /** Engine, log positions and pending calls. */
-  readonly replica: ReplicaStatus;
 }
 
 /** Options of {@link ClusterNode.submit}. */
@@ -107,6 +105,30 @@ export class ClusterNode<Result> {
   readonly failed: Promise<never>;
   /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that calls get then. */
   readonly ended: AbortSignal;
+  /** Resolves when the peers have admitted this node. */
+  readonly admitted: Promise<void>;
+  /** See {@link Replica.propose}. */
+  readonly propose: Replica<Result>['propose'];
+  /** See {@link Replica.read}. */
+  readonly read: Replica<Result>['read'];
+  /** See {@link Replica.readBounded}. */
+  readonly readBounded: Replica<Result>['readBounded'];
+  /** See {@link Replica.waitForLeader}. */
+  readonly waitForLeader: Replica<Result>['waitForLeader'];
+  /** See {@link Replica.transferLeadership}. */
+  readonly transferLeadership: Replica<Result>['transferLeadership'];
+  /** See {@link Replica.changeMembership}. */
+  readonly changeMembership: Replica<Result>['changeMembership'];
+  /** See {@link Replica.campaign}. */
+  readonly campaign: Replica<Result>['campaign'];
+  /** See {@link Replica.forgetLeader}. */
+  readonly forgetLeader: Replica<Result>['forgetLeader'];
+  /** See {@link Replica.requestSnapshot}. */
+  readonly requestSnapshot: Replica<Result>['requestSnapshot'];
+  /** See {@link Replica.takeSnapshot}. */
+  readonly takeSnapshot: Replica<Result>['takeSnapshot'];
+  /** See {@link Replica.metrics}. */
+  readonly metrics: Replica<Result>['metrics'];
   readonly #parts: NodeParts<Result>;
   readonly #ending = new AbortController();
   readonly #retries: Retries;
@@ -138,6 +160,18 @@ export class ClusterNode<Result> {
     this.host = host;
     this.peers = peers;
     this.failed = host.failed;
+    this.admitted = host.admitted;
+    this.propose = replica.propose.bind(replica);
+    this.read = replica.read.bind(replica);
+    this.readBounded = replica.readBounded.bind(replica);
+    this.waitForLeader = replica.waitForLeader.bind(replica);
+    this.transferLeadership = replica.transferLeadership.bind(replica);
+    this.changeMembership = replica.changeMembership.bind(replica);
+    this.campaign = replica.campaign.bind(replica);
+    this.forgetLeader = replica.forgetLeader.bind(replica);
+    this.requestSnapshot = replica.requestSnapshot.bind(replica);
+    this.takeSnapshot = replica.takeSnapshot.bind(replica);
+    this.metrics = replica.metrics.bind(replica);
     this.ended = this.#ending.signal;
     this.#retries = new Retries(platform, this.ended);
     this.#writes = new BatchWindow(platform);
@@ -170,6 +204,21 @@ export class ClusterNode<Result> {
   /** The leader as far as this node knows; it can be this node. */
   get leader(): NodeId | undefined {
     return this.#hasEnded ? undefined : this.replica.leader;
+  }
+
+  /** Whether this node is the leader, as far as it knows. */
+  get isLeader(): boolean {
+    return this.leader === this.id;
+  }
+
+  /** See {@link Replica.divergence}. */
+  get divergence(): Replica<Result>['divergence'] {
+    return this.replica.divergence;
+  }
+
+  /** Index of the last entry that the state machine has applied. */
+  get appliedIndex(): LogIndex {
+    return this.replica.metrics().appliedIndex;
   }
 
   /** Lifecycle state. */
@@ -286,7 +335,18 @@ export class ClusterNode<Result> {
     const reason = this.#hasEnded
       ? (this.#failure?.message ?? `${this.id} is closed`)
       : describeWaiting({ host, replica, isRemoved }, peers, problems);
-    return { state: this.#state, isReady: isReady && !replica.diverged, isRemoved, reason, host, replica };
+    const { founders, admission, mismatches, connected } = host;
+    return {
+      ...replica,
+      founders,
+      admission,
+      mismatches,
+      connected,
+      state: this.#state,
+      isReady: isReady && !replica.diverged,
+      isRemoved,
+      reason,
+    };
   }
 
   /**

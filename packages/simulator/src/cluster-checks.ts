@@ -63,9 +63,9 @@ function whyNotRecovered(cluster: RuntimeCluster, group: GroupId): string | unde
 
 function whyNotReady({ members }: RuntimeCluster): string | false {
   for (const { id, running } of members) {
-    const { isReady, reason, host } = running?.status() ?? {};
+    const { isReady, reason, connected } = running?.status() ?? {};
     if (isReady !== true) return `${id} is not ready: ${reason}`;
-    const missing = members.find((other) => other.id !== id && !host?.connected.includes(other.id));
+    const missing = members.find((other) => other.id !== id && !connected?.includes(other.id));
     if (missing !== undefined) return `${id} is not connected to ${missing.id}`;
   }
   return false;
@@ -80,9 +80,9 @@ export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> 
     for (const { groups } of nodes.filter((node) => !members.includes(node))) {
       const open = groups.get(0);
       if (open === undefined || world.nowMs - (open.campaignedMs ?? -silenceMs) >= silenceMs) continue;
-      const { host, replica } = open.node.status();
-      if (votersOf(replica.engine.membership).includes(leader) && host.connected.includes(leader))
-        return `${host.id} still campaigns`;
+      const { engine, connected } = open.node.status();
+      if (votersOf(engine.membership).includes(leader) && connected.includes(leader))
+        return `${open.node.id} still campaigns`;
     }
     return false;
   };

@@ -109,7 +109,7 @@ export async function streamBackup(
   const { applicationKind, takeBackup } = await import('@synod/node/internal');
   const source = { node: node.id, cluster: node.cluster, engine: node.engine };
   const capture = () => ({ machineKind: applicationKind, revision: 0, keys: 0, content: machine.snapshot() });
-  return await node.retry((leftMs) => takeBackup(source, node.replica, capture, leftMs), { timeoutMs });
+  return await node.retry((leftMs) => takeBackup(source, node, capture, leftMs), { timeoutMs });
 }
 
 /** Writes a backup of a running node to a new file. */

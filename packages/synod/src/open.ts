@@ -79,12 +79,11 @@ export async function open<State, Commands, Views>(
     node: prepared,
   });
   const opened = await node.open();
-  const { replica } = opened;
   warnOfLowMemory(opened);
-  if (isChecked) replay.snapshotOften(replica);
+  if (isChecked) replay.snapshotOften(opened);
   node.failed.catch(({ message }: Error) => {
     const advice =
-      replica.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';
+      opened.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';
     warn(`${id} has stopped: ${message}${advice}`);
   });
   try {

@@ -180,7 +180,7 @@ export class NodeObserver {
     node.failed.catch(() => {
       this.#hasFailed = true;
     });
-    this.#metrics.follow(node.replica);
+    this.#metrics.follow(node);
     this.#signals = new NodeSignals(node, this);
     this.#signals.onRoundTrip = (peer, ms) => this.#metrics.observeRoundTrip(peer, ms);
     answerStatusCalls(node, () => this.status({ withClients: true }));
@@ -294,7 +294,7 @@ export class NodeObserver {
    * @internal
    */
   log(count: number): LogDocument {
-    const applied = this.#node?.replica.status().appliedIndex ?? 0;
+    const applied = this.#node?.appliedIndex ?? 0;
     if (this.#log === undefined && this.#node !== undefined) {
       const message = 'this node keeps no log entries for display: open it with the option monitoring';
       throw new RestError({ code: 'UNSUPPORTED', message });

@@ -107,15 +107,16 @@ function numberOf({ query }: HttpRequest, name: string): number | undefined {
 }
 
 /** Replaces the local state with a snapshot from the leader. */
-function resync({ id, engine, replica }: ClusterNode<unknown>): ResyncDocument {
+function resync(node: ClusterNode<unknown>): ResyncDocument {
+  const { id, engine } = node;
   if (engine === 'paxos') {
     const message = `${id} uses Multi-Paxos, which cannot request a snapshot: restart the node, or replace it with a new one`;
     throw new RestError({ code: 'UNSUPPORTED', message });
   }
-  if (replica.isLeader) {
+  if (node.isLeader) {
     const message = `${id} is the leader, which cannot request a snapshot from itself: try again when another node is leader`;
     throw new RestError({ code: 'NOT_READY', message, retryable: true });
   }
-  replica.requestSnapshot();
+  node.requestSnapshot();
   return { node: id, requested: true };
 }

@@ -110,7 +110,7 @@ export class WriteTracer<Message extends EngineMessage> {
   /**
    * Traces a proposal as a child of the active span. Does nothing unless that span is sampled.
    *
-   * @param proposal - The result of `replica.propose`, or the log index of a write that was forwarded to the leader.
+   * @param proposal - The result of `node.propose`, or the log index of a write that was forwarded to the leader.
    */
   follow(proposal: Promise<{ readonly index: LogIndex } | LogIndex>): void {
     if (trace.getActiveSpan()?.isRecording() !== true) return;

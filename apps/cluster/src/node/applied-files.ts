@@ -1,6 +1,6 @@
 /** Selects the files of a recording that a running node may hand out. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Replica } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
 import { type NodeRecording, type RecordingFile, RestError } from '@synod/telemetry/internal';
 
 /**
@@ -11,12 +11,12 @@ import { type NodeRecording, type RecordingFile, RestError } from '@synod/teleme
 export async function appliedFiles(
   newest: readonly RecordingFile[],
   { run, peerCommitIndex }: Pick<NodeRecording, 'run' | 'peerCommitIndex'>,
-  replica: Pick<Replica<unknown>, 'status'>,
+  node: Pick<ClusterNode<unknown>, 'status'>,
   timeoutMs: number,
 ): Promise<readonly RecordingFile[]> {
   const deadlineMs = performance.now() + timeoutMs;
-  const { role, commitIndex } = replica.status().engine;
-  while (replica.status().appliedIndex < Math.max(commitIndex, peerCommitIndex)) {
+  const { role, commitIndex } = node.status().engine;
+  while (node.status().appliedIndex < Math.max(commitIndex, peerCommitIndex)) {
     if (performance.now() > deadlineMs) {
       const message =
         'this node has not applied all committed entries: try again, or copy the files from its --record directory';

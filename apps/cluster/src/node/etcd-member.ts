@@ -5,17 +5,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RecoveredState } from '@synod/core';
 import { type EtcdServer, mayEnableAuth, RpcError, status } from '@synod/etcd-server';
 import type { OpenStore } from '@synod/etcd-server/internal';
-import type { KvResult, KvStateMachine } from '@synod/etcd-server/kv';
-import type { Replica } from '@synod/node';
+import type { KvStateMachine } from '@synod/etcd-server/kv';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { type HttpRequest, RestError, startingError } from '@synod/telemetry/internal';
 import { EtcdMetrics } from './etcd-metrics.js';
 import { MemberNames } from './member-names.js';
 import type { NodeOptions } from './node-options.js';
 
-/** The store and the services of a node whose replica is open. */
+/** The store and the services of an open node. */
 export interface OpenMember extends OpenStore {
-  readonly replica: Replica<KvResult>;
   names(): MemberNames;
 }
 
@@ -53,7 +51,7 @@ export class EtcdMember {
     if (this.#open !== undefined)
       this.#wasReady ||=
         this.#open.node.hasCaughtUp ||
-        (!this.#options.api.catchesUpFirst && this.#open.replica.status().appliedIndex >= this.#authIndex);
+        (!this.#options.api.catchesUpFirst && this.#open.node.appliedIndex >= this.#authIndex);
     return !this.#wasReady;
   }
 
@@ -65,7 +63,7 @@ export class EtcdMember {
 
   /** Takes over the store once its node is open. */
   open(store: OpenStore): void {
-    this.#open = { ...store, replica: store.node.replica, names: () => this.names() };
+    this.#open = { ...store, names: () => this.names() };
   }
 
   /**
@@ -89,10 +87,10 @@ export class EtcdMember {
    */
   async caughtUp(timeoutMs: number, waitsForLeader: boolean): Promise<void> {
     if (this.#hasReadSinceLeaderChange) return;
-    const { replica } = this.opened();
+    const { node } = this.opened();
     const endMs = performance.now() + timeoutMs;
-    if (waitsForLeader) await replica.waitForLeader({ timeoutMs });
-    await replica.read(
+    if (waitsForLeader) await node.waitForLeader({ timeoutMs });
+    await node.read(
       () => {
         this.#hasReadSinceLeaderChange = true;
       },
@@ -161,7 +159,7 @@ export class EtcdMember {
   /** Returns the fields of the node's status that come from its role as an etcd member. */
   status(): Pick<NodeStatusDocument, 'memberId' | 'members' | 'needsLogin'> {
     const open = this.#open;
-    const members = open?.replica.status().engine.membership.members.map(({ id }) => ({
+    const members = open?.node.status().engine.membership.members.map(({ id }) => ({
       id,
       clientUrl: open.server.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
     }));
@@ -179,8 +177,8 @@ export class EtcdMember {
     // A member publishes its name in the metadata, so the names change only with its version.
     const version = this.#machine.metadataVersion;
     if (this.#names?.version === version) return this.#names.names;
-    const { replica, server } = this.#open;
-    const ids = new Set([own, ...replica.status().engine.membership.members.map(({ id }) => id)]);
+    const { node, server } = this.#open;
+    const ids = new Set([own, ...node.status().engine.membership.members.map(({ id }) => id)]);
     this.#names = { version, names: new MemberNames([...ids].map((id) => server.members.describe(id))) };
     return this.#names.names;
   }

@@ -61,11 +61,11 @@ export function keyRoutes(open: () => OpenMember): readonly HttpRoute[] {
     method,
     path,
     handler: async (request) => {
-      const { server, replica, names } = open();
+      const { server, node, names } = open();
       const { status, headers, body } = await handle(server.store, request).catch(throwAsRestError);
       return {
         status,
-        headers: { 'synod-node': names().inText(replica.id), 'cache-control': 'no-store', ...headers },
+        headers: { 'synod-node': names().inText(node.id), 'cache-control': 'no-store', ...headers },
         body,
       };
     },

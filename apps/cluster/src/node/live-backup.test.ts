@@ -2,7 +2,7 @@ import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
 import { encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
-import type { Replica } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
 import { backupRoute, type DownloadLimits } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -15,17 +15,17 @@ afterEach(async () => {
   for (const server of servers.splice(0)) await server.close(0);
 });
 
-/** Returns a store of some megabytes with a replica that answers every read at once. */
+/** Returns a store of some megabytes with a node that answers every read at once. */
 function bigStore(): { readonly machine: KvStateMachine; readonly store: LiveStore } {
   const machine = new KvStateMachine(widestKvLimits);
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
   const applied = { index: 40, term: 3, membership: createMembership(['n1']) };
-  const replica: Partial<Replica<unknown>> = {
+  const node: Partial<ClusterNode<unknown>> = {
     read: (query) => Promise.resolve(query()),
-    status: () => ({ applied }) as ReturnType<Replica<unknown>['status']>,
+    status: () => ({ applied }) as ReturnType<ClusterNode<unknown>['status']>,
   };
-  return { machine, store: { replica: replica as Replica<never>, machine } };
+  return { machine, store: { node: node as ClusterNode<never>, machine } };
 }
 
 async function serve(

@@ -6,7 +6,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
-import type { ReplicaStatus } from '@synod/node';
+import type { NodeStatus } from '@synod/node';
 import { timingDefaults } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {
@@ -259,7 +259,7 @@ describe('a download of the recording', () => {
     const { recording, engine } = await record();
     vi.useRealTimers();
     const status = { appliedIndex: 0, engine: engine.status() };
-    const replica = { status: () => status as ReplicaStatus };
+    const replica = { status: () => status as NodeStatus };
     const recordedFiles = async (_: unknown, request?: HttpRequest) =>
       await appliedFiles(
         await recording.newest(2 ** 24, 0),

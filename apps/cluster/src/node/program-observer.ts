@@ -46,13 +46,13 @@ export class ProgramObserver extends StoreObserver {
         record: recording,
         traces: tracing() !== undefined,
         backup: (timeoutMs) => {
-          const [{ replica }, names] = [etcd.opened(), etcd.names()];
+          const [{ node }, names] = [etcd.opened(), etcd.names()];
           // A restored cluster has new members, so the members in the header are only for people.
           const status = () => {
-            const { applied, ...rest } = replica.status();
+            const { applied, ...rest } = node.status();
             return { ...rest, applied: applied && names.inDocument(applied) };
           };
-          const store = { machine, replica: { read: replica.read.bind(replica), status } };
+          const store = { machine, node: { read: node.read.bind(node), status } };
           return liveBackup({ node: names.inText(id), cluster, engine }, store, timeoutMs);
         },
       },
@@ -125,10 +125,10 @@ export class ProgramObserver extends StoreObserver {
     range: RecordingRange,
     request?: HttpRequest,
   ): Promise<readonly RecordingFile[]> {
-    const { replica } = this.attached();
+    const node = this.attached();
     const newest = await super.recordedFiles(range);
     if (request === undefined || this.recorder === undefined) return newest;
-    const files = await appliedFiles(newest, this.recorder, replica, readTimeoutMs(request));
+    const files = await appliedFiles(newest, this.recorder, node, readTimeoutMs(request));
     await this.#etcd.authorizeRoot(credentialsOf(request));
     return files;
   }

@@ -109,7 +109,7 @@ export class ClusterMembers {
     if (!this.#members.some((other) => other.id !== id && other.role === 'voter'))
       throw etcdError('memberNotEnoughStarted');
     await this.#change({ type: 'remove', id });
-    if (id === this.#node.replica.id) return;
+    if (id === this.#node.id) return;
     // The removal is complete even if the member's metadata remains.
     this.#write(id, Object.fromEntries(fields.map((field) => [field, undefined]))).catch(() => {});
   }
@@ -153,7 +153,7 @@ export class ClusterMembers {
 
   /** If this node's name or client URLs have changed, stores them where the other members can read them. */
   async publish(name: string, urls: readonly string[]): Promise<void> {
-    const { id } = this.#node.replica;
+    const { id } = this.#node;
     const clientURLs = urls.join(' ');
     // The peer URLs of a founder come from its flags, which members that join later do not have.
     const peerURLs = this.describe(id).peerURLs.join(' ');
@@ -171,7 +171,7 @@ export class ClusterMembers {
    * @internal
    */
   tick(): void {
-    if (!this.#node.replica.isLeader || this.#isPromoting) return;
+    if (!this.#node.isLeader || this.#isPromoting) return;
     this.#isPromoting = true;
     // A promotion fails while the learner has not caught up. The next tick tries again.
     const end = () => {
@@ -189,11 +189,11 @@ export class ClusterMembers {
   }
 
   get #members(): readonly Member[] {
-    return this.#node.replica.status().engine.membership.members;
+    return this.#node.status().engine.membership.members;
   }
 
   get #index(): LogIndex {
-    return this.#node.replica.status().engine.membershipIndex ?? 0;
+    return this.#node.status().engine.membershipIndex ?? 0;
   }
 
   #find(memberId: bigint): Member {
@@ -219,7 +219,7 @@ export class ClusterMembers {
   }
 
   #isConnected(id: NodeId): boolean {
-    return id === this.#node.replica.id || this.#node.platform.transport.connected().includes(id);
+    return id === this.#node.id || this.#node.platform.transport.connected().includes(id);
   }
 
   async #change(request: MemberRequest, timeoutMs = changeTimeoutMs): Promise<void> {

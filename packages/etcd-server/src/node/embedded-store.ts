@@ -174,7 +174,7 @@ async function openObservedStore(options: EmbedOptions, settings: EtcdSettings):
   const backup = (timeoutMs: number) => {
     const node = observer.attached();
     const source = { node: id, cluster, engine: node.engine };
-    return node.retry((leftMs) => liveBackup(source, { replica: node.replica, machine }, leftMs), {
+    return node.retry((leftMs) => liveBackup(source, { node, machine }, leftMs), {
       timeoutMs,
     });
   };

@@ -1,6 +1,6 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics and backups. */
 import { frozenMessage } from '@synod/etcd-client/wire';
-import type { Replica } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
 import { type BackupHeader, takeBackup } from '@synod/node/internal';
 import {
   type Download,
@@ -20,7 +20,7 @@ import { describeCommand } from './command-summary.js';
 
 /** The store of a running node. */
 export interface LiveStore {
-  readonly replica: Pick<Replica<unknown>, 'read' | 'status'>;
+  readonly node: Pick<ClusterNode<unknown>, 'read' | 'status'>;
   readonly machine: KvStateMachine;
 }
 
@@ -81,7 +81,7 @@ export class StoreObserver extends NodeObserver {
     const read = () => ({ status: this.status(), hash: this.#machine.hashInSteps() });
     const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
     const { status, hash } = this.#machine.isApplying
-      ? (await this.attached().replica.readBounded(read, anyAge)).value
+      ? (await this.attached().readBounded(read, anyAge)).value
       : read();
     if (status.keyValue === undefined) return status;
     return { ...status, keyValue: { ...status.keyValue, hash: await inSlices(hash, { builds: 'read' }) } };
@@ -140,7 +140,7 @@ export class StoreObserver extends NodeObserver {
  */
 export async function liveBackup(
   source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
-  { replica, machine }: LiveStore,
+  { node, machine }: LiveStore,
   timeoutMs: number,
 ): Promise<Download> {
   const capture = () => {
@@ -152,6 +152,6 @@ export async function liveBackup(
     const { revision, keys } = machine.stats();
     return { revision, keys, content: machine.snapshot() };
   };
-  const { header, body } = await takeBackup(source, replica, capture, timeoutMs);
+  const { header, body } = await takeBackup(source, node, capture, timeoutMs);
   return { headers: { 'synod-node': source.node, 'synod-revision': String(header.revision) }, body };
 }

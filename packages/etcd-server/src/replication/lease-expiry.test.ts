@@ -16,8 +16,6 @@ async function busyLeader() {
       leader: 'n1',
       platform: { clock: { now: () => nowMs }, random: { uint32: () => 1 } },
       peers: { handle: () => () => undefined },
-    },
-    replica: {
       isLeader: true,
       read: (query: () => unknown) => new Promise((resolve) => reads.push(() => resolve(query()))),
     },

@@ -126,7 +126,7 @@ export class LeaseExpiry {
   /** On the leader, revokes the expired leases. */
   tick(): void {
     const nowMs = this.#now();
-    if (!this.#kv.replica.isLeader) return;
+    if (!this.#kv.node.isLeader) return;
     if (!this.#isActive) {
       if (!this.#isTakingOver) void this.#takeOver();
       return;
@@ -197,13 +197,13 @@ export class LeaseExpiry {
   }
 
   async #takeOver(): Promise<void> {
-    const { replica, machine } = this.#kv;
-    const { random } = this.#kv.node.platform;
-    const token = [replica.id, random.uint32(), random.uint32(), random.uint32()].join(' ');
+    const { node, machine } = this.#kv;
+    const { random } = node.platform;
+    const token = [node.id, random.uint32(), random.uint32(), random.uint32()].join(' ');
     this.reset();
     this.#isTakingOver = true;
     const create = () => {
-      if (!replica.isLeader) throw new ConflictError('this node is no longer the leader');
+      if (!node.isLeader) throw new ConflictError('this node is no longer the leader');
       return encodeSetMetadata([[tokenName, token], this.#kv.fence(undefined)]);
     };
     try {
@@ -244,7 +244,7 @@ export class LeaseExpiry {
 
   async #answer(id: bigint, renew: boolean): Promise<number> {
     const isInTime = renew && this.#leftMs(id) > 0;
-    const answer = this.#kv.replica.read(() => {
+    const answer = this.#kv.node.read(() => {
       if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
       if (renew) checkNotFrozen(this.#kv.machine);
       const remainingMs = this.#leftMs(id);
@@ -304,9 +304,9 @@ export class LeaseExpiry {
     ids: readonly bigint[],
     usedMsOf: (id: bigint) => number,
   ): Promise<unknown> {
-    const { machine, replica } = this.#kv;
+    const { machine, node } = this.#kv;
     const create = () => {
-      if (!this.#isActive || token !== this.#token || !replica.isLeader)
+      if (!this.#isActive || token !== this.#token || !node.isLeader)
         throw new ConflictError('the leader has changed');
       return encodeCheckpointLeases(
         ids.map((id) => ({ id, index: machine.leaseIndex(id) ?? 0, usedMs: usedMsOf(id) })),

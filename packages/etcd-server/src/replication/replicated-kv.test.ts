@@ -10,7 +10,9 @@ it('ends a write that a snapshot contains long before its deadline, and keeps on
   const node = {
     hasCaughtUp: true,
     platform: { clock: { now: () => 0 }, random: { uint48: () => 1 } },
-    replica: { status: () => ({ appliedIndex }) },
+    get appliedIndex() {
+      return appliedIndex;
+    },
     retry: (attempt: (timeoutMs: number) => Promise<unknown>) => attempt(5000),
     submit: async (command: Uint8Array) => submitted.push(command),
   } as unknown as ClusterNode<KvResult>;

@@ -15,8 +15,7 @@
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { ClusterNode } from '@synod/node';
-import { ClosedError, OutcomeUnknownError, OverloadedError, type Replica } from '@synod/node';
+import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '../kv/index.js';
 
 /** Options of a write. */
@@ -64,7 +63,6 @@ const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
 /** The replicated store, as seen from one node. */
 export class ReplicatedKv {
   readonly node: ClusterNode<KvResult>;
-  readonly replica: Replica<KvResult>;
   readonly machine: KvStateMachine;
   /** The initial corruption check, until it has passed. Reads and writes wait for it, and fail with it. */
   pendingCheck: Promise<void> | undefined;
@@ -82,7 +80,6 @@ export class ReplicatedKv {
   /** @param timeoutMs - Default and maximum time limit of a request. */
   constructor(node: ClusterNode<KvResult>, machine: KvStateMachine, timeoutMs: number) {
     this.node = node;
-    this.replica = node.replica;
     this.machine = machine;
     this.#timeoutMs = timeoutMs;
     const { random } = node.platform;
@@ -153,10 +150,10 @@ export class ReplicatedKv {
   /** Rejects if the local state must not be read, because it has diverged. */
   checkState(): Promise<unknown> {
     if (this.node.hasCaughtUp && this.pendingCheck !== undefined) return this.pendingCheck;
-    // The replica would wait for the end of a long command, but the store can be read meanwhile.
-    if (this.machine.isApplying && this.replica.status().state === 'running' && !this.replica.divergence)
+    // The node would wait for the end of a long command, but the store can be read meanwhile.
+    if (this.machine.isApplying && !this.node.ended.aborted && !this.node.divergence)
       return Promise.resolve();
-    return this.replica.readBounded(ignore, anyAge);
+    return this.node.readBounded(ignore, anyAge);
   }
 
   /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */
@@ -172,7 +169,7 @@ export class ReplicatedKv {
   /** Rejects the writes whose deadline has passed, and those whose result a snapshot has hidden. */
   tick(nowMs: number): void {
     this.#reject(
-      ({ index }) => index !== undefined && index <= this.replica.status().appliedIndex,
+      ({ index }) => index !== undefined && index <= this.node.appliedIndex,
       () => new OutcomeUnknownError('a snapshot replaced the state'),
     );
     this.#reject(

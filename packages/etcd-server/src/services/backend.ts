@@ -47,8 +47,8 @@ export class Backend {
     this.access = new AccessControl(kv, settings);
     this.feed = new ChangeFeed(kv.machine);
     this.pacer = new ReadPacer(kv.node.platform.clock);
-    this.term = kv.replica.status().engine.term;
-    this.#memberId = members.idOf(kv.replica.id);
+    this.term = kv.node.status().engine.term;
+    this.#memberId = members.idOf(kv.node.id);
   }
 
   header(revision = this.machine.revision): Wire<'ResponseHeader'> {
@@ -99,7 +99,7 @@ export class Backend {
       throw new CommandRefusedError('REQUEST_TOO_LARGE', reason);
     }
     // A diverged node must refuse writes too, because even a forwarded command gets its result from the local state.
-    if (this.kv.replica.divergence !== undefined) await this.kv.readable();
+    if (this.kv.node.divergence !== undefined) await this.kv.readable();
     if (access.accounts.isEnabled) await access.authorize(call, rule);
     if (space === 'quota' && this.exceedsQuota(call.requestBytes)) {
       // Catch up before refusing the write: this node may not yet have applied a compaction that freed space.

@@ -20,7 +20,7 @@ const alarmsMax = 256;
 /** Creates the handlers. */
 export function maintenanceService(backend: Backend): EtcdServices['Maintenance'] {
   const { machine, access, members } = backend;
-  const { replica } = backend.kv;
+  const { node } = backend.kv;
   const alarmChanges = { inFlight: 0 };
   return {
     Status: () => statusOf(backend),
@@ -51,12 +51,10 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
     Downgrade: (request, call) => downgrade(backend, request, call),
     async MoveLeader({ targetID }, call) {
       await access.authorize(call, rootOnly);
-      if (!replica.isLeader) throw etcdError('notLeader');
-      const target = replica
-        .status()
-        .engine.membership.members.find(({ id }) => members.idOf(id) === targetID);
+      if (!node.isLeader) throw etcdError('notLeader');
+      const target = node.status().engine.membership.members.find(({ id }) => members.idOf(id) === targetID);
       if (target?.role !== 'voter') throw etcdError('badLeaderTransferee');
-      if (target.id !== replica.id && (await replica.transferLeadership(target.id)) !== target.id)
+      if (target.id !== node.id && (await node.transferLeadership(target.id)) !== target.id)
         throw new RpcError(status.unavailable, 'etcdserver: leader changed');
       return {};
     },
@@ -65,7 +63,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
 
 function statusOf(backend: Backend): Wire<'StatusResponse'> {
   const { machine, members, kv, settings } = backend;
-  const { engine, appliedIndex } = kv.replica.status();
+  const { engine, appliedIndex } = kv.node.status();
   const dbSize = Math.max(1, Math.ceil(machine.stats().totalBytes / pageBytes)) * pageBytes;
   const alarms = machine.alarms.map(({ member, type }) => `memberID:${member} alarm:${type} `);
   const targetVersion = downgradeTargetOf(backend) ?? '';

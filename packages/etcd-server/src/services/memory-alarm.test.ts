@@ -32,9 +32,9 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
 
   held = 'data';
   await expect.poll(() => machine.alarms, patience).toMatchObject([{ type: 'NOSPACE' }]);
-  const { proposals } = node.replica.metrics();
+  const { proposals } = node.metrics();
   await expect(put()).rejects.toMatchObject({ code: 'NO_SPACE', effect: 'none' });
-  expect(node.replica.metrics().proposals, 'a refused write takes no room in the log').toBe(proposals);
+  expect(node.metrics().proposals, 'a refused write takes no room in the log').toBe(proposals);
   expect(await put(1), 'a retry gets its first result').toEqual(first);
 
   held = 'garbage';

@@ -4,7 +4,7 @@
  */
 import { type Clock, type StorageSpace, SynodError } from '@synod/core';
 import { describeThrown, sleep } from '@synod/core/toolkit';
-import type { Replica } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/system';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
 import type { Machine } from '../machine/machine.js';
@@ -51,7 +51,7 @@ const migrating = new SynodError({
 /** The tasks of a node, from its election until it no longer leads. */
 export class LeaderTasks {
   readonly #parts: LeaderParts;
-  readonly #replica: Replica<unknown>;
+  readonly #node: ClusterNode<unknown>;
   readonly #machine: ReplicatedMachine;
   readonly #time: LeaderTime;
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
@@ -61,9 +61,9 @@ export class LeaderTasks {
   #token: Promise<number> | undefined;
   readonly #ending = new AbortController();
 
-  constructor(parts: LeaderParts, replica: Replica<unknown>, machine: ReplicatedMachine) {
+  constructor(parts: LeaderParts, node: ClusterNode<unknown>, machine: ReplicatedMachine) {
     this.#parts = parts;
-    this.#replica = replica;
+    this.#node = node;
     this.#machine = machine;
     this.#time = new LeaderTime(parts, machine.state);
     this.changed();
@@ -173,7 +173,7 @@ export class LeaderTasks {
   }
 
   #commonVersion(): number {
-    const { members } = this.#replica.status().engine.membership;
+    const { members } = this.#node.status().engine.membership;
     return Math.min(
       this.#machine.sessions.versionOf(members.map(({ id }) => id)),
       this.#machine.state.newestVersion,
@@ -182,7 +182,7 @@ export class LeaderTasks {
 
   /** These requests are accepted on a full disk, because a timer, a task or a new version may be what deletes data. */
   async #submit(request: LogRequest, freesSpace = true): Promise<{ readonly result: unknown }> {
-    return await this.#replica.propose(this.prepare(encodeRequest(request)), { freesSpace });
+    return await this.#node.propose(this.prepare(encodeRequest(request)), { freesSpace });
   }
 }
 

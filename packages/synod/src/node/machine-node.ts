@@ -206,7 +206,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       const { replay } = this.#parts;
       await this.#calls.drain();
       if (node.knownPeers().length > 0) await replay?.awaitLastEntries(node);
-      const saved = replay?.snapshot(node.replica);
+      const saved = replay?.snapshot(node);
       // Later entries are not in the snapshot, so nobody may see their effects here.
       this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
       await saved;
@@ -264,8 +264,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #explain(): string {
-    const { reason, replica } = this.#opened().status();
-    return reason ?? replica.explanation;
+    const { reason, explanation } = this.#opened().status();
+    return reason ?? explanation;
   }
 
   #opened(): ClusterNode<unknown> {
@@ -283,10 +283,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#tasks.prepare(request);
   }
 
-  #lead({ replica, platform }: ClusterNode<unknown>, signal: AbortSignal): void {
+  #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
     if (this.#isClosed) return;
-    const { clock, storage } = platform;
-    const tasks = new LeaderTasks({ ...this.#parts, clock, space: storage.space }, replica, this.#machine);
+    const { clock, storage } = node.platform;
+    const tasks = new LeaderTasks({ ...this.#parts, clock, space: storage.space }, node, this.#machine);
     this.#tasks = tasks;
     if (this.#isClosing) tasks.stopTicks();
     signal.addEventListener('abort', () => {
@@ -301,11 +301,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#taskStops.clear();
   }
 
-  #followEvents({ replica, platform }: ClusterNode<unknown>, { event }: NodeEvent): void {
+  #followEvents({ divergence, platform }: ClusterNode<unknown>, { event }: NodeEvent): void {
     // Until its state is compared after a restart, a diverged node lets calls wait. The node keeps voting.
-    if (event.type === 'stateDiverged' && event.differing.includes(this.id) && replica.divergence)
-      this.#fail(replica.divergence);
-    // Deferred, because the replica is still processing the event.
+    if (event.type === 'stateDiverged' && event.differing.includes(this.id) && divergence)
+      this.#fail(divergence);
+    // Deferred, because the node is still processing the event.
     else if (event.type === 'leaderChanged') platform.defer(() => this.#calls.leaderChanged(this.leader));
   }
 

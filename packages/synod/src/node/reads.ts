@@ -203,7 +203,7 @@ export class Reads {
     const outcome = await this.#read(run, periodMs, timeoutMs, signal).catch((cause: unknown) => {
       if (this.#isOver(signal)) return undefined;
       if (!isSynodError(cause) || cause.code !== 'TIMED_OUT') throw cause;
-      if (isLimited) throw new StaleError(staleMs, this.#running().replica.status().explanation, cause);
+      if (isLimited) throw new StaleError(staleMs, this.#running().status().explanation, cause);
       return undefined;
     });
     return outcome?.();
@@ -251,9 +251,8 @@ export class Reads {
     const abort = signal === undefined ? {} : { signal };
     const attempt = async (leftMs: number) =>
       staleMs === 0
-        ? await node.replica.read(run, { timeoutMs: leftMs, ...abort })
-        : (await node.replica.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, ...abort }))
-            .value;
+        ? await node.read(run, { timeoutMs: leftMs, ...abort })
+        : (await node.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, ...abort })).value;
     return await node.retry(attempt, { timeoutMs, ...abort }).catch((error: unknown) => {
       // If the node has failed meanwhile, this throws the reason.
       this.#running();

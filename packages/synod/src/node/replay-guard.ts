@@ -8,7 +8,7 @@ import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
-import type { ClusterNode, Replica } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/system';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -63,7 +63,7 @@ export class ReplayGuard {
   /** The record of the previous start, until the replay has reached it. */
   #expected: ReplayRecord | undefined;
   /** Present if snapshots follow each command. */
-  #replica: Replica<unknown> | undefined;
+  #node: ClusterNode<unknown> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = snapshotAfterMs;
   /** Time before which the state is not recorded. */
@@ -114,8 +114,8 @@ export class ReplayGuard {
   }
 
   /** Takes a snapshot soon after each command, because tools that restart a program on each edit do not close its node. */
-  snapshotOften(replica: Replica<unknown>): void {
-    this.#replica = replica;
+  snapshotOften(node: ClusterNode<unknown>): void {
+    this.#node = node;
   }
 
   /**
@@ -124,13 +124,13 @@ export class ReplayGuard {
    */
   async awaitLastEntries(node: ClusterNode<unknown>): Promise<void> {
     let settledIndex: LogIndex | undefined;
-    for (let round = 0; round < roundsMax && this.#replica !== undefined && !this.#isClosed; round++) {
+    for (let round = 0; round < roundsMax && this.#node !== undefined && !this.#isClosed; round++) {
       await sleep(roundMs);
-      const { lastIndex, leader } = node.replica.status().engine;
+      const { lastIndex, leader } = node.status().engine;
       if (lastIndex === settledIndex || (leader === undefined && round > 1)) return;
       await node.barrier({ timeoutMs: roundMs }).then(
         () => {
-          settledIndex = node.replica.status().engine.appliedIndex;
+          settledIndex = node.status().engine.appliedIndex;
         },
         () => undefined,
       );
@@ -138,8 +138,8 @@ export class ReplayGuard {
   }
 
   /** Takes a snapshot, unless the state comes from a replay that is not checked yet. */
-  async snapshot(replica: Replica<unknown>): Promise<void> {
-    if (this.#expected === undefined && !this.#isClosed) await replica.takeSnapshot();
+  async snapshot(node: ClusterNode<unknown>): Promise<void> {
+    if (this.#expected === undefined && !this.#isClosed) await node.takeSnapshot();
   }
 
   /** Ends the recording. Pass `true` if the state is known to be wrong, so that the next replay need not repeat it. */
@@ -152,7 +152,7 @@ export class ReplayGuard {
   }
 
   #recordState(state: MachineState): string {
-    if (this.#replica === undefined) return '';
+    if (this.#node === undefined) return '';
     const startMs = performance.now();
     if (startMs < this.#recordingMs) return '';
     let bytes = Buffer.alloc(0);
@@ -169,12 +169,12 @@ export class ReplayGuard {
   }
 
   #planSnapshot(): void {
-    const replica = this.#replica;
-    if (replica === undefined || this.#timer !== undefined) return;
+    const node = this.#node;
+    if (node === undefined || this.#timer !== undefined) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       const startMs = performance.now();
-      void this.snapshot(replica).then(() => {
+      void this.snapshot(node).then(() => {
         this.#pauseMs = Math.max(snapshotAfterMs, pauseFactor * (performance.now() - startMs));
       });
     }, this.#pauseMs).unref();

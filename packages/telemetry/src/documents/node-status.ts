@@ -15,8 +15,14 @@ export function describeNode(
 ): Pick<NodeStatusDocument, 'state' | 'addresses'> & Partial<NodeStatusDocument> {
   if (node === undefined)
     return { state: 'starting', reason: 'it is opening its storage', addresses: { peer: '', client: '' } };
-  const { state, isReady, reason, host, replica } = node.status();
-  const { engine, applied: _, ...runtime } = replica;
+  const { state, isReady, reason, engine, founders, admission, ...rest } = node.status();
+  const {
+    applied: _,
+    isRemoved: _removed,
+    mismatches: _mismatches,
+    connected: _connected,
+    ...replica
+  } = rest;
   const { peer = '', client = '' } = node.urlsOf(node.id);
   const system = systemOf(node.platform);
   const isFull = node.platform.storage.space?.isFull === true;
@@ -30,16 +36,16 @@ export function describeNode(
       : [{ code: 'SNAPSHOT_FAILED', message: `${snapshotsFail}: ${replica.snapshotFailure}` }]),
   ];
   return {
-    ...(host.founders && { founders: host.founders }),
+    founders,
     state,
     ready: isReady,
     ...(reason !== undefined && { reason }),
     ...(problems.length > 0 && { problems }),
     addresses: { peer, client },
     engine,
-    replica: { ...runtime, ...node.replica.metrics() },
+    replica: { ...replica, ...node.metrics() },
     storage: { ...system?.storage.stats(), full: isFull },
-    transport: { ...system?.transport.stats(), admission: host.admission },
+    transport: { ...system?.transport.stats(), admission },
   };
 }
 

@@ -1,6 +1,6 @@
 /** Metrics of a node. They are defined in definitions.ts. */
 import type { NodeId } from '@synod/core';
-import type { NodeEvent, Platform, Replica } from '@synod/node';
+import type { ClusterNode, NodeEvent, Platform } from '@synod/node';
 import type { TransportStats } from '@synod/transport-ws';
 import { systemOf } from '../documents/node-status.js';
 import type { CertificateDocument, NodeStatusDocument } from '../documents/status-documents.js';
@@ -19,9 +19,9 @@ export class NodeMetrics {
   readonly #links = new Map<NodeId, Link>();
   #replica: ReplicaMeter | undefined;
 
-  /** Starts to measure the replica. */
-  follow(replica: Replica<unknown>): void {
-    this.#replica = new ReplicaMeter(replica);
+  /** Starts to measure the node. */
+  follow(node: ClusterNode<unknown>): void {
+    this.#replica = new ReplicaMeter(node);
   }
 
   /** Counts failed connections. */

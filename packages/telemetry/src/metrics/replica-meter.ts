@@ -1,14 +1,14 @@
-/** Metrics of a replica, derived from its status and its events. There is one event per batch, not per entry. */
+/** Metrics of a node, derived from its status and its events. There is one event per batch, not per entry. */
 
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
 import { parseFunctions } from '@synod/core/toolkit';
-import type { HostEvent, Replica } from '@synod/node';
+import type { ClusterNode, NodeEvent } from '@synod/node';
 import { IndexTimes } from '../index-times.js';
 import { Histogram, type MetricValues } from './format.js';
 
-/** Measures one replica for as long as it is open. */
+/** Measures one node for as long as it is open. */
 export class ReplicaMeter {
-  readonly #replica: Replica<unknown>;
+  readonly #node: ClusterNode<unknown>;
   readonly #appended = new IndexTimes();
   readonly #committed = new IndexTimes();
   readonly #sync = new Histogram();
@@ -22,10 +22,10 @@ export class ReplicaMeter {
   #retransmissions = 0;
   #isTiming = false;
 
-  /** @param replica - The replica. Its events are counted from now on. */
-  constructor(replica: Replica<unknown>) {
-    this.#replica = parseFunctions(replica, 'replica', ['onEvent']);
-    replica.onEvent((event) => {
+  /** @param node - The node. Its events are counted from now on. */
+  constructor(node: ClusterNode<unknown>) {
+    this.#node = parseFunctions(node, 'node', ['onEvent']);
+    node.onEvent((event) => {
       this.#count(event);
       if (this.#isTiming) this.#time(event);
     });
@@ -38,8 +38,8 @@ export class ReplicaMeter {
    */
   values(connected?: readonly NodeId[]): MetricValues {
     this.#isTiming = true;
-    const { engine, ...status } = this.#replica.status();
-    const counts = this.#replica.metrics();
+    const { engine, ...status } = this.#node.status();
+    const counts = this.#node.metrics();
     const voters = votersOf(engine.membership);
     const reachable = connected && voters.filter((id) => id === engine.id || connected.includes(id));
     return {
@@ -76,7 +76,7 @@ export class ReplicaMeter {
     };
   }
 
-  #count({ event }: HostEvent): void {
+  #count({ event }: NodeEvent): void {
     const { type } = event;
     if (type === 'leaderChanged' && event.leader !== undefined) this.#leaderChanges++;
     else if (type === 'progressChanged' && event.state === 'probe') this.#retransmissions++;
@@ -91,7 +91,7 @@ export class ReplicaMeter {
     }
   }
 
-  #time({ event, atMs }: HostEvent): void {
+  #time({ event, atMs }: NodeEvent): void {
     if (event.type === 'saved') this.#sync.observe(event.durationMs);
     else if (event.type === 'applied') observeBatch(this.#apply, this.#committed, event.from, event.to, atMs);
     else if (event.type === 'entriesAppended') {
@@ -101,7 +101,7 @@ export class ReplicaMeter {
       this.#committed.set(event.from, atMs);
       this.#committed.set(event.to, atMs);
       // Measured only on the leader. Followers learn of a commit later, so their times would overstate the latency.
-      if (this.#replica.isLeader) observeBatch(this.#commit, this.#appended, event.from + 1, event.to, atMs);
+      if (this.#node.isLeader) observeBatch(this.#commit, this.#appended, event.from + 1, event.to, atMs);
     }
   }
 }

@@ -206,7 +206,7 @@ export class NodeSignals {
   }
 
   #sampleService(): void {
-    const { engine, savesInFlight } = this.#node.replica.status();
+    const { engine, savesInFlight } = this.#node.status();
     void this.#disk.sample(this.#node.platform.storage.space?.isFull !== true && savesInFlight > 0);
     const { commitIndex, lastIndex, role, leader } = engine;
     this.#set('noLeader', leader === undefined);

@@ -113,7 +113,7 @@ const bugs: readonly PlantedBug[] = [
   }),
   inEtcd('renewal-without-barrier', 'confirms a renewal on a leader that may have been replaced', {
     file: 'etcd-server/replication/lease-expiry.ts',
-    from: 'this.#kv.replica.read(() => {',
+    from: 'this.#kv.node.read(() => {',
     to: 'Promise.resolve().then(() => {',
   }),
   inEtcd('expired-lease-renewed', 'renews a lease whose revocation is already in flight', {
