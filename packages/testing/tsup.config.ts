@@ -4,7 +4,6 @@ export default library({
   entry: {
     index: 'src/index.ts',
     'conformance/index': 'src/conformance/index.ts',
-    'explorer/index': 'src/explorer/index.ts',
     'simulation/index': 'src/simulation/index.ts',
     processes: 'src/processes.ts',
     'scenarios/index': 'src/scenarios/index.ts',

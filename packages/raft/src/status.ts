@@ -1,4 +1,4 @@
-/** Status of the engine for operators, and its fingerprint for the explorer and trace hashes. */
+/** Status of the engine for operators, and its fingerprint for recordings and trace hashes. */
 
 import {
   type EngineStatus,

@@ -169,7 +169,7 @@ const etcdSmallSuites: Suite = {
     ],
     [
       'confchange/quick_test',
-      'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
+      'raft/test/simulation/membership-and-leases.test.ts: change members under crashes and partitions without a violation',
     ],
     [
       'quorum/joint_commit',
@@ -196,7 +196,7 @@ const hashicorp: Suite = {
     [
       'LeaderPartitions',
       'checkquorum-two-leaders',
-      'raft/test/fault-injection.test.ts: the cluster preserves its safety properties under random faults',
+      'raft/test/simulation/simulate.test.ts: violates no invariant in twenty runs with all faults, and clients get answers',
     ],
     ['SlowSendVote', 'election-slow-votes'],
     ['SlowRecvVote', 'election-slow-votes'],
@@ -206,7 +206,7 @@ const hashicorp: Suite = {
     ['RemovePartitionedNode', 'membership-removed-while-away'],
     [
       'FuzzyLeadershipTransfer',
-      'raft/test/fault-injection.test.ts: safety holds during membership changes and leadership transfers',
+      'raft/test/simulation/membership-and-leases.test.ts: change members under crashes and partitions without a violation',
     ],
     ['VerifyLeader_PartialConnect', 'read-partly-connected'],
     ['PreVoteAvoidElectionWithPartition', 'prevote-rejoining-node'],

@@ -6,8 +6,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { oneOf, parseCount, parseSeeds } from '../flags.js';
 import { searchBugs } from './bugs/bug-search.js';
 import { bugNamed } from './bugs/planted-bug.js';
-import { exploreCommand } from './exploration/explore.js';
-import { exploreSynodCommand } from './exploration/explore-synod.js';
+import { exploreCommand } from './exploration/explore-synod.js';
 import { allRuntimeFaults } from './runtime/runtime-simulation.js';
 import { type BatchOptions, bugsFor, runBatch, simulationFor, withPlantedBug } from './seed-runner.js';
 import { engineNames, type RunOptions } from './simulation.js';
@@ -21,11 +20,7 @@ interface Flags extends BatchOptions {
 
 /** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */
 export async function run(argv: readonly string[]): Promise<number> {
-  if (argv.includes('--explore')) {
-    // Single-decree Paxos has no log, so it has its own model with different limits.
-    const isSynod = argv[argv.indexOf('--engine') + 1] === 'synod' || argv.includes('--engine=synod');
-    return isSynod ? exploreSynodCommand(argv) : exploreCommand(argv);
-  }
+  if (argv.includes('--explore')) return exploreCommand(argv);
   const flags = readFlags(argv);
   if (flags.bugs !== undefined) {
     const all = bugsFor(flags);
@@ -49,7 +44,7 @@ function readFlags(argv: readonly string[]): Flags {
       'simulates real nodes with the log and the store instead of the engine alone; has its own --help',
     )
     .option('--node', "like --runtime, with etcd's keys and leases and the node's defaults")
-    .option('--explore', 'explores all states of a small cluster instead; has its own --help')
+    .option('--explore', 'explores all states of single-decree Paxos instead; has its own --help')
     .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
     .addOption(
       new Option('--seeds <first..last>', 'seeds to run').argParser(parseSeeds).default([1, 100], '1..100'),

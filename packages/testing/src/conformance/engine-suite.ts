@@ -25,12 +25,11 @@ import {
   type EngineUnderTest,
   proposeAs,
 } from './engine-trial.js';
-import { type FaultInjectionResult, injectFaults } from './fault-injection.js';
 import { fixedMembershipCases, leadershipCases, logCases, membershipCases } from './protocol-cases.js';
 
 /**
  * Returns the test cases of the engine contract for one engine. Each case creates its own clusters and is independent
- * of the others.
+ * of the others. The cases inject no random faults: `simulateEngine` of `@synod/testing/simulation` does that.
  *
  * @returns The cases, most fundamental first.
  *
@@ -51,7 +50,6 @@ export function engineCases<Message extends EngineMessage>(
     ...logCases,
     ...(engine.lacks?.includes('changeMembership') === true ? fixedMembershipCases : membershipCases),
     ...inputCases,
-    ...faultInjectionCases,
   };
   return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(engine) }));
 }
@@ -288,26 +286,4 @@ function read({ codec }: Engine, bytes: Uint8Array): EngineMessage | undefined {
     if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
     return undefined;
   }
-}
-
-/** Cases with random faults. */
-const faultInjectionCases: EngineCases = {
-  'preserves safety under random faults, and converges after they end': (engine) => {
-    let entries = 0;
-    for (let seed = 1; seed <= 30; seed++) entries += runWithFaults(engine, seed).commits;
-    assert(entries > 300, `entries are committed despite the faults: ${entries} were applied`);
-  },
-
-  'behaves the same for the same seed': (engine) => {
-    const [first, second] = [runWithFaults(engine, 7), runWithFaults(engine, 7)];
-    assert(first.trace === second.trace, 'the same inputs give the same states, step by step');
-  },
-};
-
-function runWithFaults(engine: Engine, seed: number): FaultInjectionResult {
-  return injectFaults(seed, {
-    create: ({ ids, spare }) => clusterOf(engine, { retainedEntries: 2 }, { ids, spare, seed }),
-    steps: 1200,
-    majorityCrashes: true,
-  });
 }

@@ -6,12 +6,6 @@
 export { ConformanceError } from '../stepped/contract-check.js';
 export { engineCases } from './engine-suite.js';
 export type { ConformanceCase, ConformanceLimits, EngineUnderTest } from './engine-trial.js';
-export {
-  type FaultedNodes,
-  type FaultInjection,
-  type FaultInjectionResult,
-  injectFaults,
-} from './fault-injection.js';
 export { storageCases } from './storage-suite.js';
 export type { StorageDisk, StorageUnderTest } from './storage-trial.js';
 export { transportCases } from './transport-suite.js';

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { bugNamed } from '../bugs/planted-bug.js';
-import { publishedSynodBudget, synodCluster } from './explore-synod.js';
-import { describeExplored } from './explored.js';
+import { defaultSynodBudget, describeExplored, exploreSynod, publishedSynodBudget } from './explore-synod.js';
 import { synodBugs } from './synod-bugs.js';
 
 /** The invariant that each bug violates, and the length of the shortest counterexample. */
@@ -20,7 +19,7 @@ const shortest: Readonly<Record<string, readonly [rule: string, steps: number]>>
 
 describe('exploration of single-decree Paxos', () => {
   it('completes without a violation in the setting whose state count is published', async () => {
-    const { exploration } = await synodCluster.explore(undefined, publishedSynodBudget);
+    const { exploration } = await exploreSynod(undefined, publishedSynodBudget);
     expect(exploration.counterexample).toBeUndefined();
     expect(exploration.complete).toBe(true);
     expect(exploration.unreached).toEqual([]);
@@ -36,7 +35,7 @@ describe('exploration of single-decree Paxos', () => {
   ])(
     'completes %s without a violation',
     async (_, budget) => {
-      const explored = await synodCluster.explore(undefined, { ...synodCluster.budget, ...budget });
+      const explored = await exploreSynod(undefined, { ...defaultSynodBudget, ...budget });
       expect(describeExplored(explored)).toContain('complete: no rule is violated in any state');
       expect(explored.exploration.unreached).toEqual([]);
     },
@@ -46,16 +45,15 @@ describe('exploration of single-decree Paxos', () => {
   it.each(synodBugs.map(({ name }) => name))(
     'finds the shortest counterexample for %s',
     async (name) => {
-      const budget = { ...synodCluster.budget, ...bugNamed(name, synodBugs).budget };
-      const explored = await synodCluster.explore(name, budget, 200_000);
+      const budget = { ...defaultSynodBudget, ...bugNamed(name, synodBugs).budget };
+      const explored = await exploreSynod(name, budget, { statesMax: 200_000 });
       expect([explored.exploration.counterexample?.property, explored.steps.length]).toEqual(shortest[name]);
-      expect(synodCluster.row(name, explored, budget)).toContain(name);
     },
     60_000,
   );
 
   it('refuses an unknown bug', async () => {
-    await expect(synodCluster.explore('no-such', synodCluster.budget)).rejects.toThrow(
+    await expect(exploreSynod('no-such', defaultSynodBudget)).rejects.toThrow(
       /unknown bug no-such; choose from own-value, /,
     );
   });

@@ -1,14 +1,35 @@
-/** `npm run sim -- --explore --engine synod`: explores all states of a small single-decree Paxos cluster. */
-
+/** `npm run sim -- --explore`: explores all states of a small single-decree Paxos cluster. */
+import * as fs from 'node:fs/promises';
 import * as paxos from '@synod/paxos';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import { countFrom } from '../../flags.js';
+import { cpuSeconds } from '../../measuring.js';
 import { bugNamed, loadChanged } from '../bugs/planted-bug.js';
-import { type ExploredSystem, exploreModel, parseLimit, resultCells, runExploration } from './explored.js';
+import { type Exploration, type ExploreOptions, type ExploreProgress, explore } from './search.js';
 import { synodBugs } from './synod-bugs.js';
 import { type SynodBudget, SynodModel } from './synod-model.js';
 
+/** An exploration and its cost. */
+interface Explored {
+  readonly exploration: Exploration<unknown>;
+  /** The actions of the counterexample as text; empty when there is none. */
+  readonly steps: readonly string[];
+  /** Number of distinct nodes and messages in all states. */
+  readonly parts: { readonly nodes: number; readonly messages: number };
+  readonly cpuSeconds: number;
+}
+
+interface Flags extends Partial<SynodBudget> {
+  readonly explore?: boolean;
+  readonly published?: boolean;
+  readonly statesMax?: number;
+  readonly bug?: string;
+  readonly bugs?: boolean;
+  readonly markdown?: string;
+}
+
 /** Default budget. The exploration takes seconds. */
-const defaultSynodBudget: SynodBudget = {
+export const defaultSynodBudget: SynodBudget = {
   clients: 2,
   servers: 3,
   crashes: 0,
@@ -32,37 +53,119 @@ export const publishedSynodBudget: SynodBudget = {
   prunes: false,
 };
 
-/** A cluster of single-decree Paxos. */
-export const synodCluster: ExploredSystem<SynodBudget> = {
-  bugs: synodBugs,
-  budget: defaultSynodBudget,
-  explore: async (bug, budget, statesMax, onProgress) => {
-    const { SynodNode } =
-      bug === undefined
-        ? paxos
-        : await loadChanged<typeof paxos>('@synod/paxos', 'index.ts', bugNamed(bug, synodBugs).changes);
-    return exploreModel(new SynodModel((options) => new SynodNode(options), budget), statesMax, onProgress);
-  },
-  introduction: `# Planted bugs: single-decree Paxos
+const introduction = `# Planted bugs: single-decree Paxos
 
 Each row is a known bug that was put into the nodes of single-decree Paxos. The model checker then searched all orders of events in a
 small cluster, breadth-first, so *steps* is the smallest number of events after which a rule is violated.
-\`npm run sim -- --explore --engine synod --bugs --markdown docs/guide/synod-bugs.md\` writes this page.`,
-  tableHead: '| bug | behaviour | violated rule | steps | unique states | CPU time |',
-  row: (bug, explored) => `| \`${bug}\` | ${bugNamed(bug, synodBugs).about} | ${resultCells(explored)} |`,
-};
+\`npm run sim -- --explore --bugs --markdown docs/guide/synod-bugs.md\` writes this page.`;
 
-/** Runs the command with its flags, and returns the exit code. */
-export function exploreSynodCommand(argv: readonly string[]): Promise<number> {
-  const command = new Command('npm run sim -- --explore --engine synod')
+/** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */
+export async function exploreCommand(argv: readonly string[]): Promise<number> {
+  const { explore: _, published, bugs, markdown, statesMax, bug, ...given } = readFlags(argv);
+  if (bugs === true) return exploreBugs(statesMax, markdown);
+  const budget = {
+    ...(published === true ? publishedSynodBudget : defaultSynodBudget),
+    ...(bug === undefined ? {} : bugNamed(bug, synodBugs).budget),
+    ...given,
+  };
+  console.log(`budget: ${describeBudget(budget)}`);
+  const explored = await exploreSynod(bug, budget, { statesMax, onProgress: showProgress });
+  console.log(describeExplored(explored).join('\n'));
+  return explored.exploration.counterexample === undefined ? 0 : 1;
+}
+
+function readFlags(argv: readonly string[]): Flags {
+  const parseLimit = countFrom(0);
+  return new Command('npm run sim -- --explore')
     .description('explores all states of a small single-decree Paxos cluster within a budget, breadth-first')
+    .option('--explore', 'selects this command')
     .option('--published', 'uses the setting whose number of states is published for stateright')
     .option('--clients <count>', 'number of clients, which put one value each', parseLimit)
     .option('--servers <count>', 'number of servers', parseLimit)
+    .option('--gets', 'clients send a get after their put')
     .option('--losses <count>', 'number of explicitly lost messages', parseLimit)
     .option('--retries <count>', 'number of times that a server tries a higher ballot', parseLimit)
-    .option('--gets', 'clients send a get after their put');
-  const budget = argv.includes('--published') ? publishedSynodBudget : defaultSynodBudget;
-  const others = argv.filter((flag) => flag !== '--published');
-  return runExploration(command, others, { ...synodCluster, budget });
+    .option('--crashes <count>', 'number of crashes with restart', parseLimit)
+    .option('--duplicates <count>', 'number of duplicate messages', parseLimit)
+    .addOption(new Option('--saves <when>', 'when writes are durable').choices(['later', 'atOnce']))
+    .option('--states-max <count>', 'maximum number of unique states', countFrom(1))
+    .option('--bug <name>', 'plants a bug; the default budget is then one that is known to find it')
+    .option('--bugs', 'plants each bug that the explorer is known to find, and prints a table')
+    .option('--markdown <file>', 'writes the table of --bugs to a Markdown file')
+    .parse(argv, { from: 'user' })
+    .opts<Flags>();
+}
+
+async function exploreBugs(statesMax: number | undefined, file: string | undefined): Promise<number> {
+  let table =
+    '| bug | behaviour | violated rule | steps | unique states | CPU time |\n|---|---|---|---|---|---|';
+  console.log(table);
+  let missed = 0;
+  for (const { name, about, budget } of synodBugs) {
+    const explored = await exploreSynod(name, { ...defaultSynodBudget, ...budget }, { statesMax });
+    const { counterexample, uniqueStates } = explored.exploration;
+    if (counterexample === undefined) missed++;
+    const rule = counterexample?.property ?? '**not found**';
+    const row = `| \`${name}\` | ${about} | ${rule} | ${explored.steps.length} | ${uniqueStates} | ${explored.cpuSeconds.toFixed(1)} s |`;
+    table += `\n${row}`;
+    console.log(row);
+  }
+  if (file !== undefined) await fs.writeFile(file, `${introduction}\n\n${table}\n`);
+  return missed === 0 ? 0 : 1;
+}
+
+/** Explores the shipped code, or the code with a planted bug, and measures the CPU time. */
+export async function exploreSynod(
+  bug: string | undefined,
+  budget: SynodBudget,
+  options: ExploreOptions = {},
+): Promise<Explored> {
+  const { SynodNode } =
+    bug === undefined
+      ? paxos
+      : await loadChanged<typeof paxos>('@synod/paxos', 'index.ts', bugNamed(bug, synodBugs).changes);
+  const model = new SynodModel((nodeOptions) => new SynodNode(nodeOptions), budget);
+  const before = process.cpuUsage();
+  const exploration = explore(model, options);
+  const steps = (exploration.counterexample?.actions ?? []).map((action) => model.describe(action));
+  return { exploration, steps, parts: model.parts, cpuSeconds: cpuSeconds(before) };
+}
+
+/** Lists the limits of an exploration, except those that are 0 or `false`. */
+function describeBudget(budget: object): string {
+  return Object.entries(budget)
+    .filter(([, value]) => value !== 0 && value !== false)
+    .map(([name, value]) => (value === true ? name : `${name} ${value}`))
+    .join(', ');
+}
+
+/** Describes the result of an exploration. */
+export function describeExplored({ exploration, steps, parts, cpuSeconds }: Explored): readonly string[] {
+  const { uniqueStates, transitions, depth, complete, counterexample, unreached } = exploration;
+  const perSecond = Math.round(uniqueStates / Math.max(cpuSeconds, 0.001));
+  const lines = [
+    `${uniqueStates} unique states, ${transitions} transitions, depth ${depth}; ${parts.nodes} distinct node states, ${parts.messages} distinct messages`,
+    `${cpuSeconds.toFixed(1)} s of CPU time: ${perSecond} unique states/s`,
+  ];
+  if (counterexample !== undefined) {
+    lines.push(
+      `violation: ${counterexample.property} does not hold`,
+      `shortest counterexample, with ${steps.length} steps:`,
+    );
+    for (const [position, step] of steps.entries())
+      lines.push(`${String(position + 1).padStart(4)}  ${step}`);
+    return lines;
+  }
+  lines.push(
+    complete
+      ? 'complete: no rule is violated in any state'
+      : 'incomplete: the maximum number of states was reached',
+  );
+  if (unreached.length > 0) lines.push(`never reached: ${unreached.join('; ')}`);
+  return lines;
+}
+
+/** Shows the progress of an exploration on a terminal. */
+function showProgress({ uniqueStates, depth }: ExploreProgress): void {
+  if (process.stderr.isTTY) process.stderr.write(`\r${uniqueStates} unique states, depth ${depth} `);
 }

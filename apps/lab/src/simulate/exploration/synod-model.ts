@@ -5,7 +5,8 @@
  * additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
  */
 import { formatBallot, type SynodMessage } from '@synod/paxos';
-import type { Model, Property, StateHash } from '@synod/testing/explorer';
+import type { Model, Property } from './search.js';
+import type { StateHash } from './state-hash.js';
 import {
   isSpent,
   type MakeSynodNode,

@@ -1,4 +1,4 @@
-/** Checks that what a message claims about its sender is durable, in simulations and in explorations. */
+/** Checks that what a message claims about its sender is durable. */
 import type { EngineMessage, LogIndex, NodeId, Term } from '@synod/core';
 import type { CheckedEngine, Claim, DurableVote } from '../subject.js';
 import { check } from './violation.js';

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { explore, type Model } from '../src/explorer/index.js';
-import { SimulationViolation } from '../src/simulation/index.js';
-import { singleDecreePaxos } from './single-decree-paxos.js';
+import { singleDecreePaxos } from '../../../test/stateright-paxos.js';
+import { explore, type Model } from './search.js';
 
 type Clocks = readonly [number, number];
 
@@ -40,43 +39,25 @@ describe('explore', () => {
     expect(complete).toBe(false);
   });
 
-  it('returns a violation during a transition as a counterexample that ends with this action', () => {
-    const model = clocks(9);
-    const { counterexample } = explore({
-      ...model,
-      next: (state, which) => {
-        if (state[0] === 2 && which === 1) throw new SimulationViolation('engine', 'out of order');
-        return model.next(state, which);
-      },
-    });
-    expect(counterexample).toEqual({
-      property: 'engine',
-      message: 'engine: out of order',
-      actions: [0, 0, 1],
-    });
-  });
-
-  it('rethrows other errors of the model', () => {
+  it('rethrows errors of the model', () => {
     const next = () => {
       throw new TypeError('invalid model');
     };
     expect(() => explore({ ...clocks(3), next })).toThrow(TypeError);
   });
 
-  it('reports which sometimes properties were reached, with the shortest path, and which were not', () => {
+  it('reports the sometimes properties that were not reached', () => {
     const sometimes = [
       { name: 'two', holds: ([left]: Clocks) => left === 2 },
       { name: 'ten', holds: ([left]: Clocks) => left === 10 },
     ];
-    const { reached, unreached } = explore({ ...clocks(3), sometimes });
-    expect(reached.get('two')).toEqual([0, 0]);
+    const { unreached } = explore({ ...clocks(3), sometimes });
     expect(unreached).toEqual(['ten']);
   });
 
   it('does not explore beyond its limit, and reports an incomplete exploration', () => {
     const few = explore(clocks(9), { statesMax: 20 });
     expect([few.uniqueStates, few.complete]).toEqual([20, false]);
-    expect(() => explore(clocks(9), { statesMax: 0 })).toThrow(/statesMax/);
   });
 
   it('counts states with equal hashes as one', () => {
@@ -99,7 +80,7 @@ describe('explore', () => {
 
 describe('single-decree Paxos in the same setting as stateright', () => {
   it('has the published 16 668 unique states with 2 clients and 3 servers, and all are linearizable', () => {
-    const { uniqueStates, complete, counterexample, reached } = explore(
+    const { uniqueStates, complete, counterexample, unreached } = explore(
       singleDecreePaxos({ clients: 2, servers: 3 }),
     );
     expect({ uniqueStates, complete, counterexample }).toEqual({
@@ -107,6 +88,6 @@ describe('single-decree Paxos in the same setting as stateright', () => {
       complete: true,
       counterexample: undefined,
     });
-    expect(reached.get('value chosen')).toHaveLength(8);
+    expect(unreached).toEqual([]);
   }, 60_000);
 });

@@ -4,7 +4,8 @@
  * servers, 16 668 unique states). To have the same number of states, it must store the same data in a state: servers,
  * clients, the multiset of messages in flight, and the history for the linearizability test.
  */
-import type { Model, StateHash } from '../src/explorer/index.js';
+import type { Model } from '../src/simulate/exploration/search.js';
+import type { StateHash } from '../src/simulate/exploration/state-hash.js';
 
 type Ballot = readonly [round: number, server: number];
 type Proposal = readonly [request: number, client: number, value: string];

@@ -3,20 +3,13 @@
  * States are stored as hashes; the actions that lead to a state are found again by repeating the transitions.
  */
 
-import { InvalidArgumentError } from '@synod/core';
-import { invariant, parseKnown, parseObject } from '@synod/core/toolkit';
-import { SimulationViolation } from '../simulation/checks/violation.js';
+import { invariant } from '@synod/core/toolkit';
 import { StateHash } from './state-hash.js';
 
 /** A property of states. */
 export interface Property<State> {
   /** Name for reports. */
   readonly name: string;
-  /**
-   * Whether the property holds in a state.
-   *
-   * @throws SimulationViolation instead of returning `false`, to describe the violation.
-   */
   holds(state: State): boolean;
 }
 
@@ -37,16 +30,9 @@ export interface Model<State, Action> {
    * @param state - The state. Must not be changed.
    * @param action - An action that is possible in this state.
    * @returns The next state, or `undefined` when the action has no effect.
-   * @throws SimulationViolation when the action violates an invariant. This ends the exploration.
    */
   next(state: State, action: Action): State | undefined;
-  /**
-   * Adds a state to a hash. Equal states must have equal hashes. A model with symmetry may give equal hashes to states
-   * that differ only in the names of their parts, if initial states, actions and properties do not depend on these
-   * names.
-   *
-   * @param hash - The empty hash. The caller finishes it.
-   */
+  /** Adds a state to an empty hash. Equal states must have equal hashes. */
   fold(state: State, hash: StateHash): void;
   /** Invariants: properties that must hold in every state. */
   readonly always?: readonly Property<State>[];
@@ -57,7 +43,7 @@ export interface Model<State, Action> {
 /** Limits of an exploration. */
 export interface ExploreOptions {
   /** Maximum number of unique states. An exploration that reaches this limit is incomplete. Default 50 000 000. */
-  readonly statesMax?: number;
+  readonly statesMax?: number | undefined;
   /** Called from time to time with the progress. */
   readonly onProgress?: (progress: ExploreProgress) => void;
 }
@@ -76,8 +62,6 @@ export interface ExploreProgress {
 export interface Counterexample<Action> {
   /** Name of the property. */
   readonly property: string;
-  /** Description of the violation. */
-  readonly message: string;
   /** The actions in order. */
   readonly actions: readonly Action[];
 }
@@ -88,55 +72,18 @@ export interface Exploration<Action> extends ExploreProgress {
   readonly complete: boolean;
   /** The first violation, if any. It ends the exploration. */
   readonly counterexample: Counterexample<Action> | undefined;
-  /**
-   * The `sometimes` properties that were reached, by name, each with the shortest sequence of actions that reaches it.
-   */
-  readonly reached: ReadonlyMap<string, readonly Action[]>;
   /** Names of the `sometimes` properties that were not reached. Only meaningful if the exploration is complete. */
   readonly unreached: readonly string[];
 }
 
-/**
- * Explores all states of a model.
- *
- * @returns The counts, and the shortest counterexample if there is one.
- *
- * @example Two clocks that must never both show three.
- * ```ts
- * const { uniqueStates, counterexample } = explore({
- *   initial: () => [[0, 0]],
- *   actions: () => [0, 1],
- *   next: (clocks, which) => clocks.map((hour, index) => (index === which ? (hour + 1) % 4 : hour)),
- *   fold: (clocks, hash) => clocks.forEach((hour) => hash.word(hour)),
- *   always: [{ name: 'not both', holds: ([left, right]) => left !== 3 || right !== 3 }],
- * });
- * counterexample?.actions; // six actions, three for each clock
- * ```
- */
+/** Explores all states of a model, and returns the counts and the shortest counterexample if there is one. */
 export function explore<State, Action>(
   model: Model<State, Action>,
   options: ExploreOptions = {},
 ): Exploration<Action> {
-  parseKnown(options, 'options', ['statesMax', 'onProgress']);
-  parseObject(model, 'model');
-  const { statesMax = 50_000_000 } = options;
-  if (!(statesMax >= 1)) throw new InvalidArgumentError(`statesMax is ${statesMax}: it must be at least 1`);
-  const search = new Search(model, options, statesMax);
+  const search = new Search(model, options);
   search.run();
   return search.result();
-}
-
-function violationOf<State>(
-  property: Property<State>,
-  state: State,
-): { readonly property: string; readonly message: string } | undefined {
-  try {
-    const { name } = property;
-    return property.holds(state) ? undefined : { property: name, message: `${name} does not hold` };
-  } catch (error) {
-    if (error instanceof SimulationViolation) return { property: error.invariant, message: error.message };
-    throw error;
-  }
 }
 
 class Search<State, Action> {
@@ -146,16 +93,15 @@ class Search<State, Action> {
   readonly #statesMax: number;
   readonly #visited = new VisitedStates();
   readonly #hash = new StateHash();
-  readonly #reached = new Map<string, readonly Action[]>();
   #unreached: readonly Property<State>[];
   #transitions = 0;
   #depth = 0;
   #complete = true;
 
-  constructor(model: Model<State, Action>, options: ExploreOptions, statesMax: number) {
+  constructor(model: Model<State, Action>, options: ExploreOptions) {
     this.#model = model;
     this.#options = options;
-    this.#statesMax = statesMax;
+    this.#statesMax = options.statesMax ?? 50_000_000;
     this.#unreached = model.sometimes ?? [];
   }
 
@@ -164,7 +110,6 @@ class Search<State, Action> {
       ...this.#progress(),
       complete: this.#complete && this.counterexample === undefined,
       counterexample: this.counterexample,
-      reached: this.#reached,
       unreached: this.#unreached.map(({ name }) => name),
     };
   }
@@ -189,15 +134,7 @@ class Search<State, Action> {
 
   #expand(state: State, number: number, following: State[]): void {
     for (const action of this.#model.actions(state)) {
-      let reached: State | undefined;
-      try {
-        reached = this.#model.next(state, action);
-      } catch (error) {
-        if (!(error instanceof SimulationViolation)) throw error;
-        const path = [...this.#pathTo(number), action];
-        this.counterexample = { property: error.invariant, message: error.message, actions: path };
-        return;
-      }
+      const reached = this.#model.next(state, action);
       if (reached === undefined) continue;
       this.#visit(reached, number, following);
       if (this.counterexample !== undefined || !this.#complete) return;
@@ -210,18 +147,12 @@ class Search<State, Action> {
     const { low, high } = this.#hashOf(state);
     if (!this.#visited.add(low, high, parent)) return;
     level.push(state);
-    const number = this.#visited.size - 1;
-    for (const property of model.always ?? []) {
-      const violation = violationOf(property, state);
-      if (violation === undefined) continue;
-      this.counterexample = { ...violation, actions: this.#pathTo(number) };
+    const violated = model.always?.find((property) => !property.holds(state));
+    if (violated !== undefined) {
+      this.counterexample = { property: violated.name, actions: this.#pathTo(this.#visited.size - 1) };
       return;
     }
-    for (const property of this.#unreached) {
-      if (!property.holds(state)) continue;
-      this.#reached.set(property.name, this.#pathTo(number));
-      this.#unreached = this.#unreached.filter((other) => other !== property);
-    }
+    if (this.#unreached.length > 0) this.#unreached = this.#unreached.filter(({ holds }) => !holds(state));
     if (this.#visited.size % 65_536 === 0) this.#options.onProgress?.(this.#progress());
     if (this.#visited.size >= this.#statesMax) this.#complete = false;
   }
@@ -246,12 +177,7 @@ class Search<State, Action> {
 
   #stepTo(goal: number, from: State): { readonly action: Action; readonly state: State } {
     for (const action of this.#model.actions(from)) {
-      let state: State | undefined;
-      try {
-        state = this.#model.next(from, action);
-      } catch (error) {
-        if (!(error instanceof SimulationViolation)) throw error;
-      }
+      const state = this.#model.next(from, action);
       if (state !== undefined && this.#is(goal, state)) return { action, state };
     }
     invariant(false, 'the model must be deterministic, so that a path can be repeated');
