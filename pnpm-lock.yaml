@@ -4,7 +4,7 @@ settings:
   autoInstallPeers: true
   excludeLinksFromLockfile: false
 
-pnpmfileChecksum: sha256-NAB9QsRCC3WjaJxZWl6P+oST7vWBofocY9FMLrSMcvI=
+pnpmfileChecksum: sha256-jpHYTbviNQZ9RAqZYyPO/g4r25zLBJ+WQLT5VCDQkG8=
 
 importers:
 
@@ -509,6 +509,12 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
+      '@synod/etcd-server':
+        specifier: workspace:*
+        version: link:../etcd-server
       '@synod/node':
         specifier: workspace:*
         version: link:../node

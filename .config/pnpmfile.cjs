@@ -13,7 +13,7 @@ exports.hooks = {
       manifest.repository = { type: 'git', url: `git+${site}.git`, directory: folder };
     }
     // In the repository this range is open, because Changesets raises the major version when a peer leaves its range.
-    if (manifest.name === 'synod') manifest.peerDependencies['@synod/simulator'] = `^${manifest.version}`;
+    if (manifest.name === 'synod') manifest.peerDependencies['@synod/simulator'] = manifest.version;
     return manifest;
   },
 };

@@ -1,7 +1,7 @@
 // Tests every public package as users get it: packs it, checks the tarball with publint and attw, publishes it to a
 // temporary registry, and installs it from there into an empty folder. There, the first example of its README runs as an
 // ES module, as CommonJS and as TypeScript, and must print the same each time. The guides to `synod` run there too.
-// release-tools.mjs then tries the examples with other tools.
+// release-tools.mjs then tries the examples with other tools, and release-versions.mjs checks the rules for versions.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -17,6 +17,7 @@ import { repositorySite } from './readme-links.mjs';
 import { runGuides } from './release-guides.mjs';
 import { startRegistry } from './release-registry.mjs';
 import * as tools from './release-tools.mjs';
+import { checkRanges, checkReleases } from './release-versions.mjs';
 
 const run = promisify(execFile);
 const { resolve } = createRequire(import.meta.url);
@@ -37,7 +38,10 @@ const failures = [];
 checkLockFile();
 const jestFolder = path.join(scratch, 'jest');
 const jestInstalled = attempt('Jest', 'install', installJest);
-const tarballs = await packAll();
+const [tarballs] = await Promise.all([
+  packAll(),
+  attempt('versions', 'changesets', () => checkReleases(scratch)),
+]);
 const registry = await startRegistry(path.join(scratch, 'registry'));
 await inPairs(tarballs.values(), (tarball) =>
   npm(scratch, ['publish', tarball, '--provenance=false', ...registry.options]),
@@ -116,11 +120,18 @@ async function checkPackage({ name, directory, manifest }) {
     said = (await attempt(name, 'README example', () => runExample(consumer, directory, manifest))) ?? '';
   }
   if (installed && name === 'synod') await attempt(name, 'guides', () => checkGuides(consumer));
-  for (const command of installed ? Object.keys(manifest.bin ?? {}) : []) {
-    const file = path.join(consumer, 'node_modules/.bin', command);
-    await attempt(name, `${command} --help`, () => run(file, ['--help'], { cwd: consumer }));
-  }
+  for (const command of installed ? Object.keys(manifest.bin ?? {}) : [])
+    await attempt(name, `${command} --help`, () => checkCommand(consumer, name, command));
   if (!failures.includes(name)) console.log(`${name}: ok${said}`);
+}
+
+/** The command of `synod` runs the program if that is installed too, and otherwise says how to get it. */
+async function checkCommand(consumer, name, command) {
+  const help = (file) => run(path.join(consumer, 'node_modules', file), ['--help'], { cwd: consumer });
+  if (name === 'synod')
+    return await assert.rejects(help('.bin/synod'), { stderr: /^.*npm install .*@synod\/cluster.*\n$/ });
+  const { stdout } = await help(`.bin/${command}`);
+  if (command === 'synod') assert.equal((await help('synod/dist/main.js')).stdout, stdout);
 }
 
 function checkLinks(consumer, name) {
@@ -130,13 +141,13 @@ function checkLinks(consumer, name) {
 
 function checkMetadata(consumer, name, directory) {
   const read = (file) => fs.readFileSync(path.join(consumer, 'node_modules', name, file), 'utf8');
-  const { version, repository, dependencies, peerDependencies } = JSON.parse(read('package.json'));
+  const manifest = JSON.parse(read('package.json'));
+  const { version, repository } = manifest;
   assert.ok(read('CHANGELOG.md').includes(`\n## ${version}\n`), `CHANGELOG.md does not describe ${version}`);
   assert.match(read('LICENSE'), /^MIT License/);
   const site = repositorySite();
   assert.deepEqual(repository, site && { type: 'git', url: `git+${site}.git`, directory });
-  for (const [other, range] of Object.entries({ ...dependencies, ...peerDependencies }))
-    if (tarballs.has(other)) assert.equal(range, `^${version}`, `${other} must have the same version`);
+  checkRanges(manifest);
 }
 
 /** `synod` comes without the simulator, which the tutorial installs for its tests. */
@@ -167,19 +178,14 @@ async function checkManifest(tarball) {
     strict: true,
     level: 'error',
   });
-  // The declarations describe the ES module, which is also what `require` loads in Node.js.
-  const problems = messages.filter(({ code }) => code !== 'EXPORTS_TYPES_INVALID_FORMAT');
-  if (problems.length > 0) throw new Error(problems.map((message) => formatMessage(message, pkg)).join('\n'));
+  if (messages.length > 0) throw new Error(messages.map((message) => formatMessage(message, pkg)).join('\n'));
 }
 
-/** Checks that TypeScript finds the right declarations. They are ES modules, which `module: node16` cannot require. */
+/** Checks that TypeScript finds the right declarations in every mode of module resolution. */
 async function checkTypes(tarball) {
   const analysis = await attw.checkPackage(attw.createPackageFromTarballData(tarball));
   assert.ok(analysis.types, 'the package has no types');
-  const problems = analysis.problems.filter(
-    ({ kind, resolutionKind }) => kind !== 'FalseESM' && resolutionKind !== 'node16-cjs',
-  );
-  assert.deepEqual(problems, []);
+  assert.deepEqual(analysis.problems, []);
 }
 
 /** Installs a package, and the others that its example imports. */
@@ -264,9 +270,11 @@ async function runAsTypeScript({ consumer, expected }) {
 async function checkTools() {
   const startMs = performance.now();
   const node10 = { module: 'commonjs', moduleResolution: 'node10', noEmit: true };
-  const compiled = attempt('all packages', 'node10', () =>
-    compile(scratch, tools.writeImports(examples), node10),
-  ).then(() => attempt('README examples', 'TypeScript', compileExamples));
+  const node16 = { module: 'node16', moduleResolution: 'node16', noEmit: true };
+  const imports = tools.writeImports(examples);
+  const compiled = attempt('all packages', 'node10', () => compile(scratch, imports, node10))
+    .then(() => attempt('all packages', 'node16', () => compile(scratch, imports, node16)))
+    .then(() => attempt('README examples', 'TypeScript', compileExamples));
   await jestInstalled;
   await attempt('README examples', 'Jest', () => tools.runWithJest(jestFolder, examples));
   // Removing thousands of files waits for the disk, so it runs beside the remaining work.
@@ -281,7 +289,7 @@ async function checkTools() {
       await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));
   });
   const seconds = Math.round((performance.now() - startMs) / 1000);
-  console.log(`tried in ${seconds} s: ${['node10', 'Jest', 'esbuild', ...runtimes].join(', ')}`);
+  console.log(`tried in ${seconds} s: ${['node10', 'node16', 'Jest', 'esbuild', ...runtimes].join(', ')}`);
 }
 
 /** Compiles files with strict types, and writes the JavaScript beside them. */

@@ -87,7 +87,7 @@ export async function checkTreeShaking({ consumer, manifest }) {
           : { external: true },
       ),
   };
-  const files = Object.values(manifest.exports).flatMap((target) => target.default ?? []);
+  const files = Object.values(manifest.exports).flatMap((target) => target.default?.default ?? []);
   const kept = await bundle(files.map((file) => `import '${file}';`).join(''), folder, [ownFiles]);
   assert.equal(
     kept.replace(/import[^"]*"[^"]*";/g, '').trim(),
@@ -104,7 +104,7 @@ async function bundle(contents, resolveDir, plugins = []) {
   return (await build({ stdin: { contents, resolveDir }, plugins, ...options })).outputFiles[0].text;
 }
 
-/** Writes, for each example, a TypeScript file that imports the entry points of its package. Returns the files. */
+/** Writes, for each example, a CommonJS file in TypeScript that imports the entry points of its package. Returns the files. */
 export function writeImports(examples) {
   return examples.map(({ consumer, manifest }) => {
     // An entry point that is named after an optional dependency needs the types of that package.
@@ -112,7 +112,7 @@ export function writeImports(examples) {
     const lines = Object.keys(manifest.exports)
       .filter(isUsable)
       .map((entry, position) => `export * as entry${position} from '${manifest.name}${entry.slice(1)}';`);
-    fs.writeFileSync(path.join(consumer, 'imports.ts'), lines.join('\n'));
-    return path.join(consumer, 'imports.ts');
+    fs.writeFileSync(path.join(consumer, 'imports.cts'), lines.join('\n'));
+    return path.join(consumer, 'imports.cts');
   });
 }

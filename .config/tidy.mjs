@@ -277,13 +277,14 @@ function checkWorkspace({ name, directory, manifest }) {
   if (manifest.engines?.node !== '>=20.19') report(file, 1, 'needs "engines": { "node": ">=20.19" }');
   for (const [entry, target] of Object.entries(manifest.exports ?? {})) {
     if (entry === './package.json') continue;
-    const order = Object.keys(target).join(' ');
-    const conditions = '@synod/source types module-sync require default';
+    const order = [target, target.require, target.default].map((each) => Object.keys(each ?? {})).join(' / ');
+    const conditions = '@synod/source,require,default / types,module-sync,default / types,default';
     if (order !== conditions)
       report(file, 1, `exports "${entry}" must have the conditions ${conditions}, in this order`);
     // TypeScript with moduleResolution node10 does not read `exports`.
     const types = entry === '.' ? manifest.types : manifest.typesVersions?.['*'][entry.slice(2)]?.[0];
-    if (types !== target.types) report(file, 1, `"types" or "typesVersions" must name ${target.types}`);
+    if (types !== target.default?.types)
+      report(file, 1, `"types" or "typesVersions" must name ${target.default?.types}`);
   }
   for (const needed of ['README.md', 'typedoc.json', 'tsconfig.json', 'tsup.config.ts']) {
     if (!fs.existsSync(path.join(root, directory, needed))) report(file, 1, `the package has no ${needed}`);

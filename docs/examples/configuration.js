@@ -1,5 +1,5 @@
 // #region open
-import { embed } from '@synod/etcd-server';
+import { embed } from 'synod';
 import { z } from 'zod';
 
 const store = await embed({ id: 'n1', directory: 'data/configuration' });

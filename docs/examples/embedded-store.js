@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, embed } from '@synod/etcd-server';
+import { connect, embed } from 'synod';
 
 const directory = mkdtempSync(join(tmpdir(), 'store-'));
 

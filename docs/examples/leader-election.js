@@ -1,5 +1,5 @@
 import { setInterval } from 'node:timers/promises';
-import { embed } from '@synod/etcd-server';
+import { embed } from 'synod';
 
 const id = process.argv[2] ?? 'n1';
 const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };

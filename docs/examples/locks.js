@@ -1,6 +1,6 @@
 // #region open
 import { setTimeout } from 'node:timers/promises';
-import { embed } from '@synod/etcd-server';
+import { embed } from 'synod';
 
 const store = await embed({ id: 'n1', directory: 'data/locks' });
 const { client } = store;

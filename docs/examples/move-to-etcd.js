@@ -1,5 +1,5 @@
 import { setInterval } from 'node:timers/promises';
-import * as synod from '@synod/etcd-server';
+import * as synod from 'synod';
 
 const { ID: id = 'n1', DATA = 'data', PEERS = '{}', PORT = '0', OPS_TOKEN } = process.env;
 const serve = { port: Number(PORT), operatorToken: OPS_TOKEN };

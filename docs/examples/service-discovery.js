@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { setInterval } from 'node:timers/promises';
 import { balancedFetch } from '@synod/balancer/fetch';
-import { embed } from '@synod/etcd-server';
+import { embed } from 'synod';
 
 const [id, port] = process.argv.slice(2);
 const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };

@@ -1,5 +1,4 @@
-import { embed } from '@synod/etcd-server';
-import { machine, open } from 'synod';
+import { embed, machine, open } from 'synod';
 
 // The store: your process computes the new value, and tries again if another process wrote first.
 const store = await embed({ id: 'n1', directory: 'data/store' });

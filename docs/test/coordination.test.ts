@@ -44,7 +44,7 @@ function connecting(code: string): Promise<string> {
   const [line = ''] = /^const client = connect.*$/m.exec(read('guide/leader-election.md')) ?? [];
   return onServer(
     code
-      .replace("{ embed } from '@synod/etcd-server'", "{ connect } from '@synod/etcd-client'")
+      .replace("{ embed } from 'synod'", "{ connect } from 'synod'")
       .replace(/^.*await embed.*$/m, line),
   );
 }

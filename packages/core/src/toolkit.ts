@@ -1,6 +1,7 @@
 /**
- * Helpers that the packages of Synod share: argument checks, descriptions of values for error messages, assertions and
- * timer limits. They are not meant for applications, and may change in any minor version.
+ * Helpers for packages that implement the contracts, such as an engine, a storage or a transport: argument checks,
+ * descriptions of values for error messages, assertions, timer limits and abort signals. This entry point is as stable
+ * as the main one.
  *
  * @packageDocumentation
  */

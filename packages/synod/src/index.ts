@@ -1,7 +1,16 @@
 /**
- * Replicated state in one call: define commands as plain functions on plain data, open a node on each machine, and call
- * the commands from any of them. Each call is executed exactly once, in the same order on all nodes, and survives the
- * failure of a minority.
+ * All that an application needs. {@link embed} runs a store for locks, leaders and configuration inside your processes,
+ * and {@link connect} returns the same client for a separate store or for etcd. {@link machine} and {@link open} replicate
+ * your own state: each command is executed exactly once, in the same order on all nodes, and survives the failure of a
+ * minority. The code of a node is loaded when one is opened.
+ *
+ * @example A job that runs on one of three servers.
+ * ```ts
+ * import { embed } from 'synod';
+ *
+ * const { client } = await embed({ id: 'n1', directory: 'data', peers, token });
+ * await client.lead('scheduler', ({ signal }) => runJobs(signal));
+ * ```
  *
  * @example A counter on three nodes.
  * ```ts
@@ -22,6 +31,32 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+export { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
+export {
+  type Change,
+  type Changes,
+  type Client,
+  type ClientOptions,
+  type Condition,
+  type ConnectOptions,
+  connect,
+  type DiscoveredInstance,
+  type Entry,
+  EtcdError,
+  type EtcdErrorCode,
+  type Instance,
+  type Keys,
+  type Leader,
+  type LeadOptions,
+  type Lock,
+  type LockOptions,
+  type Mirror,
+  type Registration,
+  type Session,
+  type Transaction,
+  type TransactionResult,
+} from '@synod/etcd-client';
+export type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
 export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
 export type { Timing } from '@synod/node/system';
 export type {
@@ -42,6 +77,7 @@ export {
   verifyBackup,
 } from './backup.js';
 export type { ServeOptions } from './clients/client-server.js';
+export { embed } from './embed.js';
 export {
   CallTimeoutError,
   CommandFailedError,

@@ -1,0 +1,28 @@
+#!/usr/bin/env node
+/** The command `npx synod`. The program is a separate package, because applications do not need its dependencies. */
+import { createRequire } from 'node:module';
+import { pathToFileURL } from 'node:url';
+
+const require = createRequire(import.meta.url);
+const program = findProgram();
+if (program === undefined) {
+  const name = `@synod/cluster@${require('../package.js').version}`;
+  console.error(
+    `The program synod is a separate package: run "npm install --save-dev ${name}" and try again, or use "npx ${name}".`,
+  );
+  process.exitCode = 1;
+} else {
+  await import(program.href);
+}
+
+/** Looks beside this package, and then in the current project, because npx may have put this package into its cache. */
+function findProgram(): URL | undefined {
+  try {
+    const manifest = require.resolve('@synod/cluster/package.json', {
+      paths: [import.meta.dirname, process.cwd()],
+    });
+    return new URL(require(manifest).bin.synod, pathToFileURL(manifest));
+  } catch {
+    return undefined;
+  }
+}
