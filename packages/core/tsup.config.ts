@@ -4,7 +4,7 @@ export default library({
   entry: {
     index: 'src/index.ts',
     'engine-parts/index': 'src/engine-parts/index.ts',
-    internal: 'src/toolkit.ts',
+    toolkit: 'src/toolkit.ts',
     'memory/index': 'src/memory/index.ts',
     'recording/index': 'src/recording/index.ts',
   },
