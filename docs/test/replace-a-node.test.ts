@@ -36,7 +36,10 @@ async function read(name: string, addresses: Map<string, string>): Promise<strin
 
 it('the commands replace a node of the program', async () => {
   const port = String(await reservePorts(60));
-  const { match: n1 } = await start([synod, 'up', '--port', port], /(?<=node n1 +http:\/\/)\S+(?=\n)/);
+  const { match: n1 } = await start(
+    [synod, 'demo', '--bare', '--port', port],
+    /(?<=node n1 +http:\/\/)\S+(?=\n)/,
+  );
   const guide = await read('guide/replace-a-node.md', new Map([['10.0.0.1:8701', n1]]));
   const commands = guide.match(/(?<=^synod ).*/gm) ?? [];
   expect(commands).toHaveLength(3);

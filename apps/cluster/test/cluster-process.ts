@@ -40,13 +40,13 @@ export interface ClusterStart extends SubprocessOptions {
   readonly data?: string;
   /** Whether nodes can be killed and restarted. Default `true`. */
   readonly allowFaults?: boolean;
-  /** Additional arguments for `synod up`. */
+  /** Additional arguments for `synod demo`. */
   readonly args?: readonly string[];
 }
 
-/** A cluster started by `synod up`. */
+/** A cluster started by `synod demo`. */
 export class ClusterProcess {
-  /** The process `synod up`, which contains the gateway. */
+  /** The process `synod demo`, which contains the gateway. */
   readonly up: Program;
   /** URL of the gateway. */
   readonly gatewayUrl: string;
@@ -67,8 +67,8 @@ export class ClusterProcess {
     // The nodes' ports follow the gateway's, and their peer ports are 50 higher.
     const port = await reservePorts(60);
     const flags = ['--nodes', String(nodes), '--port', String(port), '--data', data, ...faults, ...args];
-    const up = new Program(['up', ...flags], options);
-    const [, gatewayUrl = ''] = await up.printed(/gateway\s+(https?:\/\/\S+)/);
+    const up = new Program(['demo', '--bare', ...flags], options);
+    const [, gatewayUrl = ''] = await up.printed(/dashboard\s+(https?:\/\/\S+)/);
     return new ClusterProcess(up, gatewayUrl, data);
   }
 
@@ -196,7 +196,7 @@ export class ClusterProcess {
     return [...new Set((await this.settled()).map(({ keyValue }) => keyValue?.hash))];
   }
 
-  /** Stops the cluster with a signal to `synod up`. */
+  /** Stops the cluster with a signal to `synod demo`. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<Exited> {
     return await this.up.stop(signal);
   }

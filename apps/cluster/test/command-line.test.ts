@@ -1,4 +1,4 @@
-/** Tests `synod up`, the command line and the demo with real processes. These tests do not depend on the engine. */
+/** Tests the command line and the demo with real processes. These tests do not depend on the engine. */
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
@@ -13,7 +13,7 @@ async function portOption(): Promise<readonly string[]> {
   return ['--port', String(await reservePorts(60))];
 }
 
-describe('synod up', () => {
+describe('synod demo --bare', () => {
   it.each(['SIGINT', 'SIGTERM'] as const)('stops all nodes on %s and exits with code 0', async (signal) => {
     const cluster = await ClusterProcess.start();
     const pids = await cluster.pids();
@@ -35,7 +35,15 @@ describe('synod up', () => {
 
   it('can be stopped with Ctrl-C before there is a leader', async () => {
     const data = await temporaryDirectory('early');
-    const up = new Program(['up', '--data', data, ...(await portOption()), '--election-ticks', '1000']);
+    const up = new Program([
+      'demo',
+      '--bare',
+      '--data',
+      data,
+      ...(await portOption()),
+      '--election-ticks',
+      '1000',
+    ]);
     await waitFor('the first node', async () => (await fs.readdir(data)).includes('n1'));
     const { code, stderr } = await up.stop('SIGINT');
     expect([code, stderr]).toEqual([0, '']);
@@ -60,7 +68,7 @@ describe('synod up', () => {
     const port = await reservePorts();
     const server = net.createServer().listen(port, '127.0.0.1');
     const data = await temporaryDirectory('taken');
-    const { code, stderr } = await runSynod(['up', '--data', data, '--port', String(port)]);
+    const { code, stderr } = await runSynod(['demo', '--bare', '--data', data, '--port', String(port)]);
     expect(code).toBe(14);
     expect(stderr).toContain(`port ${port} on 127.0.0.1 is in use`);
     await new Promise((resolve) => server.close(resolve));
@@ -69,18 +77,22 @@ describe('synod up', () => {
 
 describe('the command line', () => {
   it.each([
-    [['up', '--engine', 'zab'], 'it must be raft or paxos'],
-    [['up', '--nodes', '0'], '--nodes is 0'],
+    [['demo', '--engine', 'zab'], 'it must be raft or paxos'],
+    [['demo', '--nodes', '0'], '--nodes is 0'],
     [
-      ['up', '--strategy', 'best'],
+      ['demo', '--strategy', 'best'],
       'it must be round-robin, smooth-weighted-round-robin, least-request, power-of-two-choices, peak-ewma, ring-hash or maglev',
     ],
-    [['up', '--tick-ms', '50', '--election-ticks', '4', '--heartbeat-ticks', '2'], 'at least 3 times'],
+    [['demo', '--tick-ms', '50', '--election-ticks', '4', '--heartbeat-ticks', '2'], 'at least 3 times'],
     [['node', '--id', 'n1'], '--client-listen'],
     [['fault', 'explode', 'n1'], 'Allowed choices are kill, restart, pause'],
     [['get'], 'key'],
     [['dance'], "unknown command 'dance'"],
     [['get', 'a', '--endpoint', 'localhost'], 'it must be http:// or https://HOST:PORT'],
+    [['get', 'a', '--endpoint', 'http://127.0.0.1:1,'], '--endpoint contains ""'],
+    [['resync', '--endpoint', 'http://127.0.0.1:1,http://127.0.0.1:2'], 'only the URL of that node'],
+    [['export'], 'the target is missing'],
+    [['export', 'a.db', '--freeze', '--data', '.'], "cannot be used with option '--freeze'"],
   ])('%j is refused with exit code 2 and an explanation', async (args, reason) => {
     const { code, stderr } = await runSynod(args);
     expect(code).toBe(2);
@@ -96,8 +108,10 @@ describe('the command line', () => {
   it('the help of every command has an example', async () => {
     for (const command of [
       [],
-      ['up'],
       ['demo'],
+      ['backup'],
+      ['restore'],
+      ['export'],
       ['node'],
       ['gateway'],
       ['put'],
@@ -116,6 +130,33 @@ describe('the command line', () => {
     const { code, stderr } = await runSynod(['get', 'a', '--endpoint', 'http://127.0.0.1:1']);
     expect(code).toBe(5);
     expect(stderr).toContain('no response from http://127.0.0.1:1');
+  });
+
+  it('names all endpoints if all fail, and prefers --endpoint to the environment', async () => {
+    const [a, b, c, d] = [1, 2, 3, 4].map((port) => `http://127.0.0.1:${port}`);
+    const env = { SYNOD_ENDPOINT: `${d},${a}` };
+    const tried = async (...args: readonly string[]) => {
+      const { code, stderr } = await runSynod(['status', ...args], { env });
+      expect(code).toBe(5);
+      return stderr.match(/(?<=no response from )\S+(?=: .*ECONNREFUSED)/g);
+    };
+    expect(await tried(`--endpoint=${a},${b}`, `--endpoint=${c}`)).toEqual([a, b, c]);
+    expect(await tried()).toEqual([d, a]);
+  });
+
+  it('uses the first endpoint that answers', async () => {
+    const cluster = await ClusterProcess.start({ nodes: 1 });
+    const { url } = await cluster.node('n1');
+    const run = async (...args: readonly string[]) =>
+      (await runSynod([...args, '--endpoint', `http://127.0.0.1:1,${url}`])).stdout;
+    // Revision 2 is the first write, so --bare has written nothing.
+    expect(await run('put', 'color', 'green')).toContain('revision 2');
+    expect(await run('status')).toContain(url);
+    expect(await run('log-level')).toContain(` at ${url}`);
+    const file = path.join(await temporaryDirectory('endpoints'), 'named-like.backup');
+    expect(await run('export', file)).toMatch(/exported: revision 2, 1 key, 0 leases[\s\S]*--freeze/);
+    const restored = await runSynod(['restore', file, '--data', `${file}.data`, '--bump-revision', '100']);
+    expect(restored.stdout).toContain('revision 102, 1 key');
   });
 });
 

@@ -33,7 +33,7 @@ test('history, leases and users move from etcd to Synod and back', async () => {
   await startRealEtcd(urlOf(1), serverFlags(1));
   await fill(urlOf(1));
   const expected = await contentsOf(urlOf(1));
-  const importing = ['import', urlOf(1), '--data', pathOf('imported'), '--nodes', '1', '--engine', 'paxos'];
+  const importing = ['restore', urlOf(1), '--data', pathOf('imported'), '--nodes', '1', '--engine', 'paxos'];
   expect(await runSynod(importing)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('user name is empty'),
@@ -88,7 +88,7 @@ test('synod etcd starts from a restored directory, but not from one in which etc
     code: 1,
     stderr: expect.stringContaining('etcd has run in it'),
   });
-  expect(await synod('import', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
+  expect(await synod('restore', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
     'revision 2, 1 key,',
   );
 

@@ -73,9 +73,9 @@ test('a running application moves by one command and one changed line', async ()
   const lock = await remote.lock('migration', { ttlMs: 3000 });
   await lock.release();
 
-  expect(await runSynod(['move', etcd, ...source])).toMatchObject({
+  expect(await runSynod(['export', '--freeze', etcd, ...source])).toMatchObject({
     code: 0,
-    stdout: expect.stringContaining('moved: '),
+    stdout: expect.stringContaining('exported: '),
   });
   // The old instances keep running, so only the freeze prevents two leaders.
   const moved = ['n4', 'n5'].map((id, at) => start(after, id, at));
@@ -115,16 +115,16 @@ test.runIf(process.env.SYNOD_LONG)(
       const { client } = stores[1] ?? expect.fail();
       const flags = client.keys('flags/');
       await flags.put('dark', false);
-      expect(await runSynod(['move', 'http://127.0.0.1:1', ...source])).toMatchObject({
+      expect(await runSynod(['export', '--freeze', 'http://127.0.0.1:1', ...source])).toMatchObject({
         code: 1,
         stdout: expect.not.stringContaining('freezing'),
       });
-      expect((await runSynod(['move', join(data, 'snapshot.db'), ...source])).code).toBe(0);
+      expect((await runSynod(['export', '--freeze', join(data, 'snapshot.db'), ...source])).code).toBe(0);
       await expect(flags.delete('dark', { timeoutMs: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
       expect((await stores[0]?.explain())?.findings).toContainEqual(
         expect.objectContaining({ code: 'FROZEN' }),
       );
-      expect((await runSynod(['move', '--undo', ...source])).code).toBe(0);
+      expect((await runSynod(['export', '--unfreeze', ...source])).code).toBe(0);
       expect((await flags.get('dark'))?.value).toBe(false);
       await Promise.all(Array.from({ length: 1500 }, () => flags.put('dark', true)));
       lastToken = (await client.lock('job')).token;
@@ -132,12 +132,12 @@ test.runIf(process.env.SYNOD_LONG)(
     } finally {
       await Promise.all(stores.map((store) => store.close()));
     }
-    expect(await runSynod(['move', etcd, '--data', join(data, 'n1')])).toMatchObject({
+    expect(await runSynod(['export', etcd, '--data', join(data, 'n1')])).toMatchObject({
       code: 2,
       stderr: expect.stringContaining('majority'),
     });
     await fs.rm(join(data, 'n2'), { recursive: true });
-    expect(await runSynod(['move', etcd, '--data', data])).toMatchObject({ code: 0 });
+    expect(await runSynod(['export', etcd, '--data', data])).toMatchObject({ code: 0 });
     await using client = connect(etcd);
     const keys = [];
     for await (const { key, value } of client.keys('', 'text').list()) keys.push([key, value]);

@@ -77,7 +77,7 @@ describe('restarts', () => {
     expect(second.stderr).toContain('STORAGE_LOCKED');
   });
 
-  it('synod up prints the reasons if a majority of the nodes cannot start', async () => {
+  it('synod demo prints the reasons if a majority of the nodes cannot start', async () => {
     await cluster.fill(0, 20);
     await cluster.stop();
     for (const id of ['n1', 'n2']) {
@@ -87,7 +87,7 @@ describe('restarts', () => {
       await fs.writeFile(first, bytes);
     }
     const port = String(await reservePorts(60));
-    const { code, stderr } = await runSynod(['up', '--data', cluster.data, '--port', port]);
+    const { code, stderr } = await runSynod(['demo', '--bare', '--data', cluster.data, '--port', port]);
     expect(code).toBe(10);
     expect(stderr).toMatch(
       /node n1 ended with exit code 10[\s\S]*node n2 ended with exit code 10|node n2 ended[\s\S]*node n1 ended/,

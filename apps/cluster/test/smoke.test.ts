@@ -1,11 +1,11 @@
-/** One short path through `synod up` and one through `synod etcd`. Needs nothing but Node.js. */
+/** One short path through `synod demo` and one through `synod etcd`. Needs nothing but Node.js. */
 
 import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/processes';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ClusterProcess, Program } from './cluster-process.js';
 
-describe('synod up', () => {
+describe('synod demo', () => {
   let cluster: ClusterProcess;
 
   beforeAll(async () => {

@@ -15,13 +15,21 @@ export interface StartedCluster {
 /**
  * Starts a cluster and waits until it has a leader. `cleanUp` ends its processes and removes its data.
  *
- * @param more - Additional arguments for `synod up`.
+ * @param more - Additional arguments for `synod demo`.
  */
 export async function startCluster(...more: readonly string[]): Promise<StartedCluster> {
   const data = await temporaryDirectory('dashboard');
   const flags = ['--port', String(await reservePorts(60)), '--data', data, '--record', `${data}/recordings`];
-  const up = new Subprocess([process.execPath, program, 'up', '--allow-faults', ...flags, ...more]);
-  const url = `${(await up.printed(/gateway\s+(http:\/\/[\w.:]+)/))[1]}/`;
+  const up = new Subprocess([
+    process.execPath,
+    program,
+    'demo',
+    '--bare',
+    '--allow-faults',
+    ...flags,
+    ...more,
+  ]);
+  const url = `${(await up.printed(/dashboard\s+(http:\/\/[\w.:]+)/))[1]}/`;
   const join = async (id: string): Promise<void> => {
     const own = ['--id', id, '--data', `${data}/${id}`];
     const listen = ['--listen', await reserveAddress(), '--client-listen', await reserveAddress()];

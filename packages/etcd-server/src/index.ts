@@ -37,6 +37,7 @@ export {
   createEtcdSnapshot,
   type EtcdSnapshot,
   EtcdSnapshotError,
+  isEtcdSnapshot,
   readEtcdSnapshot,
 } from './snapshot/etcd-snapshot.js';
 export {

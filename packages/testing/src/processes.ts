@@ -59,7 +59,7 @@ const pollIntervalMs = 50;
 /** Number of characters of each output stream that are kept at least. */
 const outputLengthMax = 2 ** 24;
 /**
- * The reserved ports lie below the ephemeral range (from 32768 on Linux), below those of `synod up --port 0` (from
+ * The reserved ports lie below the ephemeral range (from 32768 on Linux), below those of `synod demo --port 0` (from
  * 20000), and above 10080, which `fetch` and browsers refuse.
  */
 const ports = { first: 10_100, end: 20_000, perBlock: 100 };

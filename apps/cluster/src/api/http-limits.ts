@@ -99,7 +99,7 @@ export function nodeConnections(
  * @throws {@link InvalidArgumentError} when the limit is too low for a gateway.
  */
 export function gatewayConnections(nodes: number, limit = descriptorLimit()): GatewayConnections {
-  // Reserve descriptors for each node: the pipes to its process under `synod up`, and the connections for its events
+  // Reserve descriptors for each node: the pipes to its process under `synod demo`, and the connections for its events
   // and its status.
   const reserved = platformDescriptors + nodes * 6;
   const left = limit - reserved;

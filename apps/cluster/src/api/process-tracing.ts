@@ -6,7 +6,6 @@ const serviceNames = new Map([
   ['node', 'synod-node'],
   ['etcd', 'synod-node'],
   ['gateway', 'synod-gateway'],
-  ['up', 'synod-gateway'],
   ['demo', 'synod-gateway'],
 ]);
 

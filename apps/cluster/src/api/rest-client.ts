@@ -1,6 +1,7 @@
 /** Client of the REST interface, for the commands. */
 import type { IncomingMessage } from 'node:http';
-import { describeThrown } from '@synod/core/toolkit';
+import { isSynodError, type SynodError } from '@synod/core';
+import { describeThrown, invariant } from '@synod/core/toolkit';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';
@@ -25,27 +26,45 @@ export interface RestResult<Document> {
 const stallMs = 40_000;
 
 /**
- * Client of a gateway or a node. Its methods throw a {@link RestError} when the request is refused, and a
+ * Client of the gateways or nodes of one cluster. Its methods throw a {@link RestError} when the request is refused, and a
  * {@link NodeUnreachableError} when there is no response.
+ *
+ * A request goes to the server that was used last, and then to each other one while they are unreachable or not ready. A
+ * write whose outcome is unknown is never repeated. If all of several servers fail, a {@link RestError} lists their reasons.
  */
 export class RestClient {
-  readonly url: string;
-  readonly #client: NodeClient;
+  readonly #clients: readonly NodeClient[];
+  #current = 0;
   readonly #timeoutMs: number;
   readonly #headers: Readonly<Record<string, string>>;
 
   /**
-   * @param endpoint - Base URL, such as `http://127.0.0.1:8700`.
-   * @param timeoutMs - Timeout of a request. Default 5000.
+   * @param endpoints - One or more base URLs, such as `http://127.0.0.1:8700`.
+   * @param timeoutMs - Timeout of a request to one server. Default 5000.
    * @param user - `name:password` of a user of etcd's authentication. Only the routes for diagnosis accept it.
    */
-  constructor(endpoint: string, timeoutMs = 5_000, security: ClientSecurity = {}, user?: string) {
-    this.url = endpoint;
-    this.#client = new NodeClient(endpoint, undefined, security);
+  constructor(
+    endpoints: string | readonly string[],
+    timeoutMs = 5_000,
+    security: ClientSecurity = {},
+    user?: string,
+  ) {
+    this.#clients = [endpoints].flat().map((url) => new NodeClient(url, undefined, security));
     this.#timeoutMs = timeoutMs;
     // The header `authorization` is left to the token of the port.
     const login = user && { 'grpc-metadata-token': `Basic ${Buffer.from(user).toString('base64')}` };
     this.#headers = { 'synod-timeout-ms': String(timeoutMs), ...login };
+  }
+
+  /** Base URL of the server that was used last. */
+  get url(): string {
+    return this.#client.url;
+  }
+
+  get #client(): NodeClient {
+    const client = this.#clients[this.#current];
+    invariant(client !== undefined, 'a REST client must have an endpoint');
+    return client;
   }
 
   /**
@@ -131,10 +150,24 @@ export class RestClient {
 
   /** Closes the connections. */
   close(): void {
-    this.#client.close();
+    for (const client of this.#clients) client.close();
   }
 
   async #send(request: NodeRequest): Promise<NodeResponse> {
+    const failures = new Map<string, SynodError>();
+    for (const _ of this.#clients) {
+      try {
+        return await this.#sendOnce(request);
+      } catch (error) {
+        if (this.#clients.length === 1 || !isSynodError(error) || !mayTryNext(request, error)) throw error;
+        failures.set(this.url, error);
+        this.#current = (this.#current + 1) % this.#clients.length;
+      }
+    }
+    throw allFailed(failures);
+  }
+
+  async #sendOnce(request: NodeRequest): Promise<NodeResponse> {
     const timeoutMs = this.#timeoutMs + 1_000;
     const response = await this.#client.send({ headers: this.#headers, timeoutMs, ...request });
     if (response.status < 300) return response;
@@ -145,4 +178,20 @@ export class RestClient {
     const message = `${this.url} sent status ${status} with an unexpected body, so it may not be a Synod server: check --endpoint`;
     return new RestError({ status, code: 'MALFORMED_RESPONSE', message, effect: 'unknown' });
   }
+}
+
+/** Whether another server may succeed, and the request cannot take effect twice if it is sent there. */
+function mayTryNext({ method }: NodeRequest, error: SynodError): boolean {
+  const isUnavailable = error.retryable || (error instanceof RestError && error.status >= 502);
+  return isUnavailable && (method === 'GET' || error.effect === 'none');
+}
+
+/** The error has the code of a server that has answered, because that says more about the cluster than a missing response. */
+function allFailed(failures: ReadonlyMap<string, SynodError>): RestError {
+  const answer = [...failures.values()].find((error) => error instanceof RestError);
+  const reasons = [...failures].map(([url, error]) =>
+    error instanceof NodeUnreachableError ? error.message : `${error.code} from ${url}: ${error.message}`,
+  );
+  const message = [`all ${failures.size} endpoints failed:`, ...reasons].join('\n  ');
+  return new RestError({ code: answer?.code ?? 'NODE_UNREACHABLE', message, retryable: true });
 }

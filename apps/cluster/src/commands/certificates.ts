@@ -39,7 +39,7 @@ export function addCertificatesCommand(program: Command): void {
       `
 Example:
   $ synod certificates --dir certs
-  $ synod up --peer-cert certs/{id}.pem --peer-key certs/{id}.key --peer-ca certs/ca.pem \\
+  $ synod demo --bare --peer-cert certs/{id}.pem --peer-key certs/{id}.key --peer-ca certs/ca.pem \\
       --cert certs/{id}.pem --key certs/{id}.key --cacert certs/ca.pem
   $ synod put color green --endpoint https://127.0.0.1:8700 --cacert certs/ca.pem
 

@@ -1,4 +1,4 @@
-/** `synod demo`: starts a cluster, writes a first key and reads it back, and starts workers that use the store. */
+/** `synod demo`: runs a whole cluster on this machine, writes a first key, and starts workers that use the store. */
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
@@ -6,52 +6,81 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
 import { formatTerm } from '@synod/node';
-import { formatAmount } from '@synod/telemetry/internal';
+import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
 import type { WorkersDocument } from '../api/rest-documents.js';
+import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from '../config/shared-flags.js';
+import { exitCodes } from '../exit-codes.js';
+import { strategyNames } from '../gateway/node-balancer.js';
 import type { DemoWorkers } from '../local/demo-workers.js';
-import type { ClusterFlags, LocalCluster } from '../local/local-cluster.js';
+import {
+  type ClusterFlags,
+  type LocalCluster,
+  portDefault,
+  startLocalCluster,
+} from '../local/local-cluster.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { failure, paintFor, printLine } from './terminal.js';
-import { addClusterFlags, startCluster, waitForLeader } from './up.js';
+import { failure, paintFor, printLine, printNotices } from './terminal.js';
 
-interface DemoFlags extends ClusterFlags {
+interface DemoFlags extends Omit<ClusterFlags, 'data'> {
+  readonly data?: string;
+  readonly bare?: boolean;
   readonly smoke?: boolean;
 }
 
+const leaderTimeoutMs = 20_000;
 const workersTimeoutMs = 60_000;
 
 /** Adds the command. */
 export function addDemoCommand(program: Command): void {
-  addClusterFlags(
-    program
-      .command('demo')
-      .description('run a demo cluster with fault injection and recording enabled, and workers that use it'),
-  )
-    .option('--workers <n>', 'number of workers that register, elect a leader and get requests, 0 to 9', '3')
+  const command = program
+    .command('demo')
+    .description('run a whole cluster on this machine, with its dashboard')
+    .option('--nodes <n>', 'number of nodes, 1 to 9 (default: the number in --data, or 3 for a new cluster)')
+    .option('--data <dir>', 'directory of the cluster (default: a temporary one, which is removed on exit)')
+    .option('--bare', 'run only nodes and gateway: no first key, workers, recording or fault injection')
+    .option('--workers <n>', 'number of workers that use the store, 0 to 9 (default: 3, or 0 with --bare)')
+    .option('--allow-faults', 'let synod fault and the dashboard inject faults, also with --bare')
     .option('--smoke', 'check the store, kill the leading worker, check that another takes over, and exit')
-    .addHelpText(
-      'after',
-      `
-Example:
-  $ synod demo --nodes 5
-
-The data is in a temporary directory that is removed on exit, unless --data is set.`,
+    .option('--host <host>', 'address that the gateway listens on', '127.0.0.1')
+    .option('--port <n>', `port of the gateway, 0 for any (default: ${portDefault}, or the next free port)`)
+    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'round-robin')
+    .option('--verbose', 'print the complete output of all nodes');
+  addPeerSecurityFlags(addClientPortFlags(addEngineFlags(command)))
+    .option(
+      '--cacert <file>',
+      'certificate authorities of the nodes, for the gateway; in all file names, {id} is replaced by the node id or by gateway',
     )
+    .addHelpText('after', help)
     .action(runDemo);
 }
+
+const help = `
+Each node is a process. The demo writes the key "greeting" and reads it back. Its workers register as a service, elect a
+leader and answer requests. All nodes record their steps, and you can inject faults. For your own data, use --bare.
+
+Example:
+  $ synod demo --nodes 5
+  $ synod demo --bare --data ./synod-data
+  $ synod put color green        (in another terminal)
+
+Ctrl-C stops everything. Start again with the same --data to continue.`;
 
 async function runDemo(flags: DemoFlags): Promise<void> {
   const requested = shutdownRequested();
   const data = flags.data ?? (await fs.mkdtemp(path.join(os.tmpdir(), 'synod-demo-')));
+  const extras = flags.bare
+    ? {}
+    : { workers: '3', allowFaults: true, record: path.join(data, '.recordings') };
+  const all = { ...extras, ...flags, data };
   try {
-    const record = flags.record ?? path.join(data, '.recordings');
-    const cluster = await startCluster({ ...flags, record, data, allowFaults: true });
+    const cluster = await startCluster(all);
+    printNotices(cluster.gateway.events, 'gateway');
     try {
-      const result = await Promise.race([show(cluster, flags.smoke === true), requested]);
+      const result = await Promise.race([show(cluster, flags), requested]);
       if (result === undefined || flags.smoke === true) return;
-      printUsage(cluster, flags.data);
+      printUsage(cluster, all.allowFaults === true, flags.data === undefined);
       await requested;
     } finally {
       await cluster.stop();
@@ -61,25 +90,82 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   }
 }
 
-async function show(cluster: LocalCluster, isSmoke: boolean): Promise<'shown'> {
-  await showStore(cluster);
-  if (cluster.workers === undefined) return 'shown';
-  const before = await showWorkers(cluster.workers);
-  if (isSmoke && cluster.workers.processes.size > 1) await showFailover(cluster.workers, before);
-  return 'shown';
+/** Starts a cluster, and prints the notices of its nodes, or with `--verbose` all their output. */
+function startCluster(flags: ClusterFlags): Promise<LocalCluster> {
+  const paint = paintFor(process.stderr);
+  return startLocalCluster(flags, {
+    onLine: (id, line) => {
+      const shown = flags.verbose ? line : noticeInLine(line);
+      if (shown !== undefined) process.stderr.write(`${paint.dim(`[${id}]`)} ${shown}\n`);
+    },
+    onUnexpectedExit: (id, { message, code }) => {
+      const ended = code === undefined || message.includes('exit code') ? '' : ` with exit code ${code}`;
+      process.stderr.write(`${paint.red(`node ${id} ended${ended}`)}: ${message}\n`);
+    },
+  });
 }
 
-async function showStore(cluster: LocalCluster): Promise<void> {
-  const paint = paintFor(process.stdout);
-  const { identity, gateway } = cluster;
+async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags): Promise<'shown'> {
+  const { identity, gateway, workers } = cluster;
   printLine(
-    `starting ${identity.nodes.length} nodes, each in its own process (${identity.nodes.join(', ')})`,
+    `starting ${formatAmount(identity.nodes.length, 'node')} of ${identity.cluster}, each in its own process (${identity.nodes.join(', ')})`,
   );
   const leader = await waitForLeader(cluster);
   printLine(
-    `${paint.green('elected')}  ${leader} is leader in ${formatTerm(identity.engine, gateway.directory.term)}`,
+    `${paintFor(process.stdout).green('elected')}  ${leader} is leader in ${formatTerm(identity.engine, gateway.directory.term)}`,
   );
-  const client = new RestClient(gateway.url, 15_000, cluster.clientSecurity);
+  if (smoke || !bare) await showStore(cluster);
+  if (workers === undefined) return 'shown';
+  const before = await showWorkers(workers);
+  if (smoke && workers.processes.size > 1) await showFailover(workers, before);
+  return 'shown';
+}
+
+/**
+ * Waits until the cluster has a leader.
+ *
+ * @throws SynodError `NO_LEADER` when there is no leader in time, or too few nodes are left to elect one.
+ */
+async function waitForLeader(cluster: LocalCluster): Promise<string> {
+  const { directory } = cluster.gateway;
+  const startMs = performance.now();
+  let deadline = startMs + leaderTimeoutMs;
+  for (;;) {
+    // On a busy machine, loading the program can take longer than the election.
+    const isStarting = [...cluster.processes.values()].some((node) => node.document().state === 'starting');
+    if (isStarting) deadline = Math.min(performance.now(), startMs + 2 * leaderTimeoutMs) + leaderTimeoutMs;
+    const leader = directory.leader();
+    if (leader?.healthy) return leader.id;
+    const ended = [...cluster.processes.values()].filter((node) => !node.isAlive);
+    if (ended.length * 2 >= cluster.processes.size)
+      throw tooFewNodes(ended.map((node) => node.document().exit?.code));
+    if (performance.now() > deadline) {
+      const reasons = directory
+        .nodes()
+        .map(({ id, reason, status }) => `${id}: ${reason ?? status?.engine?.explanation ?? 'running'}`);
+      throw failure(
+        'NO_LEADER',
+        `no leader within ${leaderTimeoutMs / 1_000} s (${reasons.join('; ')}): use --verbose to see the output of the nodes`,
+      );
+    }
+    await sleep(20);
+  }
+}
+
+/** Returns an error with the exit reason of a stopped node, because that reason tells the user what to fix. */
+function tooFewNodes(exits: readonly (number | undefined)[]): Error {
+  const code = Object.keys(exitCodes).find(
+    (name) => exitCodes[name] !== undefined && exits.includes(exitCodes[name]),
+  );
+  return failure(
+    code ?? 'NO_LEADER',
+    'too few nodes are running to elect a leader: the output above says why each node exited',
+  );
+}
+
+async function showStore({ identity, gateway, clientSecurity }: LocalCluster): Promise<void> {
+  const paint = paintFor(process.stdout);
+  const client = new RestClient(gateway.url, 15_000, clientSecurity);
   try {
     const key = Buffer.from('greeting');
     const value = Buffer.from(`hello from ${identity.cluster}`);
@@ -160,16 +246,18 @@ function printWorkers({ service, election, workers, leader }: WorkersDocument): 
   );
 }
 
-function printUsage({ gateway, identity, workers }: LocalCluster, data: string | undefined): void {
+function printUsage(cluster: LocalCluster, allowsFaults: boolean, isTemporary: boolean): void {
   const paint = paintFor(process.stdout);
-  const [first = 'n1'] = identity.nodes;
+  const { gateway, identity, clientUrls, workers } = cluster;
   printLine();
   printLine(`  dashboard  ${paint.bold(gateway.url)}`);
+  for (const [id, url] of clientUrls) printLine(`  node ${id.padEnd(5)} ${url}`);
   printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/color`);
   printLine(`  read       curl ${gateway.url}/v1/kv/color`);
-  printLine(
-    `  kill       curl -X POST ${gateway.url}/v1/faults/${first}/kill    ${paint.dim(`(and …/restart${workers === undefined ? '' : '; also for w1'})`)}`,
-  );
-  if (data === undefined) printLine(paint.dim('  the data is temporary; use --data DIR to keep it'));
+  if (allowsFaults)
+    printLine(
+      `  kill       curl -X POST ${gateway.url}/v1/faults/${identity.nodes[0]}/kill    ${paint.dim(`(and …/restart${workers === undefined ? '' : '; also for w1'})`)}`,
+    );
+  if (isTemporary) printLine(paint.dim('  the data is temporary; use --data DIR to keep it'));
   printLine(paint.dim('Ctrl-C stops everything.'));
 }

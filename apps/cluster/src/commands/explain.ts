@@ -4,7 +4,7 @@ import type { ExplainDocument, Finding, Question } from '@synod/telemetry';
 import { formatDuration } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
-import { addDiagnosisFlags, type EndpointFlags, withClient } from './keys.js';
+import { addDiagnosisFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { type Paint, paintFor, printLine } from './terminal.js';
 
 const questions: readonly Question[] = ['leader', 'writes', 'behind', 'refused'];

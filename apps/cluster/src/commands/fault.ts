@@ -5,7 +5,7 @@ import { Argument, type Command } from 'commander';
 import { faultTypes, parseFault } from '../api/fault-kinds.js';
 import type { RestClient } from '../api/rest-client.js';
 import type { ActiveFault } from '../api/rest-documents.js';
-import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
+import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { printLine } from './terminal.js';
 
 const examples = `

@@ -1,9 +1,16 @@
 /** `synod log-level` and `synod resync`: maintenance of one running node. */
 
+import { InvalidArgumentError } from '@synod/core';
 import type { ResyncDocument } from '@synod/telemetry';
 import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';
-import { addDiagnosisFlags, addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
+import {
+  addDiagnosisFlags,
+  addEndpointFlags,
+  type EndpointFlags,
+  parseEndpoints,
+  withClient,
+} from './endpoint.js';
 import { printLine } from './terminal.js';
 
 /** Adds `synod log-level`. */
@@ -15,10 +22,10 @@ export function addLogLevelCommand(program: Command): void {
     .addHelpText('after', '\nExample:\n  $ synod log-level debug --endpoint http://127.0.0.1:8701')
     .action(async (level: string | undefined, flags: EndpointFlags) => {
       const [method, body] = level === undefined ? ['GET'] : ['PUT', { level }];
-      const { document } = await withClient(flags, (client) =>
-        client.request<LogThreshold>(method, '/v1/log-level', 'level', body),
-      );
-      printLine(document.level);
+      await withClient(flags, async (client) => {
+        const { document } = await client.request<LogThreshold>(method, '/v1/log-level', 'level', body);
+        printLine(parseEndpoints(flags).length > 1 ? `${document.level} at ${client.url}` : document.level);
+      });
     });
 }
 
@@ -31,8 +38,7 @@ export function addResyncCommand(program: Command): void {
       'after',
       `
 Use this for a node whose status says that its state differs from the others. --endpoint is the address of that node, not of
-the gateway. The node continues to vote meanwhile. Raft only: with
-Multi-Paxos, restart the node instead, or replace it.
+the gateway. The node continues to vote meanwhile. Raft only: with Multi-Paxos, restart the node instead, or replace it.
 
 Example:
   $ synod resync --endpoint http://127.0.0.1:8703`,
@@ -41,6 +47,12 @@ Example:
 }
 
 async function resync(flags: EndpointFlags): Promise<void> {
+  const urls = parseEndpoints(flags);
+  // The next address would be a node whose state is correct.
+  if (urls.length > 1)
+    throw new InvalidArgumentError(
+      `--endpoint has ${urls.length} URLs, but resync replaces the state of one node: give only the URL of that node`,
+    );
   const { document } = await withClient(flags, (client) =>
     client.request<ResyncDocument>('POST', '/v1/resync', 'requested'),
   );

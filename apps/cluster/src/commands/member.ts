@@ -5,7 +5,7 @@ import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import type { RestClient } from '../api/rest-client.js';
-import { addEndpointFlags, type EndpointFlags, withClient } from './keys.js';
+import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { failure, printLine, printTable } from './terminal.js';
 
 interface ChangeFlags extends EndpointFlags {

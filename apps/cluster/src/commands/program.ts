@@ -9,7 +9,6 @@ type Commands = readonly [names: readonly string[], load: () => Promise<(program
 
 const groups: Readonly<Record<string, readonly Commands[]>> = {
   'Run a cluster:': [
-    [['up'], async () => (await import('./up.js')).addUpCommand],
     [['demo'], async () => (await import('./demo.js')).addDemoCommand],
     [['node'], async () => (await import('./node.js')).addNodeCommand],
     [['etcd'], async () => addEtcdHelp],
@@ -27,8 +26,9 @@ const groups: Readonly<Record<string, readonly Commands[]>> = {
     [['member', 'transfer-leadership'], async () => (await import('./member.js')).addMemberCommands],
   ],
   'Back up and migrate:': [
-    [['backup', 'restore'], async () => (await import('./backup.js')).addBackupCommands],
-    [['import', 'export', 'move'], async () => (await import('./migration.js')).addMigrationCommands],
+    [['backup'], async () => (await import('./backup.js')).addBackupCommand],
+    [['restore'], async () => (await import('./restore.js')).addRestoreCommand],
+    [['export'], async () => (await import('./export.js')).addExportCommand],
   ],
   'Repair:': [
     [['resync'], async () => (await import('./maintenance.js')).addResyncCommand],
@@ -71,7 +71,7 @@ async function createProgram(name: string): Promise<Command> {
   program.commandsGroup('Help:').helpCommand(true);
   return program.addHelpText(
     'after',
-    '\nExample:\n  $ synod up\n  $ synod put color green        (in another terminal)\n  $ synod get color',
+    '\nExample:\n  $ synod demo\n  $ synod put color green        (in another terminal)\n  $ synod get color',
   );
 }
 

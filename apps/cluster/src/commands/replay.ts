@@ -12,7 +12,7 @@ import {
   namesIn,
   replayRecordings,
 } from '../offline/recording-reader.js';
-import { addEndpointFlags, downloadFrom, type EndpointFlags } from './keys.js';
+import { addEndpointFlags, downloadFrom, type EndpointFlags } from './endpoint.js';
 import { failure, paintFor, printLine } from './terminal.js';
 
 interface ReplayFlags {
@@ -56,7 +56,7 @@ Example:
       'after',
       `
 Example:
-  $ synod up --record ./recordings
+  $ synod demo --bare --record ./recordings
   $ synod replay ./recordings
 
 Exit code 1: this build behaves differently from the recorded one, the replicas differ, or a file is damaged.`,

@@ -6,7 +6,7 @@ import { RestError } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
 import type { ClusterDocument, NodeViewDocument } from '../api/rest-documents.js';
-import { addDiagnosisFlags, type EndpointFlags, withClient } from './keys.js';
+import { addDiagnosisFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { paintFor, printLine, printTable } from './terminal.js';
 
 /** Adds the command. */
@@ -20,9 +20,11 @@ export function addStatusCommand(program: Command): void {
 }
 
 async function status(flags: EndpointFlags): Promise<void> {
-  const response = await withClient(flags, readStatus);
-  if (flags.json === true) printLine(JSON.stringify(response, null, 2));
-  else print('nodes' in response ? response : tableOfOne(response, flags.endpoint));
+  await withClient(flags, async (client) => {
+    const response = await readStatus(client);
+    if (flags.json === true) printLine(JSON.stringify(response, null, 2));
+    else print('nodes' in response ? response : tableOfOne(response, client.url));
+  });
 }
 
 /** Returns the state of all nodes if the endpoint is a gateway, or its own state if it is a node. */
@@ -30,7 +32,7 @@ async function readStatus(client: RestClient): Promise<ClusterDocument | NodeSta
   try {
     return (await client.request<ClusterDocument>('GET', '/v1/cluster', 'gateway')).document;
   } catch (error) {
-    if (!(error instanceof RestError)) throw error;
+    if (!(error instanceof RestError) || error.code === 'NODE_UNREACHABLE') throw error;
     return (await client.request<NodeStatusDocument>('GET', '/v1/status', 'state')).document;
   }
 }

@@ -6,8 +6,8 @@ import { formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
 import { describeError } from '../exit-codes.js';
+import { addDiagnosisFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { readDiagnosis } from './explain.js';
-import { addDiagnosisFlags, type EndpointFlags, withClient } from './keys.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { alignColumns, printLine, writeOutput } from './terminal.js';
 

@@ -37,7 +37,7 @@ export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void):
 function authorize({ faults, host, security }: FaultParts, request: HttpRequest): FaultControl {
   if (faults === undefined) {
     const message =
-      'fault injection is disabled: to enable it, start the cluster with `synod up --allow-faults`';
+      'fault injection is disabled: to enable it, start the cluster with `synod demo --allow-faults`';
     throw new RestError({ code: 'FAULTS_DISABLED', message });
   }
   checkHost(request, host);

@@ -1,5 +1,5 @@
 /**
- * Applies faults inside a node's process. `synod up --allow-faults` preloads this file with `node --import` and sends
+ * Applies faults inside a node's process. `synod demo` preloads this file with `node --import` and sends
  * the faults over the IPC channel. This file wraps the sockets, files and clock of Node.js, so the node itself needs no
  * code and no route for fault injection.
  */

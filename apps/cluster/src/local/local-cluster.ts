@@ -28,10 +28,10 @@ import { choosePorts } from './free-ports.js';
 import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
 
-/** Options that `up` and `demo` share, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */
+/** Options of a local cluster, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */
 export interface ClusterFlags extends EngineFlags, SecurityFlags {
   readonly nodes?: string;
-  readonly data?: string;
+  readonly data: string;
   /** Host of the gateway. The nodes listen on 127.0.0.1 only. */
   readonly host: string;
   /** Port of the gateway. If it is not given and the default port is in use, a free port is chosen. */
@@ -39,7 +39,7 @@ export interface ClusterFlags extends EngineFlags, SecurityFlags {
   readonly strategy: string;
   readonly verbose?: boolean;
   readonly allowFaults?: boolean;
-  /** Number of workers, in the demo. */
+  /** Number of workers. Default: none. */
   readonly workers?: string;
 }
 
@@ -88,7 +88,7 @@ export interface LocalCluster {
  * @throws ListenError when the port is in use.
  */
 export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput): Promise<LocalCluster> {
-  const { host, data = 'synod-data' } = flags;
+  const { host, data } = flags;
   if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
   const count =
     flags.nodes === undefined ? undefined : parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);

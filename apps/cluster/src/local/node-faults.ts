@@ -1,4 +1,4 @@
-/** The faults to inject into one node's process. `synod up` sends them to the fault agent in that process. */
+/** The faults to inject into one node's process. `synod demo` sends them to the fault agent in that process. */
 
 import type { NodeId } from '@synod/core';
 import type { Fault, FaultType } from '../api/rest-documents.js';

@@ -74,6 +74,10 @@ async function goldenBackup(): Promise<string> {
   return file;
 }
 
+function restoreFile({ file, ...options }: Parameters<typeof restoreCluster>[0] & { readonly file: string }) {
+  return restoreCluster(options, () => loadBackup(readBackupFile(file)));
+}
+
 describe('the backup format', () => {
   it('does not change, compared with a golden file', async () => {
     // If this changes, the format version must be increased.
@@ -243,7 +247,7 @@ describe('backup files', () => {
       const damaged = whole.slice();
       damaged[position] = (damaged[position] ?? 0) ^ (1 << (position % 8));
       await fs.writeFile(file, damaged);
-      await expect(restoreCluster(options), `byte ${position}`).rejects.toMatchObject({
+      await expect(restoreFile(options), `byte ${position}`).rejects.toMatchObject({
         code: 'BACKUP_DAMAGED',
       });
       expect(await fs.readdir(folder)).toEqual(['a.backup']);
@@ -254,7 +258,7 @@ describe('backup files', () => {
 describe('a restored cluster', () => {
   const restoredOn = async (file: string, engine: 'raft' | 'paxos', ids: readonly string[]) => {
     const directory = path.join(folder, `on-${engine}`);
-    await restoreCluster({ file, directory, ids, engine, cluster: undefined });
+    await restoreFile({ file, directory, ids, engine, cluster: undefined });
     return directory;
   };
 
@@ -295,7 +299,7 @@ describe('a restored cluster', () => {
   it('can leave out the revisions of lost writes, and then refuses to replay earlier ones', async () => {
     const [file, data] = [path.join(folder, 'bumped.backup'), path.join(folder, 'bumped')];
     await fs.writeFile(file, smallBackup());
-    await restoreCluster({
+    await restoreFile({
       file,
       directory: data,
       ids: ['a'],
@@ -331,10 +335,10 @@ describe('a restored cluster', () => {
     const directory = path.join(folder, 'occupied');
     await fs.mkdir(directory);
     const options = { file, directory, ids: ['n1'], engine: undefined, cluster: undefined };
-    await restoreCluster(options);
-    await expect(restoreCluster(options)).rejects.toThrow('is not empty');
+    await restoreFile(options);
+    await expect(restoreFile(options)).rejects.toThrow('is not empty');
     const twice = { ...options, directory: path.join(folder, 'twice'), ids: ['n1', 'n1'] };
-    await expect(restoreCluster(twice)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await expect(restoreFile(twice)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect((await fs.readdir(folder)).sort()).toEqual(['golden.backup', 'occupied']);
   });
 });

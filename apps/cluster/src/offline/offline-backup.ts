@@ -111,7 +111,7 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
 
 async function nodesIn(directory: string): Promise<readonly Pick<Disk, 'id' | 'directory'>[]> {
   if (await isNodeDirectory(directory)) return [{ id: path.basename(directory), directory }];
-  // Without the file of `synod up`, these are directories that were collected from several machines.
+  // Without the file of `synod demo`, these are directories that were collected from several machines.
   const ids = (await readClusterIdentity(directory))?.nodes ?? (await readdir(directory).catch(() => []));
   return ids.map((id) => ({ id, directory: path.join(directory, id) }));
 }

@@ -1,4 +1,4 @@
-/** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod up`. */
+/** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod demo`. */
 
 import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import {
@@ -15,30 +15,31 @@ import {
 import { formatAmount } from '@synod/telemetry/internal';
 import { type ClusterIdentity, writeClusterIdentity } from '../local/cluster-directory.js';
 
-/** A new cluster, and its initial state. */
-interface RestoredCluster {
-  readonly identity: ClusterIdentity;
-  readonly machine: KvStateMachine;
+/** Loads the store with which a new cluster begins. */
+export type LoadStore = () => Promise<InitialState & { readonly machine: KvStateMachine }>;
+
+/**
+ * Creates a cluster with the store that `load` returns. If `load` fails, nothing is created.
+ *
+ * @param options - The new cluster, and the number of revisions that it leaves out.
+ */
+export function restoreCluster(
+  { bumpRevision, ...options }: NewCluster & { readonly bumpRevision?: number | undefined },
+  load: LoadStore,
+): Promise<{ readonly identity: ClusterIdentity; readonly machine: KvStateMachine }> {
+  const loadAndBump = async () => {
+    const state = await load();
+    if (bumpRevision !== undefined) state.machine.skipRevisions(bumpRevision);
+    return state;
+  };
+  return createNodeDirectories(options, storeKind, loadAndBump, writeClusterIdentity);
 }
 
-/** A new cluster, its backup file, and the number of revisions that it leaves out. */
-type RestoreOptions = NewCluster & { readonly file: string; readonly bumpRevision?: number | undefined };
-
-/** Creates a cluster from a backup file. If the backup is damaged, nothing is created. */
-export function restoreCluster({ bumpRevision, ...options }: RestoreOptions): Promise<RestoredCluster> {
-  return createCluster(options, async () => {
-    const backup = await loadBackup(readBackupFile(options.file));
-    if (bumpRevision !== undefined) backup.machine.skipRevisions(bumpRevision);
-    return backup;
-  });
-}
-
-/** Creates a cluster with the store that `load` returns. */
-export function createCluster(
-  options: NewCluster,
-  load: () => Promise<InitialState & { readonly machine: KvStateMachine }>,
-): Promise<RestoredCluster> {
-  return createNodeDirectories(options, storeKind, load, writeClusterIdentity);
+/** Describes a store by its revision and its numbers of keys and leases. */
+export function describeStore(machine: KvStateMachine): string {
+  const { revision, keys } = machine.stats();
+  const leases = [...machine.leaseIds()].length;
+  return `revision ${revision}, ${formatAmount(keys, 'key')}, ${formatAmount(leases, 'lease')}`;
 }
 
 /** Verifies a backup by restoring the store in memory. A node with the same state reports `hash` in its status. */

@@ -31,7 +31,7 @@ export class AttackedCluster {
   private constructor(up: Subprocess, folder: string) {
     this.#up = up;
     this.#folder = folder;
-    this.gatewayUrl = /gateway\s+(http:\/\/\S+)/.exec(up.output)?.[1] ?? '';
+    this.gatewayUrl = /dashboard\s+(http:\/\/\S+)/.exec(up.output)?.[1] ?? '';
     this.#nodeUrls = [...up.output.matchAll(/node n\d\s+(http:\/\/\S+)/g)].map(([, url = '']) => url);
   }
 
@@ -39,7 +39,7 @@ export class AttackedCluster {
   static async start(usesTls: boolean): Promise<AttackedCluster> {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-attacks-'));
     const port = String(await reservePorts(60));
-    const args = ['up', '--nodes', '3', '--port', port, '--data', path.join(folder, 'data')];
+    const args = ['demo', '--bare', '--nodes', '3', '--port', port, '--data', path.join(folder, 'data')];
     const tokens = [
       '--token-file',
       write(folder, 'clients', clientToken),

@@ -23,7 +23,7 @@ export function checkNotFrozen(machine: KvStateMachine): void {
   if (isFrozen(machine))
     throw new SynodError({
       code: 'FROZEN',
-      message: `${frozenMessage}: connect to etcd, or run "synod move --undo"`,
+      message: `${frozenMessage}: connect to etcd, or run "synod export --unfreeze"`,
     });
 }
 

@@ -319,3 +319,8 @@ function emptyPage(id: number, type: number, pages = 1): Buffer {
   page.writeUInt32LE(pages - 1, header.overflow);
   return page;
 }
+
+/** Returns whether a file has bbolt's magic number. */
+export function hasBboltMagic(file: ByteFile): boolean {
+  return file.read(meta.magic, 4).readUInt32LE() === signature.magic;
+}

@@ -23,7 +23,15 @@ import {
   widestKvLimits,
 } from '../kv/index.js';
 import { inSlices, visitInSteps } from '../slices.js';
-import { BboltReader, type Buckets, type ByteFile, bboltFile, byKey, type Entry } from './bbolt.js';
+import {
+  BboltReader,
+  type Buckets,
+  type ByteFile,
+  bboltFile,
+  byKey,
+  type Entry,
+  hasBboltMagic,
+} from './bbolt.js';
 
 /** A snapshot that is being produced. */
 export interface EtcdSnapshot {
@@ -86,6 +94,11 @@ export function readEtcdSnapshot(path: string): Promise<KvStateMachine> {
       throw new DecodeError('its checksum does not match, so it is damaged');
     return loadDatabase(file);
   });
+}
+
+/** Returns whether a file begins like a snapshot of etcd. The result is `false` for a file that cannot be read. */
+export function isEtcdSnapshot(path: string): Promise<boolean> {
+  return withFile(path, hasBboltMagic).catch(() => false);
 }
 
 /** Loads a bbolt file of etcd into a new store. */

@@ -188,7 +188,7 @@ export interface EventDocument {
   readonly event: Readonly<Record<string, unknown>> & { readonly type: string };
 }
 
-/** The operating system process of a node. Known only to a gateway that runs the nodes itself (`synod up`). */
+/** The operating system process of a node. Known only to a gateway that runs the nodes itself (`synod demo`). */
 export interface ProcessDocument {
   /** State of the process. `starting`: it runs, but its REST interface has not responded yet. */
   readonly state: 'starting' | 'running' | 'stopped';

@@ -18,7 +18,7 @@ it('prints one line for an event, whatever a peer has sent', () => {
   });
 });
 
-it('lets synod up find the notices', () => {
+it('lets synod demo find the notices', () => {
   expect(noticeInLine(print(formatJson, { type: 'certificateExpired', message: 'expired' }))).toBe(
     'warning expired',
   );

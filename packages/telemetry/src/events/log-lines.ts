@@ -35,7 +35,7 @@ export const snapshotsFail = 'the log grows because snapshots fail';
 /** Level and sentence by type of event. `{name}` stands for a field of the event. */
 type Sentences = Readonly<Record<string, readonly [LogLevel, string]>>;
 
-/** Events that operators must know about. `synod up` and the gateway print no regular log, but they do print these. */
+/** Events that operators must know about. `synod demo` and the gateway print no regular log, but they do print these. */
 const notices: Sentences = {
   storageFull: ['warn', storageIsFull],
   storageHasSpace: ['info', 'the disk has free space again'],

@@ -32,7 +32,7 @@ const storeRemedies: Readonly<Record<string, Remedy>> = {
   FROZEN: [
     'critical',
     'Writes, locks and registrations fail.',
-    'Connect the clients to etcd. If the move has failed and no client uses etcd, run: synod move --undo',
+    'Connect the clients to etcd. If the move has failed and no client uses etcd, run: synod export --unfreeze',
   ],
   STORE_NEAR_QUOTA: [
     'warning',

@@ -1,0 +1,129 @@
+/** `synod export`: copies or moves the data of the store to etcd. */
+import * as fs from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import * as path from 'node:path';
+import { InvalidArgumentError } from '@synod/core';
+import { copyToEtcd, createEtcdSnapshot, type EtcdEndpoint, prepareEtcd } from '@synod/etcd-server';
+import type { KvStateMachine } from '@synod/etcd-server/kv';
+import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal';
+import type { NodeStatusDocument } from '@synod/telemetry';
+import { type Command, Option } from 'commander';
+import { makeOfflineBackup } from '../offline/offline-backup.js';
+import { describeStore, loadBackup } from '../offline/store-backup.js';
+import {
+  addEndpointFlags,
+  addEtcdFlags,
+  downloadFrom,
+  type EndpointFlags,
+  type EtcdFlags,
+  parseEtcd,
+  withClient,
+} from './endpoint.js';
+import { paintFor, printLine } from './terminal.js';
+
+interface ExportFlags extends EndpointFlags, EtcdFlags {
+  readonly data?: string;
+  readonly freeze?: boolean;
+  readonly unfreeze?: boolean;
+}
+
+/** Adds the command. */
+export function addExportCommand(program: Command): void {
+  const command = program
+    .command('export')
+    .description('copy or move the data to an etcd snapshot or to a running etcd')
+    .argument('[target]', 'new snapshot file, or URL of a running etcd that has no keys')
+    .option('--freeze', 'let the store refuse all changes from now on, so that no write is left behind')
+    .addOption(
+      new Option('--unfreeze', 'export nothing, and let a frozen store accept changes again').conflicts(
+        'freeze',
+      ),
+    )
+    .addOption(
+      new Option(
+        '--data <dir>',
+        'read the disks of a stopped store instead of --endpoint: the directory of its only node, or one that contains those of a majority',
+      ).conflicts(['freeze', 'unfreeze']),
+    );
+  addEtcdFlags(addEndpointFlags(command)).addHelpText('after', help).action(exportToEtcd);
+}
+
+const help = `
+A snapshot has the keys with their history and revisions, the leases, and the users and roles. A running etcd gets only
+the current keys and the leases, with new revisions. Fencing tokens on etcd are larger than all that were copied.
+
+Without --freeze, the store keeps working, and later writes are not copied. Use --freeze to move to etcd while clients
+run: the store then renews no leases either, so its locks end before etcd grants them again.
+
+For an embedded store, --endpoint is the URL of its request handler, or of its port if that has an operatorToken.
+
+Example:
+  $ synod export snapshot.db && etcdctl snapshot restore snapshot.db
+  $ synod export http://127.0.0.1:2379 --freeze --endpoint http://127.0.0.1:8080/ops --token-file ops.token
+  $ synod export http://127.0.0.1:2379 --data ./data
+  $ synod export --unfreeze`;
+
+async function exportToEtcd(target: string | undefined, flags: ExportFlags): Promise<void> {
+  if (flags.unfreeze === true) {
+    await setFrozen(flags, false);
+    return printLine('the store accepts changes again');
+  }
+  if (target === undefined)
+    throw new InvalidArgumentError(
+      'the target is missing: use synod export FILE, or synod export URL_OF_ETCD',
+    );
+  const etcd = parseEtcd(target, flags);
+  if (etcd === undefined) await checkAbsent(target);
+  if (flags.freeze === true) await freeze(flags, etcd);
+  const machine =
+    flags.data === undefined
+      ? (await loadBackup(downloadFrom(flags, '/v1/backup'))).machine
+      : await loadDisks(flags.data);
+  if (etcd === undefined) await writeNewFile(target, (await createEtcdSnapshot(machine)).chunks);
+  else await copyToEtcd(machine, etcd);
+  printLine(`${paintFor(process.stdout).green('exported')}: ${describeStore(machine)}`);
+  printLine(
+    etcd === undefined
+      ? `  restore   etcdctl snapshot restore ${target}`
+      : '  not copied: history, users and roles; keys have new, larger revisions. A file would keep all of these',
+  );
+  if (flags.freeze !== true && flags.data === undefined)
+    printLine('  the store still accepts writes, which are not copied: --freeze prevents them');
+}
+
+async function freeze(flags: EndpointFlags, etcd: EtcdEndpoint | undefined): Promise<void> {
+  if (etcd !== undefined) {
+    // Before the store is frozen, so that it keeps working meanwhile, and also if etcd cannot be used.
+    const { document } = await withClient(flags, (client) =>
+      client.request<NodeStatusDocument>('GET', '/v1/status', 'state'),
+    );
+    const revision = document.keyValue?.revision ?? 0;
+    printLine(`raising the revision of etcd to ${revision}, so that fencing tokens keep growing`);
+    await prepareEtcd(etcd, revision);
+  }
+  printLine('freezing the store. If the export fails, repeat it, or run synod export --unfreeze');
+  await setFrozen(flags, true);
+}
+
+async function setFrozen(flags: EndpointFlags, frozen: boolean): Promise<void> {
+  await withClient(flags, (client) =>
+    client.request<{ frozen: boolean }>(frozen ? 'PUT' : 'DELETE', '/v1/frozen', 'frozen'),
+  );
+}
+
+/** Refuses a minority of the disks, because it can lack acknowledged writes and the latest fencing tokens. */
+async function loadDisks(data: string): Promise<KvStateMachine> {
+  const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-export-'));
+  try {
+    const file = path.join(directory, 'backup');
+    const { confirmed, unreadable } = await makeOfflineBackup({ data, file, nowMs: Date.now() });
+    if (confirmed) return (await loadBackup(readBackupFile(file))).machine;
+    const reasons = [...unreadable].map(([node, why]) => ` (${node}: ${why})`).join('');
+    throw new InvalidArgumentError(
+      `--data: ${data} does not have the disks of a majority${reasons}, so acknowledged writes could be lost: ` +
+        'copy the data directories of all nodes into one directory, or start the nodes and use --endpoint',
+    );
+  } finally {
+    await fs.rm(directory, { recursive: true, force: true });
+  }
+}
