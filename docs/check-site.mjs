@@ -30,9 +30,10 @@ const searches = {
   'lost quorum': '/guide/running-a-cluster',
   NO_LEADER: '/guide/troubleshooting',
   UNPROTECTED: '/packages/synod',
-  compaction: '/guide/etcd',
+  compaction: '/guide/etcd-api',
   kubernetes: '/guide/kubernetes',
-  'migrate from etcd': '/guide/etcd-migration',
+  'feature flags': '/guide/feature-flags',
+  'migrate from etcd': '/guide/replace-etcd',
 };
 
 const files = readdirSync(site, { recursive: true, withFileTypes: true })

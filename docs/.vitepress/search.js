@@ -1,7 +1,7 @@
 // What the site's search finds, and in which order. check-site.mjs tries it with typical queries.
 
 /** The generated lists that "How Synod is tested" links to. They mention nearly every term, and explain none. */
-const lists = /^guide\/(\w+-bugs|\w+-scenarios|simulation-coverage)\.md$/;
+const lists = /^guide\/([\w-]+-bugs|\w+-scenarios|simulation-coverage)\.md$/;
 
 /** Options of VitePress's local search. Functions in `miniSearch` reach the browser as text, so they use no outer names. */
 export const search = {

@@ -23,7 +23,7 @@ const tasks = [
     items: [
       guide('Leader election', 'leader-election'),
       guide('Locks', 'locks'),
-      guide('Configuration', 'configuration'),
+      guide('Feature flags and configuration', 'feature-flags'),
       guide('Service discovery', 'service-discovery'),
       page('Manual of the client', '/packages/etcd-client'),
       guide('Embed a store', 'embedded-store'),
@@ -34,14 +34,14 @@ const tasks = [
   {
     text: 'Replicate your own state',
     items: [
-      guide('Tutorial: a lock service', 'lock-service'),
+      guide('Tutorial: a lock service', 'tutorial'),
       page('Manual of synod', '/packages/synod'),
       guide('Rules for handlers', 'handler-rules'),
       guide('Run a task on one node', 'leader-task'),
       guide('An event stream with consumer offsets', 'event-stream'),
       guide('Testing your state machine', 'testing-your-state-machine'),
-      guide('Upgrade your machine', 'upgrade'),
-      guide('Back up and restore', 'back-up-a-machine'),
+      guide('Change a deployed machine', 'machine-versions'),
+      guide('Back up your machine', 'backup#your-own-machine'),
       guide('Choose an engine', 'choose-an-engine'),
       guide('Test runners, bundlers and runtimes', 'tools'),
     ],
@@ -86,10 +86,10 @@ const tasks = [
     guide('Inspecting and repairing a log', 'wal-tools'),
   ]),
   section('Replace etcd', [
-    guide('The etcd API', 'etcd'),
+    guide('The etcd API', 'etcd-api'),
     guide('The command synod etcd', 'etcd-command'),
     guide('As the store of Kubernetes', 'kubernetes'),
-    guide('Migrating from and to etcd', 'etcd-migration'),
+    guide('Migrate from etcd', 'replace-etcd'),
   ]),
   section('Learn how it works', [
     page('Playground', '/playground'),

@@ -84,7 +84,7 @@ export function bugRow({ bug, run, seeds, cpuSeconds }: SearchResult, smallest?:
 }
 
 const pages: Readonly<Record<EngineName | 'runtime' | 'node', readonly [title: string, flags: string]>> = {
-  raft: ['Raft', '--bugs --markdown docs/guide/simulation-bugs.md'],
+  raft: ['Raft', '--bugs --markdown docs/guide/raft-bugs.md'],
   paxos: ['Multi-Paxos', '--engine paxos --bugs --markdown docs/guide/paxos-bugs.md'],
   runtime: ['runtime', '--runtime --bugs --markdown FILE'],
   node: ['whole nodes', '--node --bugs --markdown FILE'],
