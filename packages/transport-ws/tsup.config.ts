@@ -1,5 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
 
 export default library({
-  entry: ['src/index.ts', 'src/certificates.ts', 'src/internal.ts', 'src/portable.ts'],
+  entry: ['src/index.ts', 'src/certificates.ts', 'src/portable.ts'],
 });

@@ -112,7 +112,7 @@ export class EtcdServer {
     // An ordinary election or a transfer of the leadership does not fail the calls that require a leader.
     const hasLeader = () =>
       node.leader !== undefined || this.#clock.now() - this.#leaderSeenMs < settings.electionTimeoutMs;
-    this.#gate = new CallGate(services, hasLeader);
+    this.#gate = new CallGate(services, hasLeader, backend.scheduler);
     this.services = this.#gate.services;
     this.#unsubscribe = node.onEvent((event) => this.#handleEvent(event));
     this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());

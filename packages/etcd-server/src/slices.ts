@@ -1,7 +1,7 @@
 /** Runs long work in the time that each turn of the event loop has for clients, so that heartbeats are not delayed. */
 import type { Steps } from '@synod/core';
 import { isStepFull, nextStep } from '@synod/core/toolkit';
-import { runLater, turnHasTime } from '@synod/transport-ws/internal';
+import type { Scheduler } from '@synod/node';
 
 /** Options of {@link inSlices}. */
 export interface SliceOptions {
@@ -37,37 +37,47 @@ export class Slots {
 
 /** Number of steps after which a result counts as large. */
 const smallStepsMax = 16;
-const builders = new Slots(4);
+/** The nodes of one process share a scheduler, and their memory. */
+const buildersOf = new WeakMap<Scheduler, Slots>();
 
 /** Runs steps, starting at once if the current turn has time, and resolves with their result. */
-export async function inSlices<Value>(steps: Steps<Value>, options: SliceOptions = {}): Promise<Value> {
+export async function inSlices<Value>(
+  scheduler: Scheduler,
+  steps: Steps<Value>,
+  options: SliceOptions = {},
+): Promise<Value> {
   const { signal, builds } = options;
-  let isBuilder = false;
+  let builders: Slots | undefined;
   try {
     for (let count = 0; ; count++) {
       if (count === smallStepsMax && builds !== undefined) {
-        isBuilder = true;
+        builders = buildersOf.get(scheduler) ?? new Slots(4);
+        buildersOf.set(scheduler, builders);
         await builders.take(builds === 'read' ? 'last' : 'first');
       }
-      if (!turnHasTime()) await new Promise<void>((resume) => runLater(resume));
+      if (!scheduler.hasTime()) await scheduler.wait();
       signal?.throwIfAborted();
       const step = nextStep(steps);
       if (step.done === true) return step.value;
     }
   } finally {
     (steps as Steps<unknown>).return(undefined);
-    if (isBuilder) builders.release();
+    builders?.release();
   }
 }
 
 /** Runs the first step now, and any others in slices. The steps must not throw. */
-export function startSteps(steps: Steps<void>): void {
-  if (nextStep(steps).done !== true) void inSlices(steps);
+export function startSteps(scheduler: Scheduler, steps: Steps<void>): void {
+  if (nextStep(steps).done !== true) void inSlices(scheduler, steps);
 }
 
 /** Visits the items that a collection has now: the first few hundred at once, and the others in slices. */
-export function visitInSlices<Item>(items: Iterable<Item>, visit: (item: Item) => void): void {
-  startSteps(visitInSteps([...items], visit));
+export function visitInSlices<Item>(
+  scheduler: Scheduler,
+  items: Iterable<Item>,
+  visit: (item: Item) => void,
+): void {
+  startSteps(scheduler, visitInSteps([...items], visit));
 }
 
 /** Visits items in steps. `bytes` is the work of each visit. */

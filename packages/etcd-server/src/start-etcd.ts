@@ -7,6 +7,7 @@ import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
 import { ClosedError, memoryPlatform, NotReadyError, timingDefaults } from '@synod/node';
+import { systemScheduler } from '@synod/node/system';
 import type { NamedMember } from './members/cluster-members.js';
 import { ClientPort } from './node/client-port.js';
 import { directChannel } from './node/direct-channel.js';
@@ -244,7 +245,7 @@ class Node implements EtcdNode {
     if (this.running !== undefined) return;
     await this.#clientPort.listen(loopback, this.#port);
     this.#storage = this.#storage.reopen();
-    const platform = memoryPlatform(this.id, network, this.#storage);
+    const platform = { ...memoryPlatform(this.id, network, this.#storage), scheduler: systemScheduler };
     this.running = await openStore(
       {
         id: this.id,

@@ -1,6 +1,8 @@
 /** Thousands of calls that wait for the same event. The tests count work instead of timing it. */
 import type { Steps } from '@synod/core';
 import { type Call, status } from '@synod/etcd-client/wire';
+import { Scheduler } from '@synod/node';
+import { systemScheduler } from '@synod/node/system';
 import { eventually } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Accounts } from '../src/auth/accounts.js';
@@ -30,7 +32,7 @@ async function startedServices() {
 }
 
 test('only a few long reads hold a partial result, and short ones pass them', async () => {
-  const pacer = new ReadPacer({ now: () => 0, after: () => () => undefined });
+  const pacer = new ReadPacer(new Scheduler({ now: () => 0, after: () => () => undefined }, setImmediate));
   const holding = { now: 0, most: 0 };
   function* read(steps: number): Steps<number> {
     holding.most = Math.max(holding.most, ++holding.now);
@@ -49,7 +51,9 @@ test('only a few long reads hold a partial result, and short ones pass them', as
 
 test('a read that waits for its turn is started once, and not at all if it was canceled', async () => {
   let nowMs = 0;
-  const pacer = new ReadPacer({ now: () => nowMs++, after: () => () => undefined });
+  const pacer = new ReadPacer(
+    new Scheduler({ now: () => nowMs++, after: () => () => undefined }, setImmediate),
+  );
   const query = vi.fn(function* (): Steps<void> {});
   const reads = times(200, () => pacer.run(call, query));
   expect(query.mock.calls.length).toBeLessThan(20);
@@ -100,7 +104,7 @@ test('streams share the limit on renewals in flight', async () => {
 
 test('streams that require a leader end a part at a time, and each once', async () => {
   const { services } = await startedServices();
-  const gate = new CallGate(services, () => true);
+  const gate = new CallGate(services, () => true, systemScheduler);
   let ended = 0;
   const end = () => void ended++;
   // Each end seems to take a millisecond.

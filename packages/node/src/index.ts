@@ -38,4 +38,5 @@ export type { PeerCallHandler, PeerCalls } from './peer-calls.js';
 export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
 export { memoryPlatform } from './platform.js';
 export * from './replica/index.js';
+export { Scheduler, WorkQueue } from './scheduler.js';
 export type { WaitingEvent } from './waiting-report.js';

@@ -1,6 +1,5 @@
-/** Backups, pacing and memory, for the other packages of Synod. Not a public interface: it can change in any release. */
+/** Backups and memory, for the other packages of Synod. Not a public interface: it can change in any release. */
 
-export { Pacer } from './pacer.js';
 export * from './system/backup/backup-file.js';
 export {
   BackupDamagedError,

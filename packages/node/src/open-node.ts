@@ -68,7 +68,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
   try {
     const settings = parseNodeOptions(options);
     const { id, onEvent } = options;
-    const { clock, defer, network } = platform;
+    const { clock, defer, scheduler, network } = platform;
     const events = new EventStream<NodeEvent['event']>(id, clock);
     if (onEvent !== undefined) events.subscribe(onEvent);
     const problems = new PeerProblems();
@@ -86,6 +86,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       transport: peers.transport,
       clock,
       defer,
+      scheduler,
       tickMs: settings.timing.tickMs,
       // Three or more founders admit each other wrongly only if all of them have lost their disks.
       admissionDelayMs: founders.length < 3 && founders.includes(id) ? (network?.probedWithinMs ?? 0) : 0,

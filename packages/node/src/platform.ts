@@ -15,6 +15,7 @@ import type { TransportEvent } from '@synod/transport-ws';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
 import { systemClock, systemDefer } from './replica/index.js';
+import { Scheduler } from './scheduler.js';
 
 /** An event of the storage or the transport. */
 export type PlatformEvent = TransportEvent | WalEvent;
@@ -29,6 +30,8 @@ export interface Platform {
   readonly clock: Clock;
   /** Runs a function after pending I/O has been processed. */
   readonly defer: Defer;
+  /** Limits the work in each turn of the event loop. */
+  readonly scheduler: Scheduler;
   /** Source of the numbers that tell this start of the node from earlier ones. Must differ at each start. */
   readonly random: Random;
   /** Absent if the transport reaches every node by its id alone, as in memory. */
@@ -80,6 +83,7 @@ export function memoryPlatform(id: NodeId, network: MemoryNetwork, storage: Node
     transport: parseFunctions(network, 'network', ['transport']).transport(id),
     clock: systemClock,
     defer: systemDefer,
+    scheduler: new Scheduler(systemClock, systemDefer),
     random: new Random(crypto.randomUUID()),
   };
 }

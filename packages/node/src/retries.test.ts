@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { NotLeaderError } from './replica/index.js';
 import { Retries } from './retries.js';
+import { Scheduler } from './scheduler.js';
 
 const requests = 5000;
 
@@ -11,7 +12,7 @@ it.each(['answered', 'refused', 'woken'])(
     const deferred: (() => void)[] = [];
     const clock = { now: () => 0, after: () => () => undefined };
     const retries = new Retries(
-      { clock, defer: (task) => void deferred.push(task) },
+      { clock, scheduler: new Scheduler(clock, (task) => void deferred.push(task)) },
       new AbortController().signal,
     );
     const noLeader = new NotLeaderError('no leader is known', undefined);

@@ -1,8 +1,8 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
-import { Pacer } from './pacer.js';
 import type { Platform } from './platform.js';
 import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from './replica/index.js';
+import { WorkQueue } from './scheduler.js';
 
 const delayMsMax = 40;
 /** Maximum number of requests that wait for their next attempt. */
@@ -16,14 +16,14 @@ export class Retries {
   /** Functions that end a pause. */
   readonly #waiting = new Set<() => void>();
   readonly #ended: AbortSignal;
-  readonly #pacer: Pacer;
+  readonly #settled: WorkQueue;
   #running = 0;
 
   /** @param ended - Rejects all requests with its reason. */
-  constructor({ clock, defer }: Pick<Platform, 'clock' | 'defer'>, ended: AbortSignal) {
+  constructor({ clock, scheduler }: Pick<Platform, 'clock' | 'scheduler'>, ended: AbortSignal) {
     this.#clock = clock;
     this.#ended = ended;
-    this.#pacer = new Pacer(defer);
+    this.#settled = new WorkQueue(scheduler);
   }
 
   /** Whether the node has failed or was closed, so that no further attempt can succeed. */
@@ -41,27 +41,26 @@ export class Retries {
     for (let delayMs = 1, leftMs = timeoutMs; ; delayMs = Math.min(2 * delayMs, delayMsMax)) {
       this.#ended.throwIfAborted();
       if (signal?.aborted === true) throw new AbortedError('the request', signal.reason);
+      let failure: SynodError;
       this.#running++;
       try {
-        const value = await attempt(Math.max(1, Math.ceil(leftMs)));
-        if (this.#running > unpacedMax) await this.#turn();
-        return value;
+        return await attempt(Math.max(1, Math.ceil(leftMs)));
       } catch (error) {
-        if (this.#running > unpacedMax) await this.#turn();
         if (!isSynodError(error) || error.effect !== 'none' || !error.retryable || isLasting(error))
           throw error;
         if (this.#waiting.size >= waitingMax)
           throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
+        failure = error;
         await this.pause(delayMs);
-        if (this.#running > unpacedMax) await this.#turn();
-        leftMs = endMs - this.#clock.now();
-        if (leftMs > 0) continue;
-        throw error.code === 'TIMED_OUT'
-          ? error
-          : new TimedOutError(`the request timed out (${error.message})`);
       } finally {
+        if (this.#running > unpacedMax) await new Promise<void>((resume) => this.#settled.run(resume));
         this.#running--;
       }
+      leftMs = endMs - this.#clock.now();
+      if (leftMs > 0) continue;
+      throw failure.code === 'TIMED_OUT'
+        ? failure
+        : new TimedOutError(`the request timed out (${failure.message})`);
     }
   }
 
@@ -81,10 +80,6 @@ export class Retries {
   /** Ends all pauses. */
   wake(): void {
     for (const end of this.#waiting) end();
-  }
-
-  #turn(): Promise<void> {
-    return new Promise((resolve) => this.#pacer.run(resolve));
   }
 }
 

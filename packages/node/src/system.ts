@@ -13,6 +13,7 @@ export {
 export { describeCluster, type PeerCredentials } from './system/join-route.js';
 export { readMemberFile, writeMemberFile } from './system/member-file.js';
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
+export { paceInput, runInOrder, systemScheduler } from './system/paced-input.js';
 export {
   isLoopback,
   openSystemPlatform,

@@ -9,6 +9,7 @@ import { readSnapshotMessage } from '../src/replica/snapshots/snapshot-messages.
 import { SnapshotReceiver } from '../src/replica/snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../src/replica/snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../src/replica/snapshots/snapshot-store.js';
+import { systemScheduler } from '../src/system/paced-input.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
 
 const membership = createMembership(['a', 'b']);
@@ -26,7 +27,7 @@ export async function storeWith(bytes: Uint8Array | undefined, index: number) {
     await writer.commit();
   }
   const { snapshot } = storage.group(0).recover();
-  return { storage, store: new SnapshotStore(storage.group(0), snapshot, setImmediate) };
+  return { storage, store: new SnapshotStore(storage.group(0), snapshot, systemScheduler) };
 }
 
 /** Number of times that a payload is delivered, or that it is refused. */

@@ -119,8 +119,7 @@ export function drawReplicaOptions(
     limits: {
       savesInFlightMax: pick(random, [1, 2, 16, 16]),
       payloadBytesGoal: pick(random, [1, 500, 1 << 20]),
-      // Virtual time does not advance while entries are applied, so `applySliceMs` never expires. Only this limit makes
-      // the apply loop yield.
+      // Virtual time does not advance while entries are applied, so only a small limit makes the apply loop yield.
       applyEntriesMax: pick(random, [1, 3, 1000]),
       snapshotChunkBytes: pick(random, [50, 200, Math.min(256 << 10, payloadBytesMax / 2)]),
       snapshotWindowChunks: pick(random, [1, 4]),

@@ -13,7 +13,7 @@ import {
 } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
 import type { Replica } from '@synod/node';
-import { type ClusterNode, type NodeEvent, openNode, type Platform } from '@synod/node';
+import { type ClusterNode, type NodeEvent, openNode, type Platform, Scheduler } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, type ThrowingCommands, WatchedStateMachine } from './applied-commands.js';
 import { checkingOrder } from './checked-storage.js';
@@ -369,6 +369,7 @@ export class RuntimeNode {
     return {
       clock,
       defer,
+      scheduler: new Scheduler(clock, defer),
       transport: transport ?? network,
       random: random.fork('node'),
       storage: checkingOrder(storage, (message) => world.fail('saves in order', `${id}: ${message}`)),

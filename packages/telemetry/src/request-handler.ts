@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/toolkit';
-import { runInOrder } from '@synod/transport-ws/internal';
+import { runInOrder } from '@synod/node/system';
 import { ClientAccess } from './http/client-access.js';
 import { HttpRequest } from './http/http-request.js';
 import { RestError, restErrorOf } from './http/rest-errors.js';

@@ -38,6 +38,7 @@ export { createWebSocketTransport } from './node-transport.js';
 export {
   defaultTransportLimits,
   type HttpHandler,
+  type InputPacing,
   type ListenOptions,
   type ReconnectOptions,
   type SharedServerOptions,

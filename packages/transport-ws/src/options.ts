@@ -1,5 +1,6 @@
 /** Options of a transport, their defaults and their validation. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import {
   type Clock,
   encodeUtf8,
@@ -108,6 +109,16 @@ export interface SharedServerOptions {
 /** Validated {@link ListenOptions} or {@link SharedServerOptions}. The path is empty or has no slash at its end. */
 type ListenSettings = (Required<ListenOptions> & { readonly server?: undefined }) | SharedServerOptions;
 
+/** Lets a scheduler limit the time that the HTTP requests of unauthenticated clients take from heartbeats. */
+export interface InputPacing {
+  /** Called for each new connection, after the HTTP server has got it. */
+  paceInput(socket: Socket): void;
+  /** Called when a connection is upgraded to WebSocket. Its input must not be delayed from then on. */
+  endPacing(socket: Socket): void;
+  /** Called for each other request. Calls `handle` when the request may be answered, or closes the connection. */
+  runInOrder(response: ServerResponse, handle: () => void): void;
+}
+
 /** Backoff between attempts to connect to a peer. */
 export interface ReconnectOptions {
   /**
@@ -177,6 +188,8 @@ export interface WebSocketTransportOptions {
   readonly reconnect?: ReconnectOptions;
   /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */
   readonly onRequest?: HttpHandler;
+  /** Paces the HTTP input on the transport's own port. Default: it is parsed as it arrives. */
+  readonly pacing?: InputPacing;
   /** Called with each event, for logs and metrics. Must not call the transport. */
   readonly onEvent?: (event: TransportEvent) => void;
 }
@@ -188,6 +201,7 @@ export interface TransportSettings
   readonly limits: TransportLimits;
   readonly reconnect: Required<ReconnectOptions>;
   readonly onRequest: HttpHandler | undefined;
+  readonly pacing: InputPacing | undefined;
   /** Receives the events. Never throws. */
   readonly onEvent: (event: TransportEvent) => void;
   /** Calls the user's functions. */
@@ -216,7 +230,7 @@ const bytesMax = 2 ** 30;
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
-  parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest']);
+  parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest', 'pacing']);
   const { clusterId = 'synod', clock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
   parseKnown(reconnect, 'reconnect', ['baseMs', 'capMs']);
@@ -233,6 +247,10 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     heartbeatMs: parseInteger(options.heartbeatMs ?? 1000, 'heartbeatMs', 1, timerDelayMsMax),
     reconnect: { baseMs, capMs: parseInteger(capMs, 'reconnect.capMs', baseMs, timerDelayMsMax) },
     onRequest: options.onRequest === undefined ? undefined : parseFunction(options.onRequest, 'onRequest'),
+    pacing:
+      options.pacing === undefined
+        ? undefined
+        : parseFunctions(options.pacing, 'pacing', ['paceInput', 'endPacing', 'runInOrder']),
     onEvent: callbacks.onEvent,
     callbacks,
     handlers: new Map(),

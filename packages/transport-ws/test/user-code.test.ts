@@ -26,6 +26,10 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   onEvent: true,
   // Only for HTTP requests, which the scenario does not make.
   onRequest: false,
+  // Only for incoming connections, which have their own test below.
+  'pacing.paceInput': false,
+  'pacing.endPacing': false,
+  'pacing.runInOrder': false,
   // Only with TLS: see tls.test.ts.
   'tls.acceptsCertificate': false,
   'clock.now': true,
@@ -272,4 +276,20 @@ describe('a handler of calls', () => {
     expect(called).toEqual(['onabort', 'function', 'object', 'last']);
     expect(a.transport.connected()).toEqual(['b']);
   });
+});
+
+it('paces incoming connections until their upgrade, and accepts them although the pacing throws', async () => {
+  const fail = () => vi.fn(() => expect.fail('a mistake of the user'));
+  const pacing = {
+    paceInput: fail(),
+    endPacing: fail(),
+    runInOrder: vi.fn((_, handle: () => void) => handle()),
+  };
+  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], pacing });
+  await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+  await b.recorder.until(() => b.transport.connected().includes('a'));
+  expect((await fetch(urlOf(b).replace('ws', 'http'))).status).toBe(426);
+  expect(pacing.paceInput.mock.calls.length).toBeGreaterThan(pacing.endPacing.mock.calls.length);
+  expect(pacing.endPacing).toHaveBeenCalled();
+  expect(pacing.runInOrder).toHaveBeenCalledOnce();
 });

@@ -8,7 +8,7 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { isLoopback } from '@synod/node/system';
+import { isLoopback, paceInput, runInOrder, systemScheduler } from '@synod/node/system';
 import {
   type BodyBudget,
   ClientAccess,
@@ -25,7 +25,6 @@ import {
   sendAnswer,
   sendError,
 } from '@synod/telemetry/internal';
-import { paceInput, runInOrder, runLater } from '@synod/transport-ws/internal';
 import type { ListenAddress } from '../addresses.js';
 import type { TlsMaterial } from '../security/security-files.js';
 import type { ClientPortSecurity } from '../security/security-options.js';
@@ -223,7 +222,7 @@ export class HttpServer {
       socket.allowHalfOpen = !isTls;
       if (!isTls) this.#plain.emit('connection', socket.resume());
       // A handshake takes about a millisecond, and thousands of clients can start one at once.
-      else runLater(() => socket.destroyed || this.#secure?.emit('connection', socket));
+      else systemScheduler.later(() => socket.destroyed || this.#secure?.emit('connection', socket));
     };
     if (!schemes.includes('https')) serve(false);
     else detectTls(socket, this.#limits.headersTimeoutMs, (isTls) => serve(isTls || schemes.length === 1));

@@ -4,7 +4,6 @@ import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type Ke
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice } from '@synod/core/toolkit';
 import { type Call, RpcError, status } from '@synod/etcd-client/wire';
-import { runLater, turnHasTime } from '@synod/transport-ws/internal';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings, TokenSettings } from '../settings.js';
@@ -64,7 +63,8 @@ export class AccessControl {
     const token = tokenOf(caller);
     if (token !== undefined) await this.tokens.verify(token, this.accounts);
     // After each change of the accounts, the first call of every user computes that user's rights.
-    if (!turnHasTime()) await new Promise<void>((resume) => runLater(resume));
+    const { scheduler } = this.#kv.node.platform;
+    if (!scheduler.hasTime()) await scheduler.wait();
     this.check(caller, rule);
   }
 

@@ -6,8 +6,8 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContextOptions } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { systemScheduler } from '@synod/node/system';
 import type { RecentTraffic } from '@synod/telemetry/internal';
-import { runLater } from '@synod/transport-ws/internal';
 import type { EtcdServer } from '../etcd-server.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols } from '../wire/client-protocols.js';
@@ -130,7 +130,7 @@ export class ClientPort {
     socket.on('error', destroy).setTimeout(handshakeMs, destroy);
     socket.once('data', (bytes: Buffer) => {
       socket.pause().unshift(bytes);
-      runLater(serve);
+      systemScheduler.later(serve);
     });
   }
 

@@ -2,6 +2,7 @@
 import { frozenMessage } from '@synod/etcd-client/wire';
 import type { ClusterNode } from '@synod/node';
 import { type BackupHeader, takeBackup } from '@synod/node/internal';
+import { systemScheduler } from '@synod/node/system';
 import {
   type Download,
   type MetricValues,
@@ -84,7 +85,10 @@ export class StoreObserver extends NodeObserver {
       ? (await this.attached().readBounded(read, anyAge)).value
       : read();
     if (status.keyValue === undefined) return status;
-    return { ...status, keyValue: { ...status.keyValue, hash: await inSlices(hash, { builds: 'read' }) } };
+    return {
+      ...status,
+      keyValue: { ...status.keyValue, hash: await inSlices(systemScheduler, hash, { builds: 'read' }) },
+    };
   }
 
   override metricValues(): MetricValues {

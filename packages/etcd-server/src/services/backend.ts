@@ -1,10 +1,9 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
-import { type Clock, isSynodError, type Steps } from '@synod/core';
+import { isSynodError, type Steps } from '@synod/core';
 import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Call, Wire } from '@synod/etcd-client/wire';
-import { Pacer } from '@synod/node/internal';
-import { runLater } from '@synod/transport-ws/internal';
+import { type Scheduler, WorkQueue } from '@synod/node';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import {
@@ -18,7 +17,7 @@ import type { ClusterMembers } from '../members/cluster-members.js';
 import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import type { EtcdSettings } from '../settings.js';
-import { inSlices, Slots } from '../slices.js';
+import { inSlices, Slots, startSteps } from '../slices.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 
 /** Creates the steps of a read, just before the first is run. Called again if the read has to start over; may throw. */
@@ -32,6 +31,7 @@ export class Backend {
   readonly settings: EtcdSettings;
   readonly access: AccessControl;
   readonly feed: ChangeFeed;
+  readonly scheduler: Scheduler;
   readonly pacer: ReadPacer;
   /** The current term or ballot. */
   term: number;
@@ -45,8 +45,9 @@ export class Backend {
     this.members = members;
     this.settings = settings;
     this.access = new AccessControl(kv, settings);
-    this.feed = new ChangeFeed(kv.machine);
-    this.pacer = new ReadPacer(kv.node.platform.clock);
+    this.scheduler = kv.node.platform.scheduler;
+    this.feed = new ChangeFeed(kv.machine, (steps) => startSteps(this.scheduler, steps));
+    this.pacer = new ReadPacer(this.scheduler);
     this.term = kv.node.status().engine.term;
     this.#memberId = members.idOf(kv.node.id);
   }
@@ -170,15 +171,16 @@ export class Backend {
 /** Maximum numbers of reads that are between two steps, and of those that wait, which includes canceled ones. */
 const readsMax = { started: 64, waiting: 65_536 };
 
-/** Limits the time that reads take in one turn of the event loop, and the number of partial results in memory. */
+/** Starts reads as the scheduler has time for them, and limits the number of partial results in memory. */
 export class ReadPacer {
-  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   // Waiting reads queue up behind the responses that are being encoded, so that results cannot accumulate.
-  readonly #pacer = new Pacer(runLater);
+  readonly #queue: WorkQueue;
   readonly #started = new Slots(readsMax.started);
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+    this.#queue = new WorkQueue(scheduler);
   }
 
   /**
@@ -187,17 +189,16 @@ export class ReadPacer {
    * @returns The result if the first step was the last, and otherwise a promise. Errors always reject.
    */
   run<Result>(call: Pick<Call, 'signal'>, query: Query<Result>): Result | Promise<Result> {
-    if (this.#pacer.waiting.length + this.#started.waiting.length >= readsMax.waiting)
+    if (this.#queue.waiting.length + this.#started.waiting.length >= readsMax.waiting)
       return Promise.reject(etcdError('requestTooManyRequests'));
-    if (!this.#pacer.isPaused) return this.#start(call, query);
+    if (!this.#queue.isPaused) return this.#start(call, query);
     const { signal } = call;
     return new Promise((resolve, reject) =>
-      this.#pacer.run(() => (signal.aborted ? reject(signal.reason) : resolve(this.#start(call, query)))),
+      this.#queue.run(() => (signal.aborted ? reject(signal.reason) : resolve(this.#start(call, query)))),
     );
   }
 
   #start<Result>(call: Pick<Call, 'signal'>, query: Query<Result>): Result | Promise<Result> {
-    const startMs = this.#clock.now();
     try {
       const steps = query();
       const step = nextStep(steps);
@@ -205,18 +206,18 @@ export class ReadPacer {
     } catch (error) {
       return Promise.reject(error);
     } finally {
-      this.#pacer.spend(this.#clock.now() - startMs);
+      this.#queue.count();
     }
   }
 
   async #finish<Result>(signal: AbortSignal, steps: Steps<Result>, query: Query<Result>): Promise<Result> {
     const slot = this.#started.take();
     try {
-      if (slot === undefined) return await inSlices(steps, { signal, builds: 'read' });
+      if (slot === undefined) return await inSlices(this.#scheduler, steps, { signal, builds: 'read' });
       // A read that waits holds neither a partial result nor the history of its revision.
       (steps as Steps<unknown>).return(undefined);
       await slot;
-      return await inSlices(lazily(query), { signal, builds: 'read' });
+      return await inSlices(this.#scheduler, lazily(query), { signal, builds: 'read' });
     } finally {
       this.#started.release();
     }

@@ -11,6 +11,7 @@ import {
   type Streaming,
   type Unary,
 } from '@synod/etcd-client/wire';
+import type { Scheduler } from '@synod/node';
 import { etcdError, toEtcdError } from '../errors.js';
 import { visitInSlices } from '../slices.js';
 
@@ -24,12 +25,14 @@ export type CallInterceptor = (
 /** Wraps the handlers of a server. */
 export class CallGate {
   readonly services: EtcdServices;
+  readonly #scheduler: Scheduler;
   readonly #hasLeader: () => boolean;
   readonly #streams = new Set<Sink<unknown>>();
   readonly #requiringLeader = new Set<Sink<unknown>>();
   #isClosed = false;
 
-  constructor(services: EtcdServices, hasLeader: () => boolean) {
+  constructor(services: EtcdServices, hasLeader: () => boolean, scheduler: Scheduler) {
+    this.#scheduler = scheduler;
     this.#hasLeader = hasLeader;
     this.services = mapMethods((method) =>
       method.kind === 'unary'
@@ -44,7 +47,7 @@ export class CallGate {
   }
 
   endStreams(error: RpcError, streams = this.#streams): void {
-    visitInSlices(streams, (sink) => sink.end(error));
+    visitInSlices(this.#scheduler, streams, (sink) => sink.end(error));
     streams.clear();
   }
 

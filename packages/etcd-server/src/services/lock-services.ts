@@ -220,7 +220,10 @@ class ObservedElection {
       const outcome = await read;
       const kv = outcome instanceof RpcError ? undefined : outcome.kvs[0];
       const bytes = kv === undefined ? 0 : kv.key.length + kv.value.length;
-      await inSlices(visitInSteps(this.observers, (observer) => observer(outcome), bytes));
+      await inSlices(
+        this.#backend.scheduler,
+        visitInSteps(this.observers, (observer) => observer(outcome), bytes),
+      );
       if (--this.#reads === 0 && this.#isOutdated) this.#read();
     });
   }

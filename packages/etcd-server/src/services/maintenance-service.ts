@@ -1,5 +1,4 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
@@ -30,7 +29,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
     }),
     async Defragment(_, call) {
       await access.authorize(call, rootOnly);
-      while (machine.reclaim()) await nextTurn();
+      while (machine.reclaim()) await backend.scheduler.wait();
       return {};
     },
     async Hash(_, call) {

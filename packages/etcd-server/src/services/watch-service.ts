@@ -40,7 +40,7 @@ export class WatchService {
   readonly #context: WatchContext;
   readonly #streams = new Set<WatchStream>();
   readonly #scheduled = new Set<WatchStream>();
-  #turn: NodeJS.Immediate | undefined;
+  #isCatchingUp = false;
   #progressMs: number;
   /** The compact revision at the last check of the queues. */
   #compacted = { revision: 0, atMs: 0 };
@@ -61,7 +61,7 @@ export class WatchService {
         },
         onDrain: () => stream.drain(),
         onClose: () => {
-          void inSlices(stream.close());
+          void inSlices(this.#backend.scheduler, stream.close());
           this.#streams.delete(stream);
           this.#scheduled.delete(stream);
         },
@@ -80,7 +80,7 @@ export class WatchService {
       header: (revision) => backend.header(revision),
       schedule: (stream) => {
         this.#scheduled.add(stream);
-        this.#turn ??= setImmediate(() => void this.#catchUp());
+        this.#planCatchUp();
       },
       compacted: (address) => this.onRefusal?.('COMPACTED', address, etcdError('compacted').message),
       count: (sign, { first, end = '' }) => {
@@ -113,12 +113,12 @@ export class WatchService {
     }
     if (nowMs - this.#compacted.atMs >= compactedGraceMs) {
       const { revision } = this.#compacted;
-      visitInSlices(this.#streams, (stream) => stream.resetIfBehind(revision));
+      visitInSlices(this.#backend.scheduler, this.#streams, (stream) => stream.resetIfBehind(revision));
       this.#compacted = { revision: this.#backend.machine.compactRevision, atMs: nowMs };
     }
     if (nowMs - this.#progressMs < this.#backend.settings.progressIntervalMs) return;
     this.#progressMs = nowMs;
-    startSteps(this.#notifyProgress());
+    startSteps(this.#backend.scheduler, this.#notifyProgress());
   }
 
   *#notifyProgress(): Steps<void> {
@@ -150,16 +150,25 @@ export class WatchService {
     }
   }
 
+  #planCatchUp(): void {
+    if (!this.#isCatchingUp) this.#backend.kv.node.platform.defer(() => void this.#catchUp());
+    this.#isCatchingUp = true;
+  }
+
   async #catchUp(): Promise<void> {
     const streams = [...this.#scheduled];
     this.#scheduled.clear();
     const { clock } = this.#backend.kv.node.platform;
     const startMs = clock.now();
-    const isComplete = await inSlices(WatchStream.catchUp(this.#backend.machine, streams));
+    const isComplete = await inSlices(
+      this.#backend.scheduler,
+      WatchStream.catchUp(this.#backend.machine, streams),
+    );
     // Node.js accepts one connection in each turn of the event loop. Without a pause, clients that reconnect together
     // would arrive a few at a time, and the history would be read for each few.
     const pauseMs = Math.min(pause.factor * (clock.now() - startMs), pause.msMax);
     if (isComplete && pauseMs >= 1) await sleep(clock, pauseMs);
-    this.#turn = this.#scheduled.size > 0 ? setImmediate(() => void this.#catchUp()) : undefined;
+    this.#isCatchingUp = false;
+    if (this.#scheduled.size > 0) this.#planCatchUp();
   }
 }

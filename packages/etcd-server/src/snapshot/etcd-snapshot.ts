@@ -5,6 +5,7 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node
 import { DecodeError, type Steps, SynodError } from '@synod/core';
 import { isStepFull, parseObject, sortInSteps } from '@synod/core/toolkit';
 import { decode, encode } from '@synod/etcd-client/wire';
+import { systemScheduler } from '@synod/node/system';
 import {
   Accounts,
   accountChanges,
@@ -153,10 +154,10 @@ export async function bucketsOf(machine: KvStateMachine, signal?: AbortSignal): 
   const { isEnabled, users, roles } = new Accounts(new Map(machine.metadata));
   const granted: Lease[] = [];
   const copy = visitInSteps(machine.leases(), (lease) => granted.push(lease));
-  await inSlices(copy, { signal });
-  const leases = await inSlices(sortInSteps(granted, byUnsignedId), { signal });
-  const userEntries = await inSlices(namedEntries(users, encodeUser), { signal });
-  const roleEntries = await inSlices(namedEntries(roles, encodeRole), { signal });
+  await inSlices(systemScheduler, copy, { signal });
+  const leases = await inSlices(systemScheduler, sortInSteps(granted, byUnsignedId), { signal });
+  const userEntries = await inSlices(systemScheduler, namedEntries(users, encodeUser), { signal });
+  const roleEntries = await inSlices(systemScheduler, namedEntries(roles, encodeRole), { signal });
   return {
     key: () => versionEntries(versions),
     meta: () =>

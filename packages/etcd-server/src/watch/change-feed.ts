@@ -12,7 +12,6 @@ import {
   keyText,
   type RevisionChanges,
 } from '../kv/index.js';
-import { startSteps } from '../slices.js';
 
 /** Receives the changes of an interval of keys. */
 export interface Subscriber {
@@ -52,7 +51,7 @@ export class ChangeFeed {
   #isRestored = false;
 
   /** @param start - Runs the steps of reporting. */
-  constructor(machine: KvStateMachine, start = startSteps) {
+  constructor(machine: KvStateMachine, start: (steps: Steps<void>) => void) {
     this.#machine = machine;
     this.#start = start;
   }

@@ -1,5 +1,6 @@
 /** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
 import { RpcError, status } from '@synod/etcd-client/wire';
+import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 
 /** A call that holds memory. */
@@ -78,6 +79,6 @@ export class BufferBudget {
       this.release(holder);
       stalled.push(holder);
     }
-    visitInSlices(stalled, (holder) => holder.reset());
+    visitInSlices(systemScheduler, stalled, (holder) => holder.reset());
   }
 }

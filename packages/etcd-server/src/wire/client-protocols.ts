@@ -8,7 +8,7 @@ import { SynodError } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/wire';
 import { memoryLimit } from '@synod/node/internal';
-import { paceInput } from '@synod/transport-ws/internal';
+import { paceInput, systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
@@ -126,7 +126,7 @@ export class ClientProtocols {
   drain(): void {
     this.#host.isDraining = true;
     this.#http2.drain();
-    visitInSlices(this.#host.streams, (call) => call.end(serverStopped));
+    visitInSlices(systemScheduler, this.#host.streams, (call) => call.end(serverStopped));
   }
 
   /** Closes all connections except HTTP/1.1 connections, which belong to the attached servers. */

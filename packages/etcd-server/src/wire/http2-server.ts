@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 import { GrpcCall, refuse } from './grpc-call.js';
 import { errorCodes } from './http2-frames.js';
@@ -83,7 +84,7 @@ export class Http2Server {
 
   /** Sends GOAWAY. Each connection closes when its calls are complete. */
   drain(): void {
-    visitInSlices(this.#connections, ({ session }) => session.drain());
+    visitInSlices(systemScheduler, this.#connections, ({ session }) => session.drain());
   }
 
   /** Closes all connections. */

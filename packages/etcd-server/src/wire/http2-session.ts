@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
-import { runLater, turnHasTime } from '@synod/transport-ws/internal';
+import { systemScheduler } from '@synod/node/system';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
   defaultWindowBytes,
@@ -160,7 +160,7 @@ export class Http2Session implements StreamOwner {
 
   /** Handles received frames for as long as this turn of the event loop has time. */
   #receive(): void {
-    this.#isWaiting = !turnHasTime();
+    this.#isWaiting = !systemScheduler.hasTime();
     try {
       if (!this.#socket.writable) this.#input.take();
       else if (!this.#isWaiting && this.#readPreface()) this.#input.take(this.#readFrames(this.#input.bytes));
@@ -170,7 +170,7 @@ export class Http2Session implements StreamOwner {
       this.end(waitMs);
       this.#closeStreams();
     }
-    if (this.#isWaiting) runLater(() => this.#receive());
+    if (this.#isWaiting) systemScheduler.later(() => this.#receive());
     this.#regulateInput();
   }
 
@@ -198,7 +198,7 @@ export class Http2Session implements StreamOwner {
       const id = bytes.readUInt32BE(at + 5) & int31Max;
       this.#handleFrame(bytes[at + 3] ?? 0, bytes[at + 4] ?? 0, id, bytes.subarray(end - length, end));
       at = end;
-      this.#isWaiting = at < bytes.length && !turnHasTime();
+      this.#isWaiting = at < bytes.length && !systemScheduler.hasTime();
     }
     return at;
   }
@@ -349,7 +349,7 @@ export class Http2Session implements StreamOwner {
 
   #closeStreams(): void {
     for (const stream of this.#streams.values()) {
-      if (!turnHasTime()) return runLater(() => this.#closeStreams());
+      if (!systemScheduler.hasTime()) return systemScheduler.later(() => this.#closeStreams());
       stream.close();
     }
   }

@@ -13,7 +13,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/wire';
-import { runLater, turnHasTime } from '@synod/transport-ws/internal';
+import { systemScheduler } from '@synod/node/system';
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { Pieces, stepWeight, weightOf } from './large-messages.js';
@@ -250,14 +250,14 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Returns whether a response may be encoded at once. */
   #isShort(response: object): boolean {
     const weight = weightOf(this.route.response, response, stepWeight);
-    return weight <= smallBytes || (weight <= stepWeight && turnHasTime());
+    return weight <= smallBytes || (weight <= stepWeight && systemScheduler.hasTime());
   }
 
   async #sendUnencoded(): Promise<void> {
     let hasRoom = false;
     for (let next = this.#unencoded[0]; next !== undefined; next = this.#unencoded[0]) {
       const pieces = new Pieces();
-      await inSlices(this.#encodeHeld(next, pieces), { builds: 'response' });
+      await inSlices(systemScheduler, this.#encodeHeld(next, pieces), { builds: 'response' });
       if (this.#isEnded || this.isDisconnected) return;
       hasRoom = this.#send(pieces.list, pieces.bytes);
       this.#unencoded.shift();
@@ -303,7 +303,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     if (this.#deadline !== undefined || this.#isEnded) return;
     const { timeoutMs } = this;
     if (timeoutMs !== undefined)
-      this.#deadline = setTimeout(runLater, timeoutMs, () => this.end(deadlineExceeded));
+      this.#deadline = setTimeout(() => systemScheduler.later(() => this.end(deadlineExceeded)), timeoutMs);
   }
 
   /** Passes complete requests to the handler for as long as it is ready for them. */
@@ -327,9 +327,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
 
   /** Returns true if the time of this turn is up. One chunk or a backlog can hold thousands of requests. */
   #awaitsTurn(): boolean {
-    if (this.#isWaiting || this.#input.bytes.length === 0 || turnHasTime()) return this.#isWaiting;
+    if (this.#isWaiting || this.#input.bytes.length === 0 || systemScheduler.hasTime())
+      return this.#isWaiting;
     this.#isWaiting = true;
-    runLater(() => {
+    systemScheduler.later(() => {
       this.#isWaiting = false;
       this.#process();
     });
@@ -341,7 +342,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.#isHandling = true;
     this.requestBytes = frame.length;
     try {
-      const request = await inSlices(this.decodeInSteps(frame));
+      const request = await inSlices(systemScheduler, this.decodeInSteps(frame));
       // Nothing may be awaited from here on, or the next request of a stream could overtake this one.
       this.#endHandling();
       if (this.#isEnded) return;

@@ -11,6 +11,7 @@ import {
   status,
   type Wire,
 } from '@synod/etcd-client/wire';
+import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 
 const serving = 1;
@@ -31,7 +32,7 @@ export function healthService(isServing: () => boolean): StandardServices['Healt
   let timer: NodeJS.Timeout | undefined;
   const poll = (): void => {
     timer = reports.size > 0 ? timer?.refresh() : undefined;
-    visitInSlices(reports, (report) => report());
+    visitInSlices(systemScheduler, reports, (report) => report());
   };
   return {
     Check({ service }) {

@@ -51,8 +51,6 @@ export interface ReplicaLimits {
   readonly payloadBytesGoal?: number;
   /** Maximum number of entries to apply before yielding to the event loop. Default 1000. */
   readonly applyEntriesMax?: number;
-  /** Maximum time to apply entries before yielding to the event loop, in milliseconds. Default 5. */
-  readonly applySliceMs?: number;
   /**
    * Size of the chunks in which a snapshot is sent to a peer, in bytes: 1 to 2 MiB. Default 256 KiB, or less if the
    * transport requires it.
@@ -132,7 +130,6 @@ export function resolveLimits(
     stalledBytesMax: resolve('stalledBytesMax', 64 * mebibyte, 0),
     payloadBytesGoal: resolve('payloadBytesGoal', mebibyte, 1),
     applyEntriesMax: resolve('applyEntriesMax', 1000, 1),
-    applySliceMs: resolve('applySliceMs', 5, 1),
     snapshotChunkBytes,
     snapshotWindowChunks: resolve('snapshotWindowChunks', 4, 1, 256),
     snapshotRetryTicks: resolve('snapshotRetryTicks', 20, 1),

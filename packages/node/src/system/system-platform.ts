@@ -17,6 +17,7 @@ import { systemClock, systemDefer } from '../replica/index.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
+import { endPacing, paceInput, runInOrder, systemScheduler } from './paced-input.js';
 import { processMemory } from './process-memory.js';
 
 /** Options of {@link openSystemPlatform}. */
@@ -125,6 +126,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
     listen,
     peers: [],
     reconnect: { capMs: reconnectMsMax },
+    pacing: { paceInput, endPacing, runInOrder },
     onRequest: (request, response, certificateNames) =>
       void route.handle(request, response, certificateNames),
     onEvent: (event) => listener(event),
@@ -170,6 +172,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
     network,
     clock: systemClock,
     defer: systemDefer,
+    scheduler: systemScheduler,
     random: new Random(randomUUID()),
     memory: processMemory(),
     isUnprotected: exposed !== undefined,

@@ -10,9 +10,8 @@ import {
   parseInteger,
   parseKnown,
 } from '@synod/core/toolkit';
-import { isLoopback } from '@synod/node/system';
+import { isLoopback, paceInput } from '@synod/node/system';
 import { mountAt } from '@synod/transport-ws';
-import { paceInput } from '@synod/transport-ws/internal';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
 import { type Offer, ServedClient, type View } from './served-client.js';

@@ -24,7 +24,6 @@ import { socketOptions, type TransportSettings } from '../options.js';
 import type { ListenAddress } from '../transport-contract.js';
 import { HandshakeRate, type PendingHandshakes, remoteOf } from './listener-limits.js';
 import { mountAt, urlBelow } from './shared-server.js';
-import { endPacing, paceInput, runInOrder } from './turns.js';
 
 /** The headers of a WebSocket upgrade take a few hundred bytes. */
 const httpOptions: ServerOptions = { maxHeaderSize: 4096, noDelay: true };
@@ -147,15 +146,24 @@ export class Listener implements TransportListener {
 
   #ownServer(): Server {
     const server = this.#tls === undefined ? createServer(httpOptions) : this.#secureServer(this.#tls);
-    server.on('request', (request, response) => runInOrder(response, () => this.#respond(request, response)));
+    const { pacing, callbacks } = this.#settings;
+    server.on('request', (request, response) => {
+      if (pacing === undefined) this.#respond(request, response);
+      else
+        callbacks.guard.run('pacing', () =>
+          pacing.runInOrder(response, () => this.#respond(request, response)),
+        );
+    });
     server.on('connection', (socket) => {
       if (socket.remoteAddress === undefined) socket.destroy();
       else if (!this.#accept(socket)) socket.resetAndDestroy();
     });
-    server.on(this.#tls === undefined ? 'connection' : 'secureConnection', paceInput);
+    server.on(this.#tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) =>
+      callbacks.guard.run('pacing', () => pacing?.paceInput(socket)),
+    );
     server.on('upgrade', (request, _stream, head) => {
       // The messages of peers must not wait behind the input of clients.
-      endPacing(request.socket);
+      callbacks.guard.run('pacing', () => pacing?.endPacing(request.socket));
       this.#upgrade(request, head);
     });
     server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {

@@ -5,8 +5,6 @@
 
 import {
   ByteReader,
-  type Clock,
-  type Defer,
   type Entry,
   InvalidArgumentError,
   type LogIndex,
@@ -17,6 +15,7 @@ import {
   type Term,
 } from '@synod/core';
 import { type CheckedStateMachine, type Deferred, deferred, invariant, nextStep } from '@synod/core/toolkit';
+import type { Scheduler } from '../../scheduler.js';
 import { copyMembership, type Proposals } from '../calls/proposals.js';
 import type { ReplicaSettings } from '../limits.js';
 import type { ReplicaStatus } from './replica.js';
@@ -59,7 +58,7 @@ export class ApplyLoop<Result> {
   readonly #machine: CheckedStateMachine<Result>;
   readonly #proposals: Proposals<Result>;
   readonly #settings: ReplicaSettings;
-  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
   readonly #hooks: ApplyHooks;
   /** Index of the last restored snapshot; 0 if the state machine started empty. */
   #restoredIndex: LogIndex = 0;
@@ -89,13 +88,13 @@ export class ApplyLoop<Result> {
     proposals: Proposals<Result>,
     membership: Membership,
     settings: ReplicaSettings,
-    clock: Clock,
+    scheduler: Scheduler,
     hooks: ApplyHooks,
   ) {
     this.#machine = machine;
     this.#proposals = proposals;
     this.#settings = settings;
-    this.#clock = clock;
+    this.#scheduler = scheduler;
     this.#hooks = hooks;
     this.#membership = membership;
   }
@@ -145,13 +144,13 @@ export class ApplyLoop<Result> {
    * Stops the loop permanently. Resolves when the state machine has ended a command that it is applying in steps,
    * because its owner may still read it.
    */
-  async stop(defer: Defer): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopped = true;
     while (this.#long !== undefined) {
       // Wait first, because the state machine may have closed the replica from within a step.
-      await new Promise<void>((resume) => defer(resume));
+      await this.#scheduler.nextTurn();
       try {
-        if (this.#long) this.#runSteps(this.#long, this.#clock.now() + this.#settings.applySliceMs);
+        if (this.#long) this.#runSteps(this.#long, this.#scheduler.reserve());
       } catch {
         // The replica has stopped already. Steps that have thrown are done, so the next round ends the command.
       }
@@ -195,7 +194,7 @@ export class ApplyLoop<Result> {
   }
 
   #applySlice(): boolean {
-    const endMs = this.#clock.now() + this.#settings.applySliceMs;
+    const hasTime = this.#scheduler.reserve();
     let left = this.#settings.applyEntriesMax;
     for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {
       if (item.type === 'install') {
@@ -210,13 +209,13 @@ export class ApplyLoop<Result> {
         // End the slice after a command that began in an earlier one. Reads and snapshots could otherwise wait for as
         // long as such commands follow each other.
         left = this.#long === undefined ? left - 1 : 0;
-        if (!this.#apply(entry, endMs)) return !this.#isStopped;
+        if (!this.#apply(entry, hasTime)) return !this.#isStopped;
         item.next++;
         // The state machine has closed the replica during the call.
         if (this.#isStopped) return false;
         // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
         // to have large results.
-        if (this.#clock.now() >= endMs) left = 0;
+        if (!hasTime()) left = 0;
       }
       this.#queue.shift();
     }
@@ -224,7 +223,7 @@ export class ApplyLoop<Result> {
   }
 
   /** Returns `false` if the time slice has ended before the last step of a command. */
-  #apply(entry: Entry, endMs: number): boolean {
+  #apply(entry: Entry, hasTime: () => boolean): boolean {
     if (entry.index <= this.#index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
       this.entries++;
@@ -236,7 +235,7 @@ export class ApplyLoop<Result> {
       this.#proposals.commandSkipped(entry);
       this.#hooks.skipped(entry);
     } else if (entry.kind === 'command') {
-      if (!this.#applyCommand(entry, endMs)) return false;
+      if (!this.#applyCommand(entry, hasTime)) return false;
     } else if (entry.kind === 'membership') {
       this.#membership = readMembership(new ByteReader(entry.data));
       this.#proposals.changeApplied(entry);
@@ -249,9 +248,9 @@ export class ApplyLoop<Result> {
     return true;
   }
 
-  #applyCommand(entry: Entry, endMs: number): boolean {
+  #applyCommand(entry: Entry, hasTime: () => boolean): boolean {
     this.#long ??= this.#begin(entry);
-    const end = this.#long ? this.#runSteps(this.#long, endMs) : { value: this.#machine.apply(entry) };
+    const end = this.#long ? this.#runSteps(this.#long, hasTime) : { value: this.#machine.apply(entry) };
     if (end === undefined) return false;
     this.#isApplying = false;
     this.#proposals.commandApplied(entry, end.value);
@@ -267,9 +266,12 @@ export class ApplyLoop<Result> {
   }
 
   /** Returns the command's result, or `undefined` if the time slice has ended before its last step. */
-  #runSteps({ steps, ended }: LongCommand<Result>, endMs: number): { readonly value: Result } | undefined {
+  #runSteps(
+    { steps, ended }: LongCommand<Result>,
+    hasTime: () => boolean,
+  ): { readonly value: Result } | undefined {
     let step = nextStep(steps);
-    for (; step.done !== true; step = nextStep(steps)) if (this.#clock.now() >= endMs) return undefined;
+    for (; step.done !== true; step = nextStep(steps)) if (!hasTime()) return undefined;
     this.#long = undefined;
     ended.resolve();
     return step;

@@ -23,6 +23,7 @@ import {
   votersOf,
 } from '@synod/core';
 import { type CheckedStateMachine, deferred, describeValue } from '@synod/core/toolkit';
+import type { Scheduler } from '../../scheduler.js';
 import { LeaderWatch } from '../calls/leader-watch.js';
 import { copyMembership, Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';
@@ -87,6 +88,7 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly clock: Clock;
   readonly writers: PayloadWriters;
   readonly defer: Defer;
+  readonly scheduler: Scheduler;
   readonly tickMs: number;
   /**
    * Number of ticks that the replica must wait before it takes part, because the node may have granted a longer lease
@@ -182,7 +184,14 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
       confirmed: () => this.#repaired(),
     });
     const hooks = this.#applyHooks();
-    this.#applyLoop = new ApplyLoop(stateMachine, this.#proposals, parts.membership, settings, clock, hooks);
+    this.#applyLoop = new ApplyLoop(
+      stateMachine,
+      this.#proposals,
+      parts.membership,
+      settings,
+      parts.scheduler,
+      hooks,
+    );
     this.#skips = new SkipAgreement({
       applied: this.#applyLoop,
       ...parts,
@@ -616,7 +625,7 @@ export class GroupReplica<Message extends EngineMessage, Result> implements Repl
   /** Stops all components and ends all calls. Resolves when no command and no snapshot is in progress. */
   #stop(error: ClosedError | ReplicaFailedError, reason: string): Promise<unknown> {
     this.#driver.stop();
-    const applied = this.#applyLoop.stop(this.#parts.defer);
+    const applied = this.#applyLoop.stop();
     for (const calls of [this.#proposals, this.#reads, this.#leader]) calls.endAll(error);
     this.#sender.stop();
     return Promise.all([applied, this.#receiver.stop(), this.#taker.abandon(reason)]);

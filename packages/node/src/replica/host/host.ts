@@ -11,6 +11,7 @@ import type {
   PeerHello,
   Transport,
 } from '@synod/core';
+import type { Scheduler } from '../../scheduler.js';
 import type { HostEventListener } from '../events.js';
 import type { GroupOptions, Replica } from '../group/replica.js';
 import type { PeerMismatch } from './peer-identities.js';
@@ -36,6 +37,8 @@ export interface HostOptions {
    * `setImmediate`, or the closest replacement.
    */
   readonly defer?: Defer;
+  /** Limits the time for applying and for snapshots in each turn. Default: a scheduler of this host alone. */
+  readonly scheduler?: Scheduler;
   /** Length of a tick in milliseconds. Must be the same on all nodes if leases are enabled. Default 50. */
   readonly tickMs?: number;
   /**

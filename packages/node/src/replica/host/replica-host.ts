@@ -37,6 +37,7 @@ import {
   parseNodeId,
   parseObject,
 } from '@synod/core/toolkit';
+import { Scheduler } from '../../scheduler.js';
 import {
   ClosedError,
   DataLostError,
@@ -134,7 +135,7 @@ class Host implements ReplicaHost, TransportHandler {
   readonly #writers: PayloadWriters = new Map();
   readonly #outbox: HostOutbox;
   readonly #diskSpaceWatch: DiskSpaceWatch;
-  readonly #defer: Defer;
+  readonly #scheduler: Scheduler;
   readonly #turns: Defer;
   readonly #identity: NodeIdentity;
   readonly #identities: PeerIdentities;
@@ -178,8 +179,9 @@ class Host implements ReplicaHost, TransportHandler {
       (event) => this.#emit(event),
       (cause) => this.#fail(cause),
     );
-    this.#defer = options.defer ?? systemDefer;
-    this.#turns = sharedTurns(this.#defer);
+    const { defer = systemDefer } = options;
+    this.#scheduler = options.scheduler ?? new Scheduler(this.#clock, defer);
+    this.#turns = sharedTurns(defer);
     this.#seed = options.seed ?? storage.incarnations.own;
     this.#events = new EventStream(this.id, this.#clock);
     if (options.onEvent !== undefined) this.#events.subscribe(options.onEvent);
@@ -254,7 +256,7 @@ class Host implements ReplicaHost, TransportHandler {
       stateMachine,
       digest: digestOf(options.stateMachine),
       membership,
-      snapshots: new SnapshotStore(storage, recovered.snapshot, this.#defer, recorded),
+      snapshots: new SnapshotStore(storage, recovered.snapshot, this.#scheduler, recorded),
       storage,
       marks: this.#marks,
       identityToRecord: identityToRecord(recovered.identity, identity),
@@ -267,6 +269,7 @@ class Host implements ReplicaHost, TransportHandler {
       clock: this.#clock,
       writers: this.#writers,
       defer: this.#turns,
+      scheduler: this.#scheduler,
       tickMs: this.#tickMs,
       events: this.#events,
       admissionGap: () => this.#admissionGap(),
@@ -614,6 +617,7 @@ function checkHostOptions(options: HostOptions): HostOptions {
     'transport',
     'clock',
     'defer',
+    'scheduler',
     'tickMs',
     'admissionDelayMs',
     'seed',

@@ -2,15 +2,9 @@
  * The stored snapshot of one group. Snapshots of this node and of its peers are both written here. Commits are
  * serialized, and an older snapshot never replaces a newer one.
  */
-import type {
-  Defer,
-  GroupStorage,
-  LogIndex,
-  SnapshotMeta,
-  SnapshotReader,
-  SnapshotWriter,
-} from '@synod/core';
+import type { GroupStorage, LogIndex, SnapshotMeta, SnapshotReader, SnapshotWriter } from '@synod/core';
 import { type CheckedStateMachine, invariant } from '@synod/core/toolkit';
+import type { Scheduler } from '../../scheduler.js';
 
 /** Number of bytes to read at a time when the state machine is restored. */
 const restoreChunkBytes = 256 * 1024;
@@ -18,7 +12,7 @@ const restoreChunkBytes = 256 * 1024;
 /** Access to the stored snapshot. */
 export class SnapshotStore {
   readonly #storage: GroupStorage;
-  readonly #defer: Defer;
+  readonly #scheduler: Scheduler;
   #newestIndex: LogIndex;
   #commits: Promise<unknown>;
 
@@ -29,13 +23,13 @@ export class SnapshotStore {
   constructor(
     storage: GroupStorage,
     newest: SnapshotMeta | undefined,
-    defer: Defer,
+    scheduler: Scheduler,
     ready = Promise.resolve(),
   ) {
     this.#commits = ready;
     this.#storage = storage;
     this.#newestIndex = newest?.index ?? 0;
-    this.#defer = defer;
+    this.#scheduler = scheduler;
   }
 
   /** Index of the newest snapshot; 0 when there is none. */
@@ -108,6 +102,6 @@ export class SnapshotStore {
 
   /** Yields to the event loop. */
   yieldToEventLoop(): Promise<void> {
-    return new Promise((resolve) => this.#defer(resolve));
+    return this.#scheduler.nextTurn();
   }
 }

@@ -1,47 +1,22 @@
-/**
- * Limits the time that the input of clients gets in one turn of the event loop. Node.js reads up to 2 MiB from every
- * socket before it runs a timer, so without this limit a client could delay the heartbeats of a leader for seconds.
- * The state is global, because all servers of a process share one thread.
- */
+/** The scheduler of the process, and the pacing of HTTP/1.1 and WebSocket input with it. */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
+import { systemClock } from '../replica/index.js';
+import { Scheduler } from '../scheduler.js';
 
-const turnMs = 10;
-/** The least time that a waiting task gets. */
-const shareMsMin = 0.1;
+/**
+ * The scheduler of all real platforms and sockets, because they share one thread. It does not use the global
+ * `setImmediate`, whose callbacks are lost when a test removes its fake timers.
+ */
+export const systemScheduler: Scheduler = new Scheduler(systemClock, setImmediate);
+
 /** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
 const sliceBytes = 2048;
 const pipelinedMax = 256;
 
 /** Number of pipelined requests that wait, by connection. */
 const pipelined = new WeakMap<Socket, number>();
-
-/** Tasks that wait for time, oldest first. */
-const waiting = new Set<() => void>();
-/** Number of scheduled calls of `runOldest`. Each task has its own call, so that its promise callbacks count. */
-let runners = 0;
-let turnEndMs: number | undefined;
-let shareEndMs = 0;
-
-/** Returns whether the caller may go on working. If not, it passes the rest of its work to {@link runLater}. */
-export function turnHasTime(): boolean {
-  const nowMs = performance.now();
-  startTurn(nowMs);
-  return nowMs < shareEndMs;
-}
-
-/**
- * Runs a task when the event loop has time for it. Waiting tasks run in order and get equal shares of a turn. A task
- * that is already waiting is not added again.
- */
-export function runLater(task: () => void): void {
-  startTurn(performance.now());
-  waiting.add(task);
-  if (runners >= Math.min(waiting.size, turnMs / shareMsMin)) return;
-  runners += 1;
-  setImmediate(runOldest);
-}
 
 /**
  * Runs the handler of an HTTP/1.1 request once the earlier responses on its connection are complete (RFC 9112 §9.3.2),
@@ -59,12 +34,12 @@ export function runInOrder(response: ServerResponse, handle: () => void): void {
   if (count(1) > pipelinedMax) socket.destroy();
   response.once('socket', () => {
     count(-1);
-    runLater(() => socket.destroyed || handle());
+    systemScheduler.later(() => socket.destroyed || handle());
   });
 }
 
 /**
- * Makes a socket emit its data in small slices, and only while {@link turnHasTime}. This bounds the work of parsers that
+ * Makes a socket emit its data in small slices, and only while the turn has time. This bounds the work of parsers that
  * cannot be interrupted, such as those of HTTP/1.1 and WebSocket. Call it after the HTTP server has got the socket.
  */
 export function paceInput(socket: Socket): void {
@@ -80,14 +55,14 @@ export function paceInput(socket: Socket): void {
     const [chunk] = args;
     if (event === 'close' && pipelined.get(socket)) {
       // Node.js aborts every waiting request with an error of its own, and many connections can close at once.
-      runLater(() => Reflect.apply(emit, socket, [event, ...args]));
+      systemScheduler.later(() => Reflect.apply(emit, socket, [event, ...args]));
       return true;
     }
     if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
-    isWaiting ||= !turnHasTime();
+    isWaiting ||= !systemScheduler.hasTime();
     if (isWaiting) {
       socket.pause().unshift(chunk);
-      runLater(resume);
+      systemScheduler.later(resume);
       return true;
     }
     if (chunk.length > sliceBytes) {
@@ -104,28 +79,4 @@ export function paceInput(socket: Socket): void {
 /** Reverts {@link paceInput}. */
 export function endPacing(socket: Socket): void {
   Reflect.deleteProperty(socket, 'emit');
-}
-
-function startTurn(nowMs: number): void {
-  if (turnEndMs !== undefined) return;
-  turnEndMs = nowMs + turnMs;
-  shareEndMs = turnEndMs;
-  setImmediate(() => {
-    turnEndMs = undefined;
-  });
-}
-
-function runOldest(): void {
-  const nowMs = performance.now();
-  startTurn(nowMs);
-  const [task] = waiting;
-  try {
-    if (task === undefined || nowMs >= (turnEndMs ?? 0)) return;
-    shareEndMs = Math.min(turnEndMs ?? 0, nowMs + Math.max(shareMsMin, turnMs / waiting.size));
-    waiting.delete(task);
-    task();
-  } finally {
-    if (waiting.size >= runners) setImmediate(runOldest);
-    else runners -= 1;
-  }
 }
