@@ -13,14 +13,6 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** An address on which an HTTP server listens. */
-export interface ListenAddress extends HostPort {
-  /** Path of a Unix domain socket that is used instead of host and port. */
-  readonly path?: string;
-  /** Accepted schemes. Default: `https` if the server has a certificate, otherwise `http`. */
-  readonly schemes?: readonly ('http' | 'https')[];
-}
-
 /** A node and one of its addresses. */
 export interface NodeAddress {
   readonly id: NodeId;

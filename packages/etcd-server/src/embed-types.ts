@@ -1,7 +1,7 @@
 /** Options and public interface of an embedded store. */
 import type { Client, ClientOptions } from '@synod/etcd-client';
 import type { ApplicationOptions } from '@synod/node/system';
-import type { ApplicationNode, MonitoringOptions } from '@synod/telemetry';
+import type { ApplicationNode, MonitoringOptions } from './http/application-node.js';
 import type { EtcdSettings } from './settings.js';
 
 /** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */

@@ -15,5 +15,6 @@ export {
   type NewCluster,
   seedNode,
 } from './system/backup/new-cluster.js';
+export * from './system/certificates-in-use.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
-export { heapLimit, memoryLimit } from './system/process-memory.js';
+export { descriptorLimit, heapLimit, memoryLimit } from './system/process-memory.js';

@@ -57,18 +57,11 @@ export {
   type TransactionResult,
 } from '@synod/etcd-client';
 export type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
+
+export type { HandlerOptions, Members, MonitoringOptions, RequestHandler } from '@synod/etcd-server/http';
 export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
 export type { Timing } from '@synod/node/system';
-export type {
-  ExplainDocument,
-  HandlerOptions,
-  Members,
-  MonitoringOptions,
-  NodeStatusDocument,
-  RecordingRange,
-  RecordOptions,
-  RequestHandler,
-} from '@synod/telemetry';
+export type { ExplainDocument, NodeStatusDocument, RecordingRange, RecordOptions } from '@synod/telemetry';
 export {
   type BackupInfo,
   type RestoredCluster,

@@ -1,6 +1,7 @@
 /** Opens a node that uses the real disk and network. */
 
 import { parseKnown } from '@synod/core/toolkit';
+import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   type ApplicationOptions,
   applicationOptionNames,
@@ -8,7 +9,6 @@ import {
   warn,
   warnOfLowMemory,
 } from '@synod/node/system';
-import type { MonitoringOptions } from '@synod/telemetry';
 import type { ServeOptions } from './clients/client-server.js';
 import { type Machine, parseMachine } from './machine/machine.js';
 import { MachineNode } from './node/machine-node.js';

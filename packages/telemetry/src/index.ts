@@ -1,14 +1,12 @@
 /**
  * Status, Prometheus metrics, diagnosis, recordings and traces for a node. A {@link NodeObserver} collects them, and
- * {@link createRequestHandler} serves them. The meters also work with a replica alone.
+ * `@synod/etcd-server/http` serves them. The meters also work with a replica alone.
  *
  * @packageDocumentation
  * @mergeModuleWith <project>
  */
-export type * from './application-node.js';
 export type * from './documents/explain-documents.js';
 export type * from './documents/status-documents.js';
-export type { Download } from './http/downloads.js';
 export { type MetricDefinition, type MetricName, metricDefinitions } from './metrics/definitions.js';
 export {
   type FormatOptions,
@@ -22,10 +20,10 @@ export {
 export { ProcessMeter } from './metrics/process-meter.js';
 export { ReplicaMeter } from './metrics/replica-meter.js';
 export {
+  type Download,
   NodeObserver,
   type ObserverOptions,
   type RecordingRange,
   type StatusDetail,
 } from './node-observer.js';
 export type { RecordOptions } from './recording/recording-files.js';
-export { createRequestHandler, type HandlerOptions, type RequestHandler } from './request-handler.js';

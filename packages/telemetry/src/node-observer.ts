@@ -1,6 +1,6 @@
 /** Observes one node: collects its events and measurements, and derives status, metrics and diagnosis from them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LogIndex, NodeId } from '@synod/core';
+import { type LogIndex, type NodeId, SynodError } from '@synod/core';
 import { parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
 import type { ExplainDocument, Finding } from './documents/explain-documents.js';
@@ -21,9 +21,6 @@ import { adviceFor } from './explain/advice.js';
 import type { Observation } from './explain/cluster-view.js';
 import { ownFindings } from './explain/diagnose.js';
 import { answerStatusCalls, explainer, observeCluster } from './explain/observe-cluster.js';
-import type { Download } from './http/downloads.js';
-import type { HttpRequest } from './http/http-request.js';
-import { RestError, startingError } from './http/rest-errors.js';
 import { type FormatOptions, formatMetrics, type MetricValues } from './metrics/format.js';
 import { NodeMetrics } from './metrics/node-metrics.js';
 import { NodeRecording, parseRecordOptions } from './recording/node-recording.js';
@@ -59,6 +56,14 @@ export interface ObserverOptions {
    * Default: the route answers `UNSUPPORTED`.
    */
   readonly backup?: ((timeoutMs: number) => Promise<Download>) | undefined;
+}
+
+/** A backup as it is sent to an operator. */
+export interface Download {
+  /** Additional headers, names in lower case. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The bytes. They are read as the client receives them. */
+  readonly body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 }
 
 /** Which part of a recording to return. It consists of whole files, so it can be larger. */
@@ -256,7 +261,8 @@ export class NodeObserver {
    * @internal
    */
   attached(): ClusterNode<unknown> {
-    if (this.#node === undefined) throw startingError(this.id);
+    if (this.#node === undefined)
+      throw new SynodError({ code: 'STARTING', message: `node ${this.id} is starting`, retryable: true });
     return this.#node;
   }
 
@@ -297,30 +303,30 @@ export class NodeObserver {
     const applied = this.#node?.appliedIndex ?? 0;
     if (this.#log === undefined && this.#node !== undefined) {
       const message = 'this node keeps no log entries for display: open it with the option monitoring';
-      throw new RestError({ code: 'UNSUPPORTED', message });
+      throw new SynodError({ code: 'UNSUPPORTED', message });
     }
     const entries = this.#log?.last(count).filter(({ index }) => index <= applied) ?? [];
     return { node: this.id, entries };
   }
 
   /**
-   * Returns the files of {@link NodeObserver.recording}. The program overrides it to authorize the request.
+   * Returns the files of {@link NodeObserver.recording}.
    *
    * @internal
    */
-  async recordedFiles(range: RecordingRange, _request?: HttpRequest): Promise<readonly RecordingFile[]> {
+  async recordedFiles(range: RecordingRange): Promise<readonly RecordingFile[]> {
     const { minutes = 10, bytes = 16 * 1024 * 1024 } = parseKnown(range, 'options', ['minutes', 'bytes']);
     const sinceMs = Date.now() - parseInteger(minutes, 'minutes', 1) * 60_000;
     parseInteger(bytes, 'bytes', 1);
     if (this.recorder !== undefined) return await this.recorder.newest(bytes, sinceMs);
     const message = `recording is off: ${adviceFor(this.#options).recording.enable}`;
-    throw new RestError({ status: 404, code: 'NO_RECORDING', message });
+    throw new SynodError({ code: 'NO_RECORDING', message });
   }
 
   /** @internal */
   async backup(timeoutMs: number): Promise<Download> {
     if (this.#options.backup !== undefined) return await this.#options.backup(timeoutMs);
-    throw new RestError({ code: 'UNSUPPORTED', message: `the program of ${this.id} takes no backups` });
+    throw new SynodError({ code: 'UNSUPPORTED', message: `the program of ${this.id} takes no backups` });
   }
 
   /**
@@ -329,7 +335,7 @@ export class NodeObserver {
    * @internal
    */
   async setFrozen(_isFrozen: boolean): Promise<void> {
-    throw new RestError({
+    throw new SynodError({
       code: 'UNSUPPORTED',
       message: `${this.id} has no key-value store that could move to etcd`,
     });

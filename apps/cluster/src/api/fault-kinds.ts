@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue, parseInteger } from '@synod/core/toolkit';
-import { fieldOf } from '@synod/telemetry/internal';
+import { fieldOf } from '@synod/etcd-server/http';
 import type { ActiveFault, FaultType } from './rest-documents.js';
 
 interface FaultKind {

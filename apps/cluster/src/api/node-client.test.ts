@@ -2,10 +2,9 @@ import type { ServerResponse } from 'node:http';
 import * as net from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { type HttpHandler, json } from '@synod/telemetry/internal';
+import { type HttpHandler, HttpServer, json } from '@synod/etcd-server/http';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { HttpServer } from './http-server.js';
 import { bodyOf, NodeClient } from './node-client.js';
 
 const resources: { close(): unknown }[] = [];

@@ -7,8 +7,8 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { SynodError } from '@synod/core';
+import { httpLimits } from '@synod/etcd-server/http';
 import type { ClientSecurity } from '../security/security-options.js';
-import { httpLimits } from './http-limits.js';
 import { tracing } from './process-tracing.js';
 
 /** One request to a node. */

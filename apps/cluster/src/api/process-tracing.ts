@@ -1,4 +1,5 @@
 /** Turns tracing on if the standard `OTEL_*` variables request tracing. Otherwise no tracing code is loaded. */
+import type { HttpRoute } from '@synod/etcd-server/http';
 import type { OtlpTracing } from './otlp-tracing.js';
 
 /** Default service names by command. All other commands are clients. */
@@ -47,4 +48,15 @@ export async function startTracing(command = ''): Promise<void> {
     : import('@opentelemetry/exporter-trace-otlp-proto'));
   const { OtlpTracing } = await import('./otlp-tracing.js');
   current = new OtlpTracing(serviceNames.get(command) ?? 'synod-client', new OTLPTraceExporter());
+}
+
+/** Returns a route that handles its requests in a span, if tracing is on and covers its path. */
+export function traced(route: HttpRoute): HttpRoute {
+  const active = current;
+  if (active === undefined || !active.covers(route.path)) return route;
+  return {
+    ...route,
+    handler: (request, outgoing) =>
+      active.serveHttp(route, request.headers, () => route.handler(request, outgoing)),
+  };
 }

@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import { isSynodError, type SynodError } from '@synod/core';
 import { describeThrown, invariant } from '@synod/core/toolkit';
+import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/etcd-server/http';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
-import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/telemetry/internal';
 import type { ClientSecurity } from '../security/security-options.js';
 import { encodeKey } from './key-encoding.js';
 import {

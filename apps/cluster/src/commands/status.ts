@@ -1,8 +1,8 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 
+import { RestError } from '@synod/etcd-server/http';
 import { formatTerm } from '@synod/node';
 import type { NodeStatusDocument } from '@synod/telemetry';
-import { RestError } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
 import type { ClusterDocument, NodeViewDocument } from '../api/rest-documents.js';

@@ -3,9 +3,9 @@
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/toolkit';
 import { type EtcdSettings, type EtcdUrl, etcdVersion, parseEtcdUrl, parseVersion } from '@synod/etcd-server';
+import type { ListenAddress } from '@synod/etcd-server/http';
 import { widestKvLimits } from '@synod/etcd-server/kv';
 import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
-import type { ListenAddress } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';

@@ -9,11 +9,12 @@ import * as path from 'node:path';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
 import type { EtcdUrl } from '@synod/etcd-server';
+import type { TlsPolicy } from '@synod/etcd-server/http';
 import { createDirectory } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { isValidForHost } from '../security/peer-tls.js';
 import { readTlsFiles, type TlsFiles } from '../security/security-files.js';
-import type { PeerSecurity, TlsPolicy } from '../security/security-options.js';
+import type { PeerSecurity } from '../security/security-options.js';
 import type { EtcdFlags } from './etcd-flags.js';
 
 type Side = 'client' | 'peer';

@@ -3,17 +3,16 @@
  * stopped after a disconnect, and publishes each event once.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import type { EventDocument } from '@synod/telemetry';
 import {
-  EventFeed,
   EventStreamDecoder,
   eventStreamLimits,
   fieldOf,
   type HttpRequest,
-  logLineOf,
   parseJson,
   streamEvents,
-} from '@synod/telemetry/internal';
+} from '@synod/etcd-server/http';
+import type { EventDocument } from '@synod/telemetry';
+import { EventFeed, logLineOf } from '@synod/telemetry/internal';
 import { bodyOf } from '../api/node-client.js';
 import type { KnownNode, NodeDirectory } from './node-directory.js';
 import { withoutLocal } from './proxy.js';

@@ -1,6 +1,6 @@
+import { HttpServer } from '@synod/etcd-server/http';
 import { EventFeed } from '@synod/telemetry/internal';
 import { expect, it, onTestFinished } from 'vitest';
-import { HttpServer } from '../api/http-server.js';
 import { faultRoutes } from './fault-routes.js';
 
 it.each([

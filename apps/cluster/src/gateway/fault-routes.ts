@@ -1,16 +1,16 @@
 /** Routes of the gateway that inject and heal faults. The JSON documents are described in rest-documents.ts. */
 
 import type { NodeId } from '@synod/core';
-import { isLoopback } from '@synod/node/system';
 import {
   checkHost,
-  type EventFeed,
   type HttpAnswer,
   type HttpRequest,
   type HttpRoute,
   json,
   RestError,
-} from '@synod/telemetry/internal';
+} from '@synod/etcd-server/http';
+import { isLoopback } from '@synod/node/system';
+import type { EventFeed } from '@synod/telemetry/internal';
 import { parseFault } from '../api/fault-kinds.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

@@ -1,10 +1,10 @@
 /** Options of a gateway. */
 import type { NodeId } from '@synod/core';
+import type { ClientPortSecurity, HttpLimits } from '@synod/etcd-server/http';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
-import type { HttpLimits } from '../api/http-limits.js';
 import type { ActiveFault, WorkersDocument } from '../api/rest-documents.js';
-import type { ClientPortSecurity, ClientSecurity } from '../security/security-options.js';
+import type { ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './node-balancer.js';
 
 /** Injects faults into nodes. Provided by the process that runs the nodes. */

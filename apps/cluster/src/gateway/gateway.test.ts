@@ -1,9 +1,8 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
-import { type HttpHandler, json, RestError } from '@synod/telemetry/internal';
+import { type HttpHandler, HttpServer, json, RestError } from '@synod/etcd-server/http';
 import { reservePorts, waitFor } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { HttpServer } from '../api/http-server.js';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 

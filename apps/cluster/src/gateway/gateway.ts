@@ -6,28 +6,26 @@
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
-import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import {
   checkHost,
-  EventFeed,
-  explainer,
+  gatewayConnections,
   get,
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
   type HttpRequest,
   type HttpRoute,
+  HttpServer,
   json,
   metricsAnswer,
-  type Observation,
   RestError,
-  serverMetrics,
-} from '@synod/telemetry/internal';
+} from '@synod/etcd-server/http';
+import { CertificatesInUse } from '@synod/node/internal';
+import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
+import { EventFeed, explainer, type Observation, serverMetrics } from '@synod/telemetry/internal';
 import { reachableHost, urlOf } from '../addresses.js';
-import { gatewayConnections } from '../api/http-limits.js';
-import { HttpServer } from '../api/http-server.js';
+import { traced } from '../api/process-tracing.js';
 import type { ClusterDocument } from '../api/rest-documents.js';
-import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { version } from '../version.js';
 import { followNodes, streamClusterEvents, withLine } from './cluster-events.js';
 import { ClusterSamples } from './cluster-samples.js';
@@ -93,7 +91,7 @@ export class Gateway {
     this.#samples = new ClusterSamples(this.directory, () => this.#server.traffic.document());
     this.#proxy = new NodeProxy(this.directory, this.#balancer, this.#samples);
     this.#server = new HttpServer(
-      [...pages, ...this.#routes()],
+      [...pages, ...this.#routes().map(traced)],
       { connectionsMax: clients, ...options.limits },
       security,
     );

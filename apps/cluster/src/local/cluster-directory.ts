@@ -6,9 +6,9 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
+import { fieldOf, parseJson } from '@synod/etcd-server/http';
 import { writeNewFile } from '@synod/node/internal';
 import { createDirectory } from '@synod/storage-wal';
-import { fieldOf, parseJson } from '@synod/telemetry/internal';
 
 /** Identity of a cluster, as stored in its directory. */
 export interface ClusterIdentity {

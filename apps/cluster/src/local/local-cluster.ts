@@ -8,7 +8,7 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
-import { RestError } from '@synod/telemetry/internal';
+import { RestError } from '@synod/etcd-server/http';
 import { parseHostPort, type Scheme, urlOf } from '../addresses.js';
 import type { ActiveFault } from '../api/rest-documents.js';
 import { type EngineFlags, formatFlags, type NodeFlags, readEngineFlags } from '../config/node-flags.js';

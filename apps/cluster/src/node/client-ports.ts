@@ -1,20 +1,21 @@
 /** The client ports of a node. Each serves REST, gRPC and etcd's JSON, behind the same TLS and token checks. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ClientProtocols, deferredServices, RpcError, sizeLimits, status } from '@synod/etcd-server';
-import { countCalls } from '@synod/etcd-server/internal';
 import {
+  bodyLimits,
   ClientAccess,
   type HttpHandler,
   type HttpRoute,
+  HttpServer,
+  type ListenAddress,
   RestError,
   readTimeoutMs,
-} from '@synod/telemetry/internal';
-import { type ListenAddress, reachableHost, urlOf } from '../addresses.js';
-import { bodyLimits } from '../api/http-limits.js';
-import { HttpServer } from '../api/http-server.js';
-import { tracing } from '../api/process-tracing.js';
+} from '@synod/etcd-server/http';
+import { countCalls } from '@synod/etcd-server/internal';
+import type { TlsMaterial } from '@synod/node/internal';
+import { reachableHost, urlOf } from '../addresses.js';
+import { traced, tracing } from '../api/process-tracing.js';
 import { describeError } from '../exit-codes.js';
-import type { TlsMaterial } from '../security/security-files.js';
 import { credentialsOf, type EtcdMember } from './etcd-member.js';
 import { keyPaths } from './key-routes.js';
 import type { NodeOptions } from './node-options.js';
@@ -58,7 +59,9 @@ export class ClientPorts {
     const routes = [
       ...this.#etcdRoutes(),
       ...restRoutes.map((route) =>
-        keyPaths.includes(route.path) ? this.#afterStart(route) : this.#forRootOnly(this.#withNames(route)),
+        keyPaths.includes(route.path)
+          ? traced(this.#afterStart(route))
+          : this.#forRootOnly(this.#withNames(route)),
       ),
     ];
     const { messageBytesMax } = sizeLimits(options.api.settings.requestBytesMax);

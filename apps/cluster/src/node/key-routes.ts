@@ -5,6 +5,15 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
+import {
+  fieldOf,
+  type HttpAnswer,
+  type HttpRequest,
+  type HttpRoute,
+  json,
+  RestError,
+  readTimeoutMs,
+} from '@synod/etcd-server/http';
 import { preview } from '@synod/etcd-server/internal';
 import {
   type Compare,
@@ -15,15 +24,6 @@ import {
   readPut,
   type SessionSequence,
 } from '@synod/etcd-server/kv';
-import {
-  fieldOf,
-  type HttpAnswer,
-  type HttpRequest,
-  type HttpRoute,
-  json,
-  RestError,
-  readTimeoutMs,
-} from '@synod/telemetry/internal';
 import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,

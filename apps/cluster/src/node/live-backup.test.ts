@@ -1,12 +1,11 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
+import { backupRoute, type DownloadLimits, HttpServer } from '@synod/etcd-server/http';
 import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
 import { encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import type { ClusterNode } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
-import { backupRoute, type DownloadLimits } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
-import { HttpServer } from '../api/http-server.js';
 import { RestClient } from '../api/rest-client.js';
 
 const servers: HttpServer[] = [];

@@ -2,22 +2,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
 import { sizeLimits } from '@synod/etcd-server';
+import {
+  type NodeConnections,
+  nodeConnections,
+  operatorRoutes,
+  withListenOption,
+} from '@synod/etcd-server/http';
 import { fitQuota, openStore } from '@synod/etcd-server/internal';
 import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
 import type { ClusterNode, NodeUrls } from '@synod/node';
+import type { TlsMaterial } from '@synod/node/internal';
 import { storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';
-import { type EventFeed, type LogThreshold, logLevelRoutes, operatorRoutes } from '@synod/telemetry/internal';
+import type { EventFeed, LogThreshold } from '@synod/telemetry/internal';
 import type { TransportTls } from '@synod/transport-ws';
 import { isWildcard, reachableHost, urlOf } from '../addresses.js';
-import { type NodeConnections, nodeConnections } from '../api/http-limits.js';
-import { withListenOption } from '../api/listeners.js';
 import { transportTls } from '../security/peer-tls.js';
-import type { TlsMaterial } from '../security/security-files.js';
 import { ClientPorts } from './client-ports.js';
 import { withOptionNames } from './directory-owner.js';
 import { EtcdMember } from './etcd-member.js';
 import { keyRoutes } from './key-routes.js';
+import { logLevelRoutes } from './log-level-routes.js';
 import type { NodeOptions } from './node-options.js';
 import { ProgramObserver } from './program-observer.js';
 import { StoreFile } from './store-choice.js';

@@ -1,10 +1,11 @@
 /** Options of a node. `synod node` and `synod etcd` differ only in how they fill them in. */
 import type { EngineKind, LogPosition, NodeId } from '@synod/core';
 import type { EtcdSettings, NamedMember } from '@synod/etcd-server';
+import type { ClientPortSecurity, ListenAddress } from '@synod/etcd-server/http';
 import type { KnownMembers, NodeTiming, SnapshotPolicy } from '@synod/node';
 import type { RecordOptions } from '@synod/telemetry';
-import type { HostPort, ListenAddress, NodeAddress } from '../addresses.js';
-import type { ClientPortSecurity, PeerSecurity } from '../security/security-options.js';
+import type { HostPort, NodeAddress } from '../addresses.js';
+import type { PeerSecurity } from '../security/security-options.js';
 
 /** Options of a node. */
 export interface NodeOptions {

@@ -6,19 +6,12 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
+import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '@synod/etcd-server/http';
 import type { NodeStatus } from '@synod/node';
 import { timingDefaults } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import {
-  type HttpRequest,
-  NodeRecording,
-  type RecordingEvent,
-  RecordingFiles,
-  readTimeoutMs,
-  recordingRoute,
-} from '@synod/telemetry/internal';
+import { NodeRecording, type RecordingEvent, RecordingFiles } from '@synod/telemetry/internal';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { HttpServer } from '../api/http-server.js';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
 import { appliedFiles } from './applied-files.js';
 

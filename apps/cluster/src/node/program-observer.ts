@@ -1,9 +1,11 @@
 /** Adds what only the program has to the observer of its node: etcd's members, certificates and clients. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type HttpRequest, readTimeoutMs } from '@synod/etcd-server/http';
 import { liveBackup, StoreObserver } from '@synod/etcd-server/internal';
 import type { KvStateMachine } from '@synod/etcd-server/kv';
 import type { MemberRequest } from '@synod/node';
+import { CertificatesInUse } from '@synod/node/internal';
 import type {
   MembersDocument,
   MetricValues,
@@ -11,14 +13,8 @@ import type {
   RecordingRange,
   StatusDetail,
 } from '@synod/telemetry';
-import {
-  type FeedEvent,
-  type HttpRequest,
-  type RecordingFile,
-  readTimeoutMs,
-} from '@synod/telemetry/internal';
+import type { FeedEvent, RecordingFile } from '@synod/telemetry/internal';
 import { tracing } from '../api/process-tracing.js';
-import { CertificatesInUse } from '../security/certificates-in-use.js';
 import { version } from '../version.js';
 import { appliedFiles } from './applied-files.js';
 import type { ClientPorts } from './client-ports.js';

@@ -5,8 +5,8 @@ import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import type { NodeId } from '@synod/core';
 import { parseAddress } from '@synod/node';
+import type { TlsMaterial } from '@synod/node/internal';
 import type { TransportTls } from '@synod/transport-ws';
-import type { TlsMaterial } from './security-files.js';
 import type { PeerSecurity } from './security-options.js';
 
 /**

@@ -1,9 +1,10 @@
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { followFiles, renewalMs } from '@synod/node/internal';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { followFiles, readTlsFiles, renewalMs } from './security-files.js';
+import { readTlsFiles } from './security-files.js';
 
 let folder: string;
 beforeEach(() => {

@@ -5,6 +5,7 @@
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
+import type { TlsMaterial } from '@synod/node/internal';
 
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {
@@ -14,20 +15,6 @@ export interface TlsFiles {
   readonly key: string | undefined;
   /** Authorities in PEM that sign the certificates of the other side. */
   readonly ca?: string | undefined;
-}
-
-/** Contents of the {@link TlsFiles}. */
-export interface TlsMaterial {
-  readonly cert: Buffer;
-  readonly key: Buffer;
-  readonly ca?: Buffer;
-  readonly source?: FileSource<TlsMaterial>;
-}
-
-/** The files that settings were read from, and a function that reads them again when they change. */
-export interface FileSource<Content> {
-  readonly files: readonly string[];
-  read(): Content;
 }
 
 /**
@@ -91,45 +78,4 @@ export function readTokens(file: string, option: string): readonly string[] {
         'characters without spaces. To generate a token, run: head -c 32 /dev/urandom | base64',
     );
   return lines;
-}
-
-/** Time between checks for changed files, in milliseconds. */
-export const renewalMs = 5_000;
-
-/**
- * Reloads files when they change. Returns a function that stops checking.
- *
- * @param renew - Reads the files and installs their contents; throws when they cannot be used.
- * @param onFailed - Called when the new contents cannot be used. The previous contents stay in use.
- */
-export function followFiles(
-  files: readonly string[],
-  renew: () => void,
-  onFailed: (reason: string) => void,
-): () => void {
-  let known = files.map(stateOf).join(' ');
-  const timer = setInterval(() => {
-    const state = files.map(stateOf).join(' ');
-    if (state === known) return;
-    known = state;
-    try {
-      renew();
-    } catch (error) {
-      // Tries again at the next check: the files are written one after the other, so a new certificate may not have its
-      // new key yet.
-      known = '';
-      onFailed(describeThrown(error));
-    }
-  }, renewalMs).unref();
-  return () => clearInterval(timer);
-}
-
-function stateOf(file: string): string {
-  try {
-    // The file may be a pipe: see `goesToFile` in terminal.ts for why this needs `bigint`.
-    const { mtimeNs, size, ino } = fs.statSync(file, { bigint: true });
-    return `${mtimeNs}/${size}/${ino}`;
-  } catch {
-    return 'missing';
-  }
 }

@@ -1,15 +1,9 @@
 /** TLS and token options of the command line. */
-import type { X509Certificate } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
+import type { ClientPortSecurity } from '@synod/etcd-server/http';
+import type { FileSource, TlsMaterial } from '@synod/node/internal';
 import { isLoopback } from '@synod/node/system';
-import type { TransportTls } from '@synod/transport-ws';
-import {
-  type FileSource,
-  readSecurityFile,
-  readTlsFiles,
-  readTokens,
-  type TlsMaterial,
-} from './security-files.js';
+import { readSecurityFile, readTlsFiles, readTokens } from './security-files.js';
 
 /** The options that name certificates and tokens. `cert`, `key` and `tokenFile` are those of a client or a client port. */
 export const securityFileFlags = [
@@ -22,25 +16,6 @@ export interface SecurityFlags
   extends Partial<Record<(typeof securityFileFlags)[number], string | undefined>> {
   readonly insecureAllowAnyPeer?: boolean;
   readonly insecureAllowAnyClient?: boolean;
-}
-
-/** Further TLS rules of a port. */
-export interface TlsPolicy {
-  /** Protocol settings that differ from the defaults. `ciphers` is an OpenSSL cipher list. */
-  readonly protocol: Pick<TransportTls, 'ciphers' | 'minVersion' | 'maxVersion'>;
-  /** Returns why a certificate is refused although a trusted authority has signed it, or `undefined` to accept it. */
-  refusalOf(certificate: X509Certificate): string | undefined;
-}
-
-/** TLS and token settings of a client port. */
-export interface ClientPortSecurity {
-  /** Certificate and key. With `ca`, the other side must present a certificate that this authority has signed. */
-  readonly tls?: TlsMaterial | undefined;
-  readonly policy?: TlsPolicy;
-  /** Accepted tokens. The other side must send one of them. */
-  readonly tokens?: readonly string[] | undefined;
-  /** Host names that requests without TLS may use, as a protection against DNS rebinding. */
-  readonly hosts?: readonly string[];
 }
 
 /**

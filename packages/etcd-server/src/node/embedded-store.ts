@@ -13,10 +13,10 @@ import {
   warnOfLowMemory,
   withApplicationAdvice,
 } from '@synod/node/system';
-import { createRequestHandler } from '@synod/telemetry';
-import { ClientAccess, parseTokens } from '@synod/telemetry/internal';
 import { TransportListenError } from '@synod/transport-ws';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
+import { ClientAccess } from '../http/client-access.js';
+import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { KvStateMachine, widestKvLimits } from '../kv/index.js';
 import { type EtcdSettings, fitQuota, resolveSettings, sizeLimits } from '../settings.js';
 import { countCalls } from './call-traffic.js';

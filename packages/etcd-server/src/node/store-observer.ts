@@ -12,8 +12,9 @@ import {
   type ProblemDocument,
   type StatusDetail,
 } from '@synod/telemetry';
-import { formatAmount, formatBytes, RestError, startingError } from '@synod/telemetry/internal';
+import { formatAmount, formatBytes } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
+import { RestError, startingError } from '../http/rest-errors.js';
 import type { KvStateMachine } from '../kv/index.js';
 import { isFrozen } from '../replication/freezing.js';
 import { inSlices } from '../slices.js';

@@ -24,6 +24,20 @@ export function heapLimit(): number {
   return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
 }
 
+/**
+ * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
+ * limit at startup.
+ */
+export function descriptorLimit(): number {
+  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
+  try {
+    const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
 /** Returns the gauge that all nodes of this process share. */
 export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;

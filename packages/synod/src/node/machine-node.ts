@@ -1,6 +1,7 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
 import { parseFunction } from '@synod/core/toolkit';
+import type { HandlerOptions, Members, MonitoringOptions, RequestHandler } from '@synod/etcd-server/http';
 import {
   ClosedError,
   type ClusterNode,
@@ -12,16 +13,7 @@ import {
   openNode,
 } from '@synod/node';
 import { warn, withApplicationAdvice } from '@synod/node/system';
-import type {
-  ExplainDocument,
-  HandlerOptions,
-  Members,
-  MonitoringOptions,
-  NodeObserver,
-  NodeStatusDocument,
-  RecordingRange,
-  RequestHandler,
-} from '@synod/telemetry';
+import type { ExplainDocument, NodeObserver, NodeStatusDocument, RecordingRange } from '@synod/telemetry';
 import { saveBackup, streamBackup } from '../backup.js';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { NodeChecks } from '../machine/determinism.js';
@@ -193,7 +185,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async requestHandler(options?: HandlerOptions): Promise<RequestHandler> {
-    const { createRequestHandler } = await import('@synod/telemetry');
+    const { createRequestHandler } = await import('@synod/etcd-server/http');
     return createRequestHandler(await this.#observer(), options);
   }
 

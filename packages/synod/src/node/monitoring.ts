@@ -1,7 +1,8 @@
 /** Loads `@synod/telemetry` for a node: at its start if an option asks for it, and otherwise at the first use. */
 import { isSynodError, type LogIndex } from '@synod/core';
+import type { MonitoringOptions } from '@synod/etcd-server/http';
 import type { ClusterNode, NodeOptions } from '@synod/node';
-import type { MonitoringOptions, NodeObserver, ObserverOptions } from '@synod/telemetry';
+import type { NodeObserver, ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 

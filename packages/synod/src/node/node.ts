@@ -1,5 +1,5 @@
 /** Public interface of a node. */
-import type { ApplicationNode } from '@synod/telemetry';
+import type { ApplicationNode } from '@synod/etcd-server/http';
 import type { EventCursor, EventLog, LoggedEvent } from '../machine/event-log.js';
 import type { CallOptions, Calls } from '../machine/machine.js';
 

@@ -2,7 +2,6 @@
 import type { ClusterNode, Platform } from '@synod/node';
 import type { SystemPlatform } from '@synod/node/system';
 import { snapshotsFail, storageIsFull } from '../events/log-lines.js';
-import { fieldOf, parseJson } from '../http/rest-errors.js';
 import { formatBytes } from '../signals/quantities.js';
 import type { NodeStatusDocument } from './status-documents.js';
 
@@ -70,22 +69,13 @@ export function systemOf(platform: Platform | undefined): SystemPlatform | undef
  * role of the node.
  */
 export function readNodeStatus(text: string): NodeStatusDocument | undefined {
-  const document = parseJson(text);
-  return isNodeStatus(document) ? document : undefined;
-}
-
-/** Returns whether a parsed document is a node status. */
-function isNodeStatus(document: unknown): document is NodeStatusDocument {
-  if (typeof fieldOf(document, 'id') !== 'string' || typeof fieldOf(document, 'state') !== 'string')
-    return false;
-  const engine = fieldOf(document, 'engine');
-  if (engine === undefined) return true;
-  const leader = fieldOf(engine, 'leader');
-  const hasIdentity =
-    typeof fieldOf(engine, 'role') === 'string' && typeof fieldOf(engine, 'id') === 'string';
-  return (
-    hasIdentity &&
-    typeof fieldOf(engine, 'term') === 'number' &&
-    (leader === undefined || typeof leader === 'string')
-  );
+  try {
+    const document = JSON.parse(text);
+    const { id, state, engine = { id, role: '', term: 0 } } = document;
+    const texts = [id, state, engine.id, engine.role, engine.leader === undefined ? '' : engine.leader];
+    const isValid = texts.every((each) => typeof each === 'string') && typeof engine.term === 'number';
+    return isValid ? document : undefined;
+  } catch {
+    return undefined;
+  }
 }

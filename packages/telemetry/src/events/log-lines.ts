@@ -1,11 +1,5 @@
-/**
- * The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. Routes
- * read and change the level while the node runs.
- */
-import { parseChoice } from '@synod/core/toolkit';
+/** The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. */
 import type { EventDocument } from '../documents/status-documents.js';
-import { fieldOf, parseJson } from '../http/rest-errors.js';
-import { get, type HttpHandler, type HttpRoute, json } from '../http/routes.js';
 import type { FeedEvent } from './event-feed.js';
 
 type Event = EventDocument['event'];
@@ -98,16 +92,6 @@ export function isEnabled(level: LogLevel, threshold: LogThreshold): boolean {
   return logLevels.indexOf(level) >= logLevels.indexOf(threshold.level);
 }
 
-/** Returns the routes `GET` and `PUT /v1/log-level`. */
-export function logLevelRoutes(threshold: LogThreshold): readonly HttpRoute[] {
-  const current = get('/v1/log-level', () => json({ level: threshold.level }));
-  const change: HttpHandler = async (request, outgoing) => {
-    threshold.level = parseChoice((await request.json('{"level": "debug"}')).level, 'level', logLevels);
-    return await current.handler(request, outgoing);
-  };
-  return [current, { method: 'PUT', path: current.path, handler: change }];
-}
-
 /** Returns the log level and the sentence for an event. Events without a sentence have the level `debug`. */
 export function logLineOf(event: Event): LogLine {
   const { level, message } = describe(event);
@@ -127,10 +111,12 @@ export function noticeOf(event: Event): string | undefined {
 /** Returns the notice or error in a line that a node printed; `undefined` for the other lines of its log. */
 export function noticeInLine(line: string): string | undefined {
   if (line.startsWith('error ')) return line;
-  const fields = parseJson(line);
-  return typeof fields === 'object'
-    ? noticeOf({ ...fields, type: String(fieldOf(fields, 'event')) })
-    : undefined;
+  try {
+    const fields = JSON.parse(line);
+    return noticeOf({ ...fields, type: String(fields.event) });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Formats a line for people. Replaces control characters, because text from a peer could contain them. */
@@ -151,7 +137,7 @@ function describe(event: Event): LogLine {
   const sentence = sentenceOf(event);
   if (sentence === undefined) return { level: 'debug', message: JSON.stringify(event) };
   const valueAt = (_: string, path: string): string =>
-    String(path.split('.').reduce<unknown>(fieldOf, event));
+    String(path.split('.').reduce<unknown>((value, name) => Object(value)[name], event));
   return { level: sentence[0], message: sentence[1].replaceAll(/\{([\w.]+)\}/g, valueAt) };
 }
 

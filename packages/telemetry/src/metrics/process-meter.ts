@@ -1,6 +1,6 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { heapLimit, memoryLimit } from '@synod/node/internal';
+import { readdirSync } from 'node:fs';
+import { descriptorLimit, heapLimit, memoryLimit } from '@synod/node/internal';
 import { Histogram, type MetricValues } from './format.js';
 
 /** Interval of the timer whose delay is measured, in milliseconds. */
@@ -52,19 +52,5 @@ function openDescriptors(): number | undefined {
     return readdirSync('/proc/self/fd').length - 1;
   } catch {
     return undefined;
-  }
-}
-
-/**
- * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
- * limit at startup.
- */
-export function descriptorLimit(): number {
-  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
-  try {
-    const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
-  } catch {
-    return Number.POSITIVE_INFINITY;
   }
 }

@@ -1,11 +1,10 @@
-import type { EventDocument } from '@synod/telemetry';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CertificatesInUse } from './certificates-in-use.js';
+import { type CertificateEvent, CertificatesInUse } from './certificates-in-use.js';
 
 const dayMs = 86_400_000;
 const authority = createAuthority({ name: 'test', days: 3650 });
-const told: EventDocument['event'][] = [];
+const told: CertificateEvent[] = [];
 
 let expiry: CertificatesInUse;
 
@@ -37,7 +36,7 @@ describe('the expiry of a certificate', () => {
     expect(told).toEqual([]);
     expect(expiry.problems()).toEqual([]);
     pass(40);
-    expect(told.map(({ message }) => /within \d+ days?|expired/.exec(String(message))?.[0])).toEqual([
+    expect(told.map((event) => /within \d+ days?|expired/.exec(Reflect.get(event, 'message'))?.[0])).toEqual([
       'within 30 days',
       'within 7 days',
       'within 1 day',

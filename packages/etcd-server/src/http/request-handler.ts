@@ -3,12 +3,12 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/toolkit';
 import { runInOrder } from '@synod/node/system';
-import { ClientAccess } from './http/client-access.js';
-import { HttpRequest } from './http/http-request.js';
-import { RestError, restErrorOf } from './http/rest-errors.js';
-import { findRoute, type HttpRoute, sendAnswer, sendError } from './http/routes.js';
-import type { NodeObserver } from './node-observer.js';
+import type { NodeObserver } from '@synod/telemetry';
+import { ClientAccess } from './client-access.js';
+import { HttpRequest } from './http-request.js';
 import { operatorRoutes } from './operator-routes.js';
+import { RestError, restErrorOf } from './rest-errors.js';
+import { findRoute, type HttpRoute, sendAnswer, sendError } from './routes.js';
 
 /** Options of a request handler. */
 export interface HandlerOptions {

@@ -1,14 +1,9 @@
 import * as net from 'node:net';
-import {
-  EventFeed,
-  EventStreamDecoder,
-  eventStreamLimits,
-  type HttpRoute,
-  json,
-  streamEvents,
-} from '@synod/telemetry/internal';
+import { EventFeed } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it } from 'vitest';
+import { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-stream.js';
 import { HttpServer } from './http-server.js';
+import { type HttpRoute, json } from './routes.js';
 
 /** Maximum time to wait for asynchronous results: long, for busy machines. */
 const pollTimeout = { timeout: 10_000 };

@@ -3,7 +3,7 @@
  * whether the operation may have taken effect. Status codes follow RFC 9110.
  */
 import { isSynodError, SynodError, type SynodErrorInit } from '@synod/core';
-import type { ErrorDocument } from '../documents/status-documents.js';
+import type { ErrorDocument } from '@synod/telemetry';
 
 /** An error with its HTTP status. */
 export class RestError extends SynodError {
@@ -28,7 +28,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
   ],
   401: ['UNAUTHORIZED'],
   403: ['FAULTS_DISABLED', 'ORIGIN_REFUSED', 'HOST_REFUSED'],
-  404: ['KEY_NOT_FOUND', 'ROUTE_NOT_FOUND', 'NODE_NOT_FOUND'],
+  404: ['KEY_NOT_FOUND', 'ROUTE_NOT_FOUND', 'NODE_NOT_FOUND', 'NO_RECORDING'],
   405: ['METHOD_NOT_ALLOWED'],
   408: ['REQUEST_TIMEOUT'],
   409: [

@@ -1,8 +1,33 @@
 /** Certificates of a running node or gateway: reloads them when their files change, and warns before they expire. */
 
 import { X509Certificate } from 'node:crypto';
-import type { CertificateDocument, EventDocument, ProblemDocument } from '@synod/telemetry';
-import { type FileSource, followFiles } from './security-files.js';
+import * as fs from 'node:fs';
+import { describeThrown } from '@synod/core/toolkit';
+
+/** A certificate chain, its private key, and the authorities that sign the certificates of the other side, in PEM. */
+export interface TlsMaterial {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+  readonly ca?: Buffer;
+  readonly source?: FileSource<TlsMaterial>;
+}
+
+/** The files that settings were read from, and a function that reads them again when they change. */
+export interface FileSource<Content> {
+  readonly files: readonly string[];
+  read(): Content;
+}
+
+/** A certificate was renewed, could not be renewed, or expires. `use` is its purpose, such as `port for clients`. */
+export type CertificateEvent = { readonly use: string } & (
+  | { readonly type: 'certificateRenewed' }
+  | { readonly type: 'certificateRefused'; readonly reason: string }
+  | {
+      readonly type: 'certificateExpires' | 'certificateExpired';
+      readonly expiresAtMs: number;
+      readonly message: string;
+    }
+);
 
 /** In PEM: this process's own chain, and the authorities that it trusts. */
 interface Certificates {
@@ -25,16 +50,12 @@ const checkIntervalMs = 60_000;
 
 /** Keeps certificates up to date, and warns before they expire: 30, 7 and 1 days ahead, and again when they have expired. */
 export class CertificatesInUse {
-  readonly #onEvent: (event: EventDocument['event']) => void;
+  readonly #onEvent: (event: CertificateEvent) => void;
   readonly #followed = new Map<string, Followed>();
   readonly #timer = setInterval(() => this.#checkExpiry(), checkIntervalMs).unref();
   readonly #stopRenewals: (() => void)[] = [];
 
-  /**
-   * @param onEvent - Called with `certificateRenewed`, `certificateRefused`, `certificateExpires` and
-   * `certificateExpired`.
-   */
-  constructor(onEvent: (event: EventDocument['event']) => void) {
+  constructor(onEvent: (event: CertificateEvent) => void) {
     this.#onEvent = onEvent;
   }
 
@@ -67,12 +88,12 @@ export class CertificatesInUse {
   }
 
   /** Returns the monitored certificates with their expiry times. */
-  certificates(): readonly CertificateDocument[] {
+  certificates(): readonly { readonly use: string; readonly expiresAtMs: number }[] {
     return [...this.#followed].map(([use, { expiresAtMs }]) => ({ use, expiresAtMs }));
   }
 
   /** Returns the certificates for which a warning was given and that were not renewed since. */
-  problems(): readonly ProblemDocument[] {
+  problems(): readonly { readonly code: string; readonly message: string }[] {
     return [...this.#followed].flatMap(([use, { warningCount, expiresAtMs }]) => {
       if (warningCount === 0) return [];
       const code = expiresAtMs <= Date.now() ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRES';
@@ -131,4 +152,46 @@ function certificatesIn(pem: Uint8Array | undefined): readonly X509Certificate[]
   const text = pem === undefined ? '' : Buffer.from(pem).toString('latin1');
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
+}
+
+/** Time between checks for changed files, in milliseconds. */
+export const renewalMs = 5_000;
+
+/**
+ * Reloads files when they change. Returns a function that stops checking.
+ *
+ * @param renew - Reads the files and installs their contents; throws when they cannot be used.
+ * @param onFailed - Called when the new contents cannot be used. The previous contents stay in use.
+ */
+export function followFiles(
+  files: readonly string[],
+  renew: () => void,
+  onFailed: (reason: string) => void,
+): () => void {
+  let known = files.map(stateOf).join(' ');
+  const timer = setInterval(() => {
+    const state = files.map(stateOf).join(' ');
+    if (state === known) return;
+    known = state;
+    try {
+      renew();
+    } catch (error) {
+      // Tries again at the next check: the files are written one after the other, so a new certificate may not have its
+      // new key yet.
+      known = '';
+      onFailed(describeThrown(error));
+    }
+  }, renewalMs).unref();
+  return () => clearInterval(timer);
+}
+
+function stateOf(file: string): string {
+  try {
+    // Without `bigint`, Node.js keeps the result in a buffer that `realpathSync` also reads. If the file is a pipe, the
+    // next import would then not resolve symbolic links.
+    const { mtimeNs, size, ino } = fs.statSync(file, { bigint: true });
+    return `${mtimeNs}/${size}/${ino}`;
+  } catch {
+    return 'missing';
+  }
 }

@@ -1,6 +1,7 @@
 /** Sends large responses. Each holds memory or a file, so their number and their time without progress are limited. */
 import type { ServerResponse } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
+import type { Download } from '@synod/telemetry';
 import { RestError } from './rest-errors.js';
 import type { HttpReply } from './routes.js';
 
@@ -10,14 +11,6 @@ export interface DownloadLimits {
   readonly concurrentMax: number;
   /** Time without progress after which the client is disconnected, in milliseconds. */
   readonly stallMs: number;
-}
-
-/** A large response. */
-export interface Download {
-  /** Additional headers, names in lower case. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** The bytes. They are read as the client receives them. */
-  readonly body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 }
 
 /** The running downloads of one kind. */

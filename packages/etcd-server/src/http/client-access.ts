@@ -1,7 +1,28 @@
 /** Decides who may use a client port: by token, and by the origin of a browser's request. */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { createHash, timingSafeEqual, type X509Certificate } from 'node:crypto';
+import type { TlsMaterial } from '@synod/node/internal';
+import type { TransportTls } from '@synod/transport-ws';
 import type { HttpRequest } from './http-request.js';
 import { RestError } from './rest-errors.js';
+
+/** Further TLS rules of a port. */
+export interface TlsPolicy {
+  /** Protocol settings that differ from the defaults. `ciphers` is an OpenSSL cipher list. */
+  readonly protocol: Pick<TransportTls, 'ciphers' | 'minVersion' | 'maxVersion'>;
+  /** Returns why a certificate is refused although a trusted authority has signed it, or `undefined` to accept it. */
+  refusalOf(certificate: X509Certificate): string | undefined;
+}
+
+/** TLS and token settings of a client port. */
+export interface ClientPortSecurity {
+  /** Certificate and key. With `ca`, the other side must present a certificate that this authority has signed. */
+  readonly tls?: TlsMaterial | undefined;
+  readonly policy?: TlsPolicy;
+  /** Accepted tokens. The other side must send one of them. */
+  readonly tokens?: readonly string[] | undefined;
+  /** Host names that requests without TLS may use, as a protection against DNS rebinding. */
+  readonly hosts?: readonly string[];
+}
 
 /** Paths that need no token. Load balancers and supervisors poll the health check, which reveals almost nothing. */
 const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health', '/livez', '/readyz']);

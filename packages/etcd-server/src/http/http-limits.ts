@@ -1,8 +1,7 @@
 /** Limits of the resources that clients can use on a server: memory, connections, file descriptors and time. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { memoryLimit } from '@synod/node/internal';
-import { descriptorLimit } from '@synod/telemetry/internal';
+import { descriptorLimit, memoryLimit } from '@synod/node/internal';
 
 /**
  * Returns the limits on one body, and on all bodies in flight, under which every message of a size is accepted. JSON

@@ -1,7 +1,7 @@
 import * as net from 'node:net';
-import { RestError } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { HttpServer } from './http-server.js';
+import { RestError } from './rest-errors.js';
 
 const servers: HttpServer[] = [];
 afterEach(async () => {

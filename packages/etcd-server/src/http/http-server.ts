@@ -8,30 +8,18 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
+import type { TlsMaterial } from '@synod/node/internal';
 import { isLoopback, paceInput, runInOrder, systemScheduler } from '@synod/node/system';
-import {
-  type BodyBudget,
-  ClientAccess,
-  checkListedHost,
-  checkRebinding,
-  errorDocument,
-  findRoute,
-  type HttpReply,
-  HttpRequest,
-  type HttpRoute,
-  RecentTraffic,
-  RestError,
-  restErrorOf,
-  sendAnswer,
-  sendError,
-} from '@synod/telemetry/internal';
-import type { ListenAddress } from '../addresses.js';
-import type { TlsMaterial } from '../security/security-files.js';
-import type { ClientPortSecurity } from '../security/security-options.js';
+import { RecentTraffic } from '@synod/telemetry/internal';
+import type { ClientPortSecurity } from './client-access.js';
+import { ClientAccess, checkListedHost, checkRebinding } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
+import { type BodyBudget, HttpRequest } from './http-request.js';
+import type { ListenAddress } from './listeners.js';
 import { detectTls, listenOn } from './listeners.js';
-import { tracing } from './process-tracing.js';
+import { errorDocument, RestError, restErrorOf } from './rest-errors.js';
+import { findRoute, type HttpReply, type HttpRoute, sendAnswer, sendError } from './routes.js';
 
 /** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
 const drainPollMs = 10;
@@ -72,7 +60,7 @@ export class HttpServer {
     traffic = new RecentTraffic(),
   ) {
     this.traffic = traffic;
-    this.#routes = routes.map(traced);
+    this.#routes = routes;
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security.tokens);
@@ -315,16 +303,6 @@ export class HttpServer {
     timer.unref();
     incoming.once('close', () => clearTimeout(timer));
   }
-}
-
-function traced(route: HttpRoute): HttpRoute {
-  const active = tracing();
-  if (active === undefined || !active.covers(route.path)) return route;
-  return {
-    ...route,
-    handler: (request, outgoing) =>
-      active.serveHttp(route, request.headers, () => route.handler(request, outgoing)),
-  };
 }
 
 /** Responds to malformed or too slow requests, for which Node.js creates no response object. Returns the error code. */

@@ -1,10 +1,7 @@
 /** What every node inside an application offers to operators, whatever its state machine. */
 import type { NodeId } from '@synod/core';
 import type { MemberOptions, MemberService } from '@synod/node';
-import type { ExplainDocument } from './documents/explain-documents.js';
-import type { NodeStatusDocument } from './documents/status-documents.js';
-import type { RecordingRange } from './node-observer.js';
-import type { RecordOptions } from './recording/recording-files.js';
+import type { ExplainDocument, NodeStatusDocument, RecordingRange, RecordOptions } from '@synod/telemetry';
 import type { HandlerOptions, RequestHandler } from './request-handler.js';
 
 /**

@@ -1,15 +1,14 @@
-/** The HTTP routes that every node has. Their JSON documents are described in the folder `documents`. */
+/** The HTTP routes that every node has. `@synod/telemetry` describes their JSON documents. */
 import { parseInteger } from '@synod/core/toolkit';
 import { type ClusterNode, parseMemberRequest } from '@synod/node';
-import type { ResyncDocument } from './documents/status-documents.js';
-import { streamEvents } from './events/event-feed.js';
-import { type DownloadLimits, Downloads } from './http/downloads.js';
-import { type HttpRequest, readTimeoutMs } from './http/http-request.js';
-import { RestError } from './http/rest-errors.js';
-import { get, type HttpAnswer, type HttpRoute, json } from './http/routes.js';
-import { metricsContentType } from './metrics/format.js';
-import type { NodeObserver } from './node-observer.js';
-import { readFiles } from './recording/recording-files.js';
+import type { NodeObserver, RecordingRange, ResyncDocument } from '@synod/telemetry';
+import { metricsContentType } from '@synod/telemetry';
+import { type RecordingFile, readFiles } from '@synod/telemetry/internal';
+import { type DownloadLimits, Downloads } from './downloads.js';
+import { streamEvents } from './event-stream.js';
+import { type HttpRequest, readTimeoutMs } from './http-request.js';
+import { RestError } from './rest-errors.js';
+import { get, type HttpAnswer, type HttpRoute, json } from './routes.js';
 
 /**
  * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
@@ -86,7 +85,9 @@ export function backupRoute(observer: Pick<NodeObserver, 'backup'>, limits = bac
 }
 
 /** Returns the route `GET /v1/recording`, which streams the newest files of the node's recording. */
-export function recordingRoute(observer: Pick<NodeObserver, 'recordedFiles'>): HttpRoute {
+export function recordingRoute(observer: {
+  recordedFiles(range: RecordingRange, request: HttpRequest): Promise<readonly RecordingFile[]>;
+}): HttpRoute {
   const downloads = new Downloads('downloads of the recording', recordingLimits);
   return get('/v1/recording', (request, outgoing) =>
     downloads.send(outgoing, async () => {

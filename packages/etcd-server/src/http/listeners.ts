@@ -4,7 +4,18 @@ import * as fs from 'node:fs/promises';
 import { connect, Server, type Socket } from 'node:net';
 import { SynodError } from '@synod/core';
 import { TransportListenError } from '@synod/transport-ws';
-import type { ListenAddress } from '../addresses.js';
+
+/** An address on which an HTTP server listens. */
+export interface ListenAddress {
+  /** Host name or IP address, without brackets. */
+  readonly host: string;
+  /** 0 for any free port. */
+  readonly port: number;
+  /** Path of a Unix domain socket that is used instead of host and port. */
+  readonly path?: string;
+  /** Accepted schemes. Default: `https` if the server has a certificate, otherwise `http`. */
+  readonly schemes?: readonly ('http' | 'https')[];
+}
 
 /** First byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshakeType = 22;
