@@ -7,7 +7,7 @@ describe('a cluster of three processes', () => {
 
   beforeAll(async () => {
     // The tests need the same leader throughout, even on a busy machine.
-    cluster = await ClusterProcess.start({ args: ['--election-ticks', '40'] });
+    cluster = await ClusterProcess.start({ args: ['--election-timeout-ms', '2000'] });
   });
 
   afterAll(cleanUp);

@@ -41,8 +41,8 @@ describe('synod demo --bare', () => {
       '--data',
       data,
       ...(await portOption()),
-      '--election-ticks',
-      '1000',
+      '--election-timeout-ms',
+      '50000',
     ]);
     await waitFor('the first node', async () => (await fs.readdir(data)).includes('n1'));
     const { code, stderr } = await up.stop('SIGINT');
@@ -83,7 +83,7 @@ describe('the command line', () => {
       ['demo', '--strategy', 'best'],
       'it must be round-robin, smooth-weighted-round-robin, least-request, power-of-two-choices, peak-ewma, ring-hash or maglev',
     ],
-    [['demo', '--tick-ms', '50', '--election-ticks', '4', '--heartbeat-ticks', '2'], 'at least 3 times'],
+    [['demo', '--election-timeout-ms', '200', '--heartbeat-ms', '100'], 'at least 3 times'],
     [['node', '--id', 'n1'], '--client-listen'],
     [['fault', 'explode', 'n1'], 'Allowed choices are kill, restart, pause'],
     [['get'], 'key'],

@@ -117,7 +117,7 @@ async function startNode(id: 'n1' | 'n2', engine: string, directory: string) {
     ...['node', '--id', id, '--cluster', 'fixture', '--engine', engine, '--data', directory],
     ...['--peers', `n1=ws://${host}:${leaderPort},n2=ws://${host}:${tapPort}`, '--snapshot-entries', '6'],
     ...['--client-listen', `127.0.0.1:${port}`],
-    ...(id === 'n2' ? ['--listen', `127.0.0.1:${port + 1}`, '--election-ticks', '10000'] : []),
+    ...(id === 'n2' ? ['--listen', `127.0.0.1:${port + 1}`, '--election-timeout-ms', '500000'] : []),
   ]);
   return { node, url: `http://127.0.0.1:${port}`, peerPort: port + 1 };
 }

@@ -39,7 +39,7 @@ beforeAll(async () => {
   vi.stubEnv('OTEL_EXPORTER_OTLP_PROTOCOL', 'http/json');
   vi.stubEnv('OTEL_BSP_SCHEDULE_DELAY', '20');
   // The tests need the same leader throughout, even on a busy machine.
-  cluster = await ClusterProcess.start({ args: ['--election-ticks', '40'] });
+  cluster = await ClusterProcess.start({ args: ['--election-timeout-ms', '2000'] });
   await cluster.put('not sampled', '');
   leader = await cluster.leader();
   leaderUrl = (await cluster.node(leader)).url;

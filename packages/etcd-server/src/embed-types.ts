@@ -1,20 +1,15 @@
 /** Options and public interface of an embedded store. */
 import type { Client, ClientOptions } from '@synod/etcd-client';
+import type { SettingOptions, StoreSettings } from '@synod/node';
 import type { ApplicationOptions } from '@synod/node/system';
 import type { ApplicationNode, MonitoringOptions } from './http/application-node.js';
-import type { EtcdSettings } from './settings.js';
 
 /** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */
-export interface EmbedOptions extends ApplicationOptions {
+export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSettings> {
   /** Opens a port for `etcdctl` and for clients in other processes. Default: none. */
   readonly serve?: ServeOptions;
   /** Options of {@link EmbeddedStore.client}, such as the time limit of its calls. */
   readonly client?: ClientOptions;
-  /**
-   * Limits, compaction and authentication. Here, the defaults of `keepsHistory`, `corruptAlarm` and `memoryAlarm` are `false`: the store
-   * keeps 16 MiB of history, and a diverged node stops only itself. That of `progressIntervalMs` is 1,000.
-   */
-  readonly settings?: Partial<Omit<EtcdSettings, 'electionTimeoutMs'>>;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
   readonly monitoring?: MonitoringOptions;
 }
@@ -43,8 +38,6 @@ export interface ServeOptions {
    * Default: not served.
    */
   readonly operatorToken?: string | readonly string[] | undefined;
-  /** Maximum number of connections. Keep it below the limit on open files, because the log needs some too. Default 1000. */
-  readonly connectionsMax?: number;
   /**
    * Allows a port that other machines can reach to run without `token` or `tls.ca`. Anyone who can connect to it can then
    * read and change all data and remove all members, unless etcd's authentication is enabled. Default `false`.

@@ -4,7 +4,13 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
 import { parseKnown, parseObject, sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
-import type { ClusterNode, NodeEvent } from '@synod/node';
+import {
+  type ClusterNode,
+  type NodeEvent,
+  parseSettings,
+  type SettingOptions,
+  type StoreSettings,
+} from '@synod/node';
 import { etcdError } from './errors.js';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
@@ -24,7 +30,7 @@ import { maintenanceService } from './services/maintenance-service.js';
 import { MemoryAlarm } from './services/memory-alarm.js';
 import { handleProbe, healthProblemOf } from './services/probes.js';
 import { WatchService } from './services/watch-service.js';
-import { type AutoCompaction, type EtcdSettings, resolveSettings } from './settings.js';
+import { quotaBytesDefault } from './settings.js';
 
 /** Options of {@link EtcdServer}. */
 export interface EtcdServerOptions {
@@ -33,11 +39,9 @@ export interface EtcdServerOptions {
   /** The store, created with `widestKvLimits`. The server checks its own limits before it proposes a command. */
   readonly machine: KvStateMachine;
   /** Settings that differ from the defaults. */
-  readonly settings?: Partial<EtcdSettings>;
+  readonly settings?: SettingOptions<StoreSettings>;
   /** Names and peer URLs of members, for the time until they have published them. Default: none. */
   readonly initialMembers?: readonly NamedMember[];
-  /** Whether to refuse to add a voter while any other voter is disconnected. Default `true`. */
-  readonly isStrict?: boolean;
 }
 
 const tickMs = 100;
@@ -77,12 +81,13 @@ export class EtcdServer {
 
   /** @throws InvalidArgumentError when a setting is unknown or out of range. */
   constructor(options: EtcdServerOptions) {
-    parseKnown(options, 'options', ['node', 'machine', 'settings', 'initialMembers', 'isStrict']);
-    const { node, machine, initialMembers = [], isStrict = true } = options;
-    const settings = resolveSettings(options.settings);
+    parseKnown(options, 'options', ['node', 'machine', 'settings', 'initialMembers']);
+    const { node, machine, initialMembers = [] } = options;
+    const given = parseSettings(options.settings ?? {}, 'store');
+    const settings = { ...given, quotaBytes: given.quotaBytes || quotaBytesDefault };
     this.#clock = parseObject(node, 'node').platform.clock;
     this.#leaderSeenMs = this.#clock.now();
-    const kv = new ReplicatedKv(node, machine, 5000 + 2 * settings.electionTimeoutMs);
+    const kv = new ReplicatedKv(node, machine, 5000 + 2 * settings.failoverMs);
     this.#stopAnswering = answerInitialChecks(kv);
     kv.pendingCheck = settings.checksAtStart ? runInitialCheck(kv) : undefined;
     this.checked = kv.pendingCheck ?? Promise.resolve();
@@ -90,13 +95,16 @@ export class EtcdServer {
       kv.pendingCheck = undefined;
     };
     this.checked.then(passed, () => {});
-    this.members = new ClusterMembers(kv, initialMembers, isStrict, settings.learnersMax);
+    this.members = new ClusterMembers(kv, initialMembers, settings.strictReconfigCheck, settings.learnersMax);
     const backend = new Backend(kv, this.members, settings);
     this.#backend = backend;
     this.store = new GuardedStore(backend);
     this.#expiry = new LeaseExpiry(kv, settings);
     this.watchService = new WatchService(backend);
-    this.#compactor = settings.autoCompaction && new AutoCompactor(kv, settings.autoCompaction);
+    this.#compactor =
+      settings.autoCompactionMs + settings.autoCompactionRevisions > 0
+        ? new AutoCompactor(kv, settings)
+        : undefined;
     const { memory } = node.platform;
     this.#memoryAlarm = settings.memoryAlarm && memory ? new MemoryAlarm(backend, memory) : undefined;
     const services = {
@@ -111,7 +119,7 @@ export class EtcdServer {
     };
     // An ordinary election or a transfer of the leadership does not fail the calls that require a leader.
     const hasLeader = () =>
-      node.leader !== undefined || this.#clock.now() - this.#leaderSeenMs < settings.electionTimeoutMs;
+      node.leader !== undefined || this.#clock.now() - this.#leaderSeenMs < settings.failoverMs;
     this.#gate = new CallGate(services, hasLeader, backend.scheduler);
     this.services = this.#gate.services;
     this.#unsubscribe = node.onEvent((event) => this.#handleEvent(event));
@@ -119,7 +127,7 @@ export class EtcdServer {
   }
 
   /** The settings, with all defaults filled in. */
-  get settings(): EtcdSettings {
+  get settings(): StoreSettings {
     return this.#backend.settings;
   }
 
@@ -215,8 +223,7 @@ export class EtcdServer {
       this.#reclaimed = machine.compactRevision;
     if (kv.node.leader !== undefined) this.#leaderSeenMs = nowMs;
     // Wait three election timeouts, as etcd does, so that an ordinary election does not end any stream.
-    else if (nowMs - this.#leaderSeenMs > 3 * settings.electionTimeoutMs)
-      this.#gate.endStreamsThatRequireLeader();
+    else if (nowMs - this.#leaderSeenMs > 3 * settings.failoverMs) this.#gate.endStreamsThatRequireLeader();
   }
 
   /**
@@ -244,9 +251,9 @@ export class EtcdServer {
   }
 }
 
-/** Time between compactions in the mode `revision`, in milliseconds. */
+/** Time between compactions by revisions, in milliseconds. */
 const revisionIntervalMs = 1000;
-/** Number of compactions per retention time in the mode `periodic`. */
+/** Number of compactions per retention time of a compaction by time. */
 const samplesPerPeriod = 10;
 
 /**
@@ -255,33 +262,33 @@ const samplesPerPeriod = 10;
  */
 class AutoCompactor {
   readonly #kv: ReplicatedKv;
-  readonly #policy: AutoCompaction;
+  readonly #settings: StoreSettings;
   /** Recent samples of the store's revision, one per interval, oldest first. */
   readonly #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextMs = 0;
 
-  constructor(kv: ReplicatedKv, policy: AutoCompaction) {
+  constructor(kv: ReplicatedKv, settings: StoreSettings) {
     this.#kv = kv;
-    this.#policy = policy;
+    this.#settings = settings;
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#nextMs) return;
     const { machine, node } = this.#kv;
-    const policy = this.#policy;
-    const isPeriodic = policy.mode === 'periodic';
-    this.#nextMs = nowMs + (isPeriodic ? policy.ms / samplesPerPeriod : revisionIntervalMs);
+    const { autoCompactionMs: ms, autoCompactionRevisions: revisions } = this.#settings;
+    const isPeriodic = ms > 0;
+    this.#nextMs = nowMs + (isPeriodic ? ms / samplesPerPeriod : revisionIntervalMs);
     this.#samples.push({ atMs: nowMs, revision: machine.revision });
-    // In the mode `revision`, use the revision of one interval ago, so that watches have time to catch up after a burst
+    // By revisions, use the revision of one interval ago, so that watches have time to catch up after a burst
     // of writes.
-    const untilMs = nowMs - (isPeriodic ? policy.ms : revisionIntervalMs);
+    const untilMs = nowMs - (isPeriodic ? ms : revisionIntervalMs);
     const due = this.#samples
       .splice(
         0,
         this.#samples.findIndex(({ atMs }) => atMs > untilMs),
       )
       .at(-1);
-    const revision = (due?.revision ?? 0) - (isPeriodic ? 0 : policy.revisions);
+    const revision = (due?.revision ?? 0) - revisions;
     if (!node.isLeader || revision <= machine.compactRevision) return;
     // If the compaction fails, it is retried in the next interval.
     this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});

@@ -24,15 +24,7 @@ export {
 } from './members/member-addresses.js';
 export { type CallInterceptor, deferredServices } from './services/call-gate.js';
 export type { GuardedStore, StoreCaller } from './services/guarded-store.js';
-export {
-  type AutoCompaction,
-  type EtcdSettings,
-  etcdVersion,
-  parseVersion,
-  type SizeLimits,
-  sizeLimits,
-  type TokenSettings,
-} from './settings.js';
+export { type SizeLimits, sizeLimits } from './settings.js';
 export {
   createEtcdSnapshot,
   type EtcdSnapshot,

@@ -1,29 +1,31 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { EngineKind, Membership, NodeId } from '@synod/core';
+import type { Membership, NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import { parseInteger, parseString } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
-import { ClosedError, memoryPlatform, NotReadyError, timingDefaults } from '@synod/node';
+import {
+  ClosedError,
+  memoryPlatform,
+  NotReadyError,
+  parseSettings,
+  type SettingOptions,
+  type StoreSettings,
+} from '@synod/node';
 import { systemScheduler } from '@synod/node/system';
 import type { NamedMember } from './members/cluster-members.js';
 import { ClientPort } from './node/client-port.js';
 import { directChannel } from './node/direct-channel.js';
 import { type OpenStore, openStore } from './node/open-store.js';
-import { type EtcdSettings, resolveSettings } from './settings.js';
 
 /** Options of {@link startEtcd}. */
-export interface StartEtcdOptions {
+export interface StartEtcdOptions extends SettingOptions<StoreSettings> {
   /** Number of nodes, 1 to 9. Default 1. */
   readonly nodes?: number;
-  /** Consensus protocol. Default `raft`. */
-  readonly engine?: EngineKind;
   /** Client port of the first node; the others use the following ports. Default 0: any free ports. */
   readonly port?: number;
-  /** Limits, compaction and authentication. The default of `electionTimeoutMs` is 500 here. */
-  readonly settings?: Partial<EtcdSettings>;
 }
 
 /** A running cluster. */
@@ -75,7 +77,7 @@ const leaderTimeoutMs = 10_000;
  * Starts a cluster that speaks etcd's v3 API on loopback ports, and resolves when it accepts writes. It creates no
  * files and no processes. For durable data and TLS, use {@link embed} or the command `synod etcd`.
  *
- * @param options - Number of nodes, engine, port and settings.
+ * @param options - Number of nodes, port and settings.
  * @throws InvalidArgumentError when an option is wrong, and Node's `EADDRINUSE` error when `port` is in use.
  * @example
  * ```ts
@@ -85,16 +87,11 @@ const leaderTimeoutMs = 10_000;
  * ```
  */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
-  const {
-    nodes = 1,
-    engine = 'raft',
-    port = 0,
-    settings,
-  } = parseKnown(options, 'options', ['nodes', 'engine', 'port', 'settings']);
+  const settings = parseSettings(options, 'store', { others: ['nodes', 'port'] });
+  const { nodes = 1, port = 0 } = options;
   parseInteger(nodes, 'nodes', 1, 9);
   parseInteger(port, 'port', 0, 65_536 - nodes);
-  parseChoice(engine, 'engine', ['raft', 'paxos']);
-  const cluster = new Cluster(nodes, port, engine, resolveSettings({ electionTimeoutMs: 500, ...settings }));
+  const cluster = new Cluster(nodes, port, settings);
   try {
     await cluster.open();
     return cluster;
@@ -112,8 +109,7 @@ export function storeOf(node: EtcdNode): OpenStore | undefined {
 class Cluster implements Etcd {
   readonly client: Client;
   readonly nodes: Node[];
-  readonly engine: EngineKind;
-  readonly settings: EtcdSettings;
+  readonly settings: StoreSettings;
   readonly founders: readonly NamedMember[];
   readonly network = new MemoryNetwork({
     clusterId: randomBytes(8).toString('hex'),
@@ -125,8 +121,7 @@ class Cluster implements Etcd {
   newest: { readonly index: number; readonly membership: Membership } | undefined;
   readonly #port: number;
 
-  constructor(length: number, port: number, engine: EngineKind, settings: EtcdSettings) {
-    this.engine = engine;
+  constructor(length: number, port: number, settings: StoreSettings) {
     this.settings = settings;
     this.#port = port;
     this.founders = Array.from({ length }, (_, at) => ({
@@ -240,7 +235,7 @@ class Node implements EtcdNode {
   }
 
   async #open(): Promise<void> {
-    const { founders, engine, settings, network, isClosed } = this.#cluster;
+    const { founders, settings, network, isClosed } = this.#cluster;
     if (isClosed) throw new ClosedError('the cluster');
     if (this.running !== undefined) return;
     await this.#clientPort.listen(loopback, this.#port);
@@ -250,9 +245,7 @@ class Node implements EtcdNode {
       {
         id: this.id,
         platform,
-        engine,
         founders: founders.map(({ id }) => id),
-        timing: { tickMs: Math.ceil(settings.electionTimeoutMs / timingDefaults.electionTicks) },
         onEvent: ({ event }) => {
           if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
             this.#cluster.newest = event;

@@ -9,7 +9,7 @@ import { jsonClient, started } from './support/clients.js';
 import { recordKeys } from './support/hashed-keys.js';
 
 test('no id, key or name is used in a form that V8 hashes without a seed', async () => {
-  const etcd = await started({ settings: { bcryptCost: 4 } });
+  const etcd = await started({ bcryptCost: 4 });
   const anonymous = jsonClient(etcd);
   const id = '1234567891';
   const key = btoa(id);
@@ -48,7 +48,7 @@ test('too many peer URLs or alarms, and very long names, are refused', async () 
 });
 
 test('users and roles cannot grow beyond their limits, and those beyond them keep working', async () => {
-  const etcd = await started({ settings: { bcryptCost: 4 } });
+  const etcd = await started({ bcryptCost: 4 });
   const call = jsonClient(etcd);
   const refusal = (text: string) => ({ code: 9, message: expect.stringContaining(text) });
   const add = (name: string) => call('auth/user/add', { name, password: 'secret' });

@@ -29,7 +29,7 @@ test('reports etcd 3.6 with its fields, or an older version without them', async
   await eventually(() =>
     expect(watch).toMatchObject([{ canceled: true, cancel_reason: expect.stringContaining('compacted') }]),
   );
-  const old = await started({ settings: { version: '3.4.23' } });
+  const old = await started({ reportedVersion: '3.4.23' });
   expect(await get(old, '/version')).toEqual([200, '{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}']);
   expect(await get(old, '/health')).toEqual([200, '{"health":"true"}']);
 });
@@ -54,7 +54,7 @@ test('probes name their checks, and leave out those that are excluded', async ()
 });
 
 test('a member without a quorum is alive but not ready, also after a restart', async () => {
-  const etcd = await started({ nodes: 2, settings: { checksAtStart: true } });
+  const etcd = await started({ nodes: 2, checksAtStart: true });
   for (const node of etcd.nodes) await node.stop();
   await etcd.nodes[0]?.start();
   const paths = ['/livez', '/health?serializable=true', '/readyz', '/health'];
@@ -111,7 +111,7 @@ async function moveLeader(etcd: Etcd): Promise<void> {
 test.for(['raft', 'paxos'] as const)(
   'with checkpoints, a new leader grants a lease only the rest of its TTL, unless it was renewed (%s)',
   async (engine) => {
-    const etcd = await started({ nodes: 3, engine, settings: { checkpointsLeases: true } });
+    const etcd = await started({ nodes: 3, engine, checkpointsLeases: true });
     const call = jsonClient(etcd);
     const ttlOf = async (ID: number) => Number((await call('lease/timetolive', { ID })).TTL);
     for (const ID of [1, 2]) await call('lease/grant', { ID, TTL: 1000 });
@@ -131,7 +131,7 @@ test.for(['raft', 'paxos'] as const)(
 );
 
 test('with the initial check, a member whose data differs serves nothing', async () => {
-  const etcd = await started({ nodes: 3, settings: { checksAtStart: true } });
+  const etcd = await started({ nodes: 3, checksAtStart: true });
   await jsonClient(etcd)('kv/put', { key, value: btoa('value') });
   const follower = await followerOf(etcd);
   await eventually(async () => expect(await jsonClient(follower)('kv/range', { key })).toHaveProperty('kvs'));

@@ -30,7 +30,7 @@ const registryOf = ({ stdout }: Subprocess) => [...stdout.matchAll(/registry (.*
 it('the job and the registry survive a kill, and no acknowledged write is lost', async () => {
   const [root, port] = [await temporaryDirectory('embed'), await reservePorts(3)];
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`]));
-  const shared = { peers, engine: process.env.SYNOD_ENGINE ?? 'raft', timing: { electionTimeoutMs: 1000 } };
+  const shared = { peers, engine: process.env.SYNOD_ENGINE ?? 'raft', electionTimeoutMs: 1000 };
   const start = (id: string) =>
     new Subprocess([process.execPath, program, JSON.stringify({ id, directory: join(root, id), ...shared })]);
   const listed = (nodes: readonly Subprocess[], names: readonly string[]) =>

@@ -19,7 +19,7 @@ const single = async () => ({ id: 'n1', directory: await temporaryDirectory('emb
 async function clusterOf(...ids: string[]): Promise<(id: string) => EmbedOptions> {
   const [root, port] = [await temporaryDirectory('embed'), await reservePorts(ids.length)];
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`]));
-  return (id) => ({ id, directory: join(root, id), peers, timing });
+  return (id) => ({ id, directory: join(root, id), peers, ...timing });
 }
 
 describe('a single node', () => {
@@ -65,7 +65,7 @@ describe('a single node', () => {
     await using store = await embed({
       ...(await single()),
       serve: { port: 0 },
-      settings: { quotaBytes: 4e6 },
+      quotaBytes: 4e6,
     });
     const session = connectHttp2(store.endpoint ?? '').on('error', () => undefined);
     onTestFinished(() => session.destroy());
@@ -147,7 +147,7 @@ describe('a single node', () => {
       [{ serve: { port, host: '', token: [] } }, 'UNPROTECTED', 'serve.token'],
       [{ serve: { port, token: 'short' } }, 'INVALID_ARGUMENT', 'serve.token'],
       [{ serve: { port, tls: { key: 'key.pem', cert: 'cert.pem' } } }, 'INVALID_ARGUMENT', 'not their paths'],
-      [{ settings: { electionTimeoutMs: 100 } }, 'INVALID_ARGUMENT', 'electionTimeoutMs'],
+      [{ settings: { electionTimeoutMs: 100 } }, 'INVALID_ARGUMENT', 'write electionTimeoutMs directly'],
       [{ client: { timeout: 1 } }, 'INVALID_ARGUMENT', 'timeoutMs'],
       [{ peer: {} }, 'INVALID_ARGUMENT', 'peers'],
       [{ join: 'nowhere', address: 'ws://127.0.0.1:1' }, 'INVALID_ARGUMENT', 'join'],
@@ -186,7 +186,7 @@ it('calls wait for a leader within their time limit, and fail without effect aft
     directory,
     address,
     join: optionsOf('n1').peers?.n1 ?? '',
-    timing,
+    ...timing,
   });
   expect((await third.client.keys('').get('patient'))?.value).toBe(1);
 });

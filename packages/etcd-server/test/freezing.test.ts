@@ -1,13 +1,16 @@
 /** A frozen store. The whole move to etcd is tested with the program `synod`. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { memoryPlatform } from '@synod/node';
+import { memoryPlatform, parseSettings } from '@synod/node';
 import { expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../src/node/open-store.js';
 
 it('refuses a write that was admitted before the store was frozen, until it is thawed', async () => {
   const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
   const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
-  const { node, machine, server } = await openStore({ id: 'n1', platform }, {});
+  const { node, machine, server } = await openStore(
+    { id: 'n1', platform },
+    { settings: parseSettings({}, 'store') },
+  );
   onTestFinished(() => node.stop());
   const call = {
     metadata: () => undefined,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { startEtcd } from '../src/index.js';
 
 test('a watch joins the fragments of a revision', async () => {
-  const etcd = await startEtcd({ settings: { requestBytesMax: 2048 } });
+  const etcd = await startEtcd({ requestBytesMax: 2048 });
   try {
     const keys = etcd.client.keys('many/');
     await Promise.all(Array.from({ length: 100 }, (_, index) => keys.put(String(index), 'value')));

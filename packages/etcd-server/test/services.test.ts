@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { eventually } from '@synod/testing/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { type EtcdSettings, startEtcd } from '../src/index.js';
+import { type StartEtcdOptions, startEtcd } from '../src/index.js';
 import { KvStateMachine, widestKvLimits } from '../src/kv/index.js';
 import { Http2Stream } from '../src/wire/http2-stream.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
@@ -23,7 +23,7 @@ describe('startEtcd', () => {
     await etcd[Symbol.asyncDispose]();
     await expect(fetch(`${etcd.endpoint}/health`)).rejects.toThrow();
     await expect(startEtcd({ nodes: 0 })).rejects.toThrow('nodes');
-    await expect(startEtcd({ settings: { quota: 1 } as object })).rejects.toThrow('quotaBytes');
+    await expect(startEtcd({ quota: 1 } as object)).rejects.toThrow('quotaBytes');
   });
 
   test('keeps the port of a stopped node', async () => {
@@ -65,9 +65,7 @@ describe('startEtcd', () => {
   });
 
   test('a follower accepts a request as large as the settings allow', async () => {
-    const call = jsonClient(
-      await followerOf(await started({ nodes: 3, settings: { requestBytesMax: 5_000_000 } })),
-    );
+    const call = jsonClient(await followerOf(await started({ nodes: 3, requestBytesMax: 5_000_000 })));
     expect(await call('kv/put', { key, value: btoa('x'.repeat(4_999_900)) })).toHaveProperty('header');
     expect(await call('kv/put', { key, value: btoa('x'.repeat(5_000_000)) })).toMatchObject({
       message: 'etcdserver: request is too large',
@@ -77,7 +75,7 @@ describe('startEtcd', () => {
 
 describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
   test('writes in flight when the leader stops are applied once, without an error', async () => {
-    const etcd = await started({ nodes: 3, engine, settings: fast });
+    const etcd = await started({ nodes: 3, engine, ...fast });
     const leader = await etcd.leader();
     const call = jsonClient(await followerOf(etcd));
     const write = async (_: unknown, writer: number) => {
@@ -91,7 +89,7 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
   });
 
   test('a new leader gives a lease its full TTL, and then expires it', async () => {
-    const etcd = await started({ nodes: 3, engine, settings: fast });
+    const etcd = await started({ nodes: 3, engine, ...fast });
     const call = jsonClient(await followerOf(etcd));
     const { ID } = await call('lease/grant', { TTL: 2 });
     await call('kv/put', { key, lease: ID });
@@ -105,7 +103,7 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
 });
 
 test('without a majority, only serializable reads succeed, and streams that require a leader end', async () => {
-  const etcd = await started({ nodes: 3, settings: fast });
+  const etcd = await started({ nodes: 3, ...fast });
   const call = jsonClient(etcd, { 'grpc-timeout': '100m' });
   const messages = await jsonClient(etcd, { 'grpc-metadata-hasleader': 'true' }).stream('watch', {
     create_request: { key },
@@ -121,7 +119,7 @@ test('without a majority, only serializable reads succeed, and streams that requ
 });
 
 test('the quota raises NOSPACE until space is freed and the alarm is deactivated', async () => {
-  const call = jsonClient(await started({ settings: { quotaBytes: 100_000 } }));
+  const call = jsonClient(await started({ quotaBytes: 100_000 }));
   const put = () => call('kv/put', { key, value: btoa('x'.repeat(60_000)) });
   await put();
   expect(await put()).toMatchObject({ message: 'etcdserver: mvcc: database space exceeded' });
@@ -133,7 +131,7 @@ test('the quota raises NOSPACE until space is freed and the alarm is deactivated
 });
 
 test('concurrent puts that keep a large value cannot exceed the quota by more than one of them', async () => {
-  const etcd = await started({ settings: { quotaBytes: 100_000 } });
+  const etcd = await started({ quotaBytes: 100_000 });
   const call = jsonClient(etcd);
   await call('kv/put', { key, value: btoa('x'.repeat(60_000)) });
   const client = rawClient(etcd.endpoint);
@@ -169,7 +167,7 @@ test('concurrent reads of a large value are spread over event-loop iterations', 
 });
 
 test('a long list is read and encoded over many event-loop iterations', async () => {
-  const call = jsonClient(await started({ settings: { transactionOperationsMax: 4096 } }));
+  const call = jsonClient(await started({ transactionOperationsMax: 4096 }));
   const keyAt = (index: number) => btoa(String(10_000 + index));
   for (const first of [0, 2100]) {
     const success = Array.from({ length: 2100 }, (_, at) => ({ request_put: { key: keyAt(first + at) } }));
@@ -205,7 +203,7 @@ test('a long list is read and encoded over many event-loop iterations', async ()
 });
 
 test('a lease outlives a stall of its server, and then expires', async () => {
-  const call = jsonClient(await started({ settings: fast }));
+  const call = jsonClient(await started({ ...fast }));
   await call('lease/grant', { ID: 1, TTL: 2 });
   await call('lease/keepalive', { ID: 1 });
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2400);
@@ -214,10 +212,10 @@ test('a lease outlives a stall of its server, and then expires', async () => {
 });
 
 test.each([
-  [{ mode: 'revision', revisions: 2 }, '4'],
-  [{ mode: 'periodic', ms: 100 }, '6'],
+  [{ autoCompactionRevisions: 2 }, '4'],
+  [{ autoCompactionMs: 100 }, '6'],
 ] as const)('automatic compaction %o', async (autoCompaction, compact_revision) => {
-  const call = jsonClient(await started({ settings: { autoCompaction } }));
+  const call = jsonClient(await started(autoCompaction));
   for (let round = 0; round < 5; round++) await call('kv/put', { key });
   await eventually(async () => expect(await call('maintenance/hashkv')).toMatchObject({ compact_revision }));
 });
@@ -261,8 +259,8 @@ test('an observer sees each leader and value, and a former leader cannot proclai
 
 describe('authentication', () => {
   /** Alice may read and write the keys from a to e, through two permissions, and may only write w. */
-  async function secured(settings: Partial<EtcdSettings> = {}, nodes = 3) {
-    const etcd = await started({ nodes, settings: { bcryptCost: 4, ...settings } });
+  async function secured(settings: StartEtcdOptions = {}, nodes = 3) {
+    const etcd = await started({ nodes, bcryptCost: 4, ...settings });
     const anonymous = jsonClient(etcd);
     for (const user of ['root', 'alice']) {
       await Promise.all([
@@ -397,12 +395,12 @@ describe('authentication', () => {
     format: 'pem',
   });
   const kinds = [
-    { type: 'simple', ttlSeconds: 100 },
-    { type: 'jwt', method: 'ES256', privateKey, ttlSeconds: 100 },
+    { type: 'simple', settings: { authTokenTtlSeconds: 100 } },
+    { type: 'jwt', settings: { jwt: { method: 'ES256', privateKey, ttlSeconds: 100 } } },
   ] as const;
 
   test.each(kinds)('a revoked role and a new password take effect on other nodes ($type)', async (tokens) => {
-    const { root, alice } = await secured({ tokens });
+    const { root, alice } = await secured(tokens.settings);
     expect(await alice('kv/put', { key: btoa('a') })).toHaveProperty('header');
     await root('auth/user/revoke', { name: 'alice', role: 'alice' });
     expect(await alice('kv/put', { key: btoa('a') })).toMatchObject(denied);
@@ -411,7 +409,7 @@ describe('authentication', () => {
   });
 
   test.each(kinds)('tokens expire, simple ones only when unused ($type)', async (tokens) => {
-    const { root } = await secured({ tokens }, 1);
+    const { root } = await secured(tokens.settings, 1);
     const now = performance.now.bind(performance);
     const codes = [];
     for (const seconds of [0, 60, 120, 240]) {

@@ -14,7 +14,7 @@ import { EarlyElections, handOver } from './leadership.js';
 import type { AddressBook } from './members/address-book.js';
 import type { NodeUrls } from './members/addresses.js';
 import { MemberService } from './members/member-service.js';
-import type { NodeEvent, NodeOptions, NodeSettings, NodeTiming } from './node-options.js';
+import type { NodeEvent, NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
 import type { PeerCalls } from './peer-calls.js';
 import type { Platform } from './platform.js';
 import {
@@ -62,7 +62,7 @@ export interface CloseOptions {
 /** What `openNode` has assembled. */
 interface NodeParts<Result> {
   readonly options: NodeOptions<Result>;
-  readonly settings: NodeSettings;
+  readonly settings: TimedSettings;
   readonly host: ReplicaHost;
   readonly replica: Replica<Result>;
   readonly peers: PeerCalls;

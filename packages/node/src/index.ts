@@ -29,9 +29,7 @@ export {
   type NodeOptions,
   type NodeTiming,
   type NodeTuning,
-  type SnapshotPolicy,
-  snapshotDefaults,
-  timingDefaults,
+  timingOf,
 } from './node-options.js';
 export { openNode, PeersMismatchError } from './open-node.js';
 export type { PeerCallHandler, PeerCalls } from './peer-calls.js';
@@ -39,4 +37,14 @@ export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platfo
 export { memoryPlatform } from './platform.js';
 export * from './replica/index.js';
 export { Scheduler, WorkQueue } from './scheduler.js';
+export type {
+  BaseSettings,
+  JwtSettings,
+  Program,
+  Setting,
+  SettingDefault,
+  SettingDetails,
+} from './settings/setting.js';
+export * from './settings/settings.js';
+export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
 export type { WaitingEvent } from './waiting-report.js';

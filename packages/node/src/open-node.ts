@@ -6,19 +6,13 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { parseFunctions, parseKnown, parseObject } from '@synod/core/toolkit';
+import { parseFunctions, parseObject } from '@synod/core/toolkit';
 import { ClusterNode } from './cluster-node.js';
 import { type EngineChoice, withEngine } from './engines.js';
 import { AddressBook } from './members/address-book.js';
 import { startIntroductions } from './members/introductions.js';
 import { answerJoin, joinCluster } from './members/joining.js';
-import {
-  type NodeEvent,
-  type NodeOptions,
-  type NodeSettings,
-  optionNames,
-  parseNodeOptions,
-} from './node-options.js';
+import { type NodeEvent, type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { PeerCalls } from './peer-calls.js';
 import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from './replica/index.js';
 import { PeerProblems } from './waiting-report.js';
@@ -62,7 +56,7 @@ export class PeersMismatchError extends SynodError {
  * ```
  */
 export async function openNode<Result>(options: NodeOptions<Result>): Promise<ClusterNode<Result>> {
-  const platform = parseObject(parseKnown(options, 'options', optionNames).platform, 'platform');
+  const platform = parseObject(parseObject(options, 'options').platform, 'platform');
   const storage = parseFunctions(platform.storage, 'platform.storage', ['close']);
   let opened: { close(): Promise<void> } | undefined;
   try {
@@ -116,7 +110,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
 /** Returns the founding members, which a node that joins learns from the cluster, and whether its join is confirmed. */
 async function findFounders<Result>(
   options: NodeOptions<Result>,
-  { engine }: NodeSettings,
+  { engine }: TimedSettings,
   addresses: AddressBook,
 ): Promise<{ readonly founders: readonly NodeId[]; readonly hasJoined: boolean }> {
   const { id, join, platform } = options;
@@ -143,28 +137,28 @@ function openGroup<Result>(
   peers: PeerCalls,
   founders: readonly NodeId[],
   options: NodeOptions<Result>,
-  { engine: kind, timing, snapshots }: NodeSettings,
+  settings: TimedSettings,
 ): Replica<Result> {
+  const { timing, retainedEntries } = settings;
   const { electionTicks, heartbeatTicks } = timing;
-  const { retainedEntries, snapshotEntries } = snapshots;
   const { tuning } = options;
-  return withEngine(kind, (choice: EngineChoice<EngineMessage>) =>
+  return withEngine(settings.engine, (choice: EngineChoice<EngineMessage>) =>
     host.openGroup({
       stateMachine: options.machine,
-      codec: (tuning ?? choice).codec,
+      codec: tuning?.codec ?? choice.codec,
       createEngine: (start) => {
         const engine =
-          tuning?.createEngine(start) ??
+          tuning?.createEngine?.(start) ??
           choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
         // A node that joined later may list any nodes that it knows.
         if (options.founders !== undefined && founders.includes(host.id))
           checkPeers(options.founders, founders, engine.status().membership);
         return options.wrapEngine?.(engine, choice, start, { timing, peers }) ?? engine;
       },
-      snapshotEveryEntries: snapshotEntries,
-      ...(tuning === undefined ? {} : { snapshotEveryBytes: tuning.snapshotEveryBytes }),
+      snapshotEveryEntries: settings.snapshotEntries,
+      ...(tuning?.snapshotEveryBytes === undefined ? {} : { snapshotEveryBytes: tuning.snapshotEveryBytes }),
       limits: options.limits ?? {},
-      skipCommands: options.skipCommands ?? [],
+      skipCommands: settings.skipCommands,
     }),
   );
 }

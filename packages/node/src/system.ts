@@ -3,12 +3,11 @@
  *
  * @module system
  */
+export { type NodeCaller, withAdvice } from './system/advice.js';
 export {
   type ApplicationOptions,
   applicationOptionNames,
   prepareApplicationNode,
-  type Timing,
-  withApplicationAdvice,
 } from './system/application-node.js';
 export { describeCluster, type PeerCredentials } from './system/join-route.js';
 export { readMemberFile, writeMemberFile } from './system/member-file.js';

@@ -3,7 +3,7 @@
  * start.
  */
 import type { NodeId, Random } from '@synod/core';
-import { timingDefaults } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import type { MachinePace } from './machine.js';
 import type { ClusterTiming, RuntimeSubject } from './runtime-subject.js';
@@ -45,6 +45,7 @@ export function drawClusterOptions(
   const draw = (...choices: [number, ...number[]]) => (isTuned ? pick(random, choices) : choices[0]);
   const size = nodes ?? pick(random, [3, 3, 3, 3, 5, 1]);
   const hasLeases = isTuned && random.chance(0.4);
+  const timingDefaults = timingOf(parseSettings({}, 'node'));
   const tickMs = draw(timingDefaults.tickMs, 50, 10);
   // A real transport runs on TCP, which hides the loss of single packets.
   const isReliable = transport !== undefined;

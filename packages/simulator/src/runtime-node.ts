@@ -306,14 +306,15 @@ export class RuntimeNode {
     const { limits, snapshotEveryEntries, ...tuning } = drawReplicaOptions(random, options);
     const { stateMachine, skipCommands, opened } = this.#createMachine(0);
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
+    const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
     const node = await (subject.openNode ?? openNode)({
       id,
       platform,
       machine: stateMachine,
       skipCommands,
       founders: wrong.founders ?? founders,
-      timing: { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks },
-      snapshots: { snapshotEntries: snapshotEveryEntries, retainedEntries: pick(random, [5, 100]) },
+      snapshotEntries: snapshotEveryEntries,
+      retainedEntries: pick(random, [5, 100]),
       onEvent: (event) => this.#onEvent(event),
       ...(addresses && {
         addresses: { [id]: { peer: this.address } },
@@ -322,12 +323,13 @@ export class RuntimeNode {
         initialMembers: founders.includes(id) && !machine.disk.members ? first : undefined,
       }),
       ...(typeof engine === 'string'
-        ? { engine }
+        ? { engine, tuning: { timing: ticks } }
         : {
             engine: engine.codec.kind === 'paxos' ? 'paxos' : 'raft',
             limits,
             tuning: {
               ...tuning,
+              timing: ticks,
               codec: engine.codec,
               createEngine: (start) => engine.create(start, timing, random),
             },

@@ -59,8 +59,7 @@ export {
 export type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
 
 export type { HandlerOptions, Members, MonitoringOptions, RequestHandler } from '@synod/etcd-server/http';
-export type { ClusterMember, MemberOptions, NodeEvent } from '@synod/node';
-export type { Timing } from '@synod/node/system';
+export type { ClusterMember, MemberOptions, NodeEvent, NodeSettings } from '@synod/node';
 export type { ExplainDocument, NodeStatusDocument, RecordingRange, RecordOptions } from '@synod/telemetry';
 export {
   type BackupInfo,

@@ -1,7 +1,7 @@
 /** Opens a node that uses the real disk and network. */
 
-import { parseKnown } from '@synod/core/toolkit';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
+import { parseSettings } from '@synod/node';
 import {
   type ApplicationOptions,
   applicationOptionNames,
@@ -33,9 +33,9 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
  *
  * @throws InvalidArgumentError when an option is wrong, UnprotectedNodeError when other machines could connect without
  * `token` or `tls`, TransportListenError when the port is in use,
- * StorageLockedError when another process uses the directory, IdentityMismatchError when the directory belongs to
- * another node or cluster, and a SynodError with the code `JOIN_FAILED` when the address in `join` does not answer
- * within 15 seconds.
+ * StorageLockedError when another process uses the directory, and a SynodError with the code
+ * `IDENTITY_MISMATCH` when the directory belongs to another node or cluster, or `JOIN_FAILED` when the address in `join`
+ * does not answer within 15 seconds.
  *
  * @example The founding members of a cluster.
  * ```ts
@@ -59,15 +59,12 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
 export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
 ): Promise<Node<State, Commands>> {
-  const { machine, serve, ...shared } = parseKnown(options, 'options', [
-    'machine',
-    ...applicationOptionNames,
-    'serve',
-  ]);
-  const { id, directory, monitoring } = shared;
+  const others = ['machine', ...applicationOptionNames, 'serve'];
+  const settings = parseSettings(options, 'node', { program: 'library', others });
+  const { machine, serve, id, directory, monitoring } = options;
   parseMachine(machine);
   const setup = setupOf(machine);
-  const prepared = await prepareApplicationNode(shared, { machineKind: 'synod' });
+  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
   const isChecked = process.env.NODE_ENV !== 'production';
   const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
   const node = new MachineNode({

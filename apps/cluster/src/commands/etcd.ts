@@ -33,7 +33,8 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     },
     readOptions: async () => {
       const options = await readEtcdOptions(flags);
-      const { id, cluster, engine } = options;
+      const { id, cluster } = options;
+      const { engine } = options.settings;
       for (const note of flags.notes) log('warn', note);
       log(
         'info',

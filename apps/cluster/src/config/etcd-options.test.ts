@@ -31,11 +31,12 @@ test("flags have Go's syntax and precedence over variables", async () => {
     ETCD_NAEM: 'c',
   });
   expect(options).toMatchObject({
-    engine: 'paxos',
-    api: {
-      initialMembers: [{ name: 'a' }],
-      isStrict: false,
-      settings: { transactionOperationsMax: 7, autoCompaction: { ms: 5_400_000 } },
+    names: [{ name: 'a' }],
+    settings: {
+      engine: 'paxos',
+      strictReconfigCheck: false,
+      transactionOperationsMax: 7,
+      autoCompactionMs: 5_400_000,
     },
   });
   expect(options.notes).toMatch(/ETCD_NAEM.*--name\n--enable-v2 has no effect/);
@@ -56,7 +57,7 @@ client-transport-security:
   );
   const options = await read(`--name a --config-file ${file}`);
   expect(options).toMatchObject({
-    api: { initialMembers: [{ name: 'default' }] },
+    names: [{ name: 'default' }],
     client: { port: 80, schemes: ['http', 'https'] },
   });
   expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');
@@ -65,7 +66,7 @@ client-transport-security:
 
 test('flags work with and without the prefix of etcd 3.5, and as feature gates', async () => {
   const on = { checksAtStart: true, checkpointsLeases: true };
-  const settingsOf = async (line: string, environment = {}) => (await read(line, environment)).api.settings;
+  const settingsOf = async (line: string, environment = {}) => (await read(line, environment)).settings;
   expect(
     await settingsOf('--experimental-initial-corrupt-check --experimental-enable-lease-checkpoint'),
   ).toMatchObject(on);
@@ -79,8 +80,7 @@ test('flags work with and without the prefix of etcd 3.5, and as feature gates',
   expect(
     await read('--max-learners 2 --experimental-snapshot-catchup-entries 7 --reported-version 3.4.23'),
   ).toMatchObject({
-    snapshots: { retainedEntries: 7 },
-    api: { settings: { learnersMax: 2, version: '3.4.23' } },
+    settings: { retainedEntries: 7, learnersMax: 2, reportedVersion: '3.4.23' },
   });
 });
 
@@ -112,7 +112,7 @@ client-transport-security: { auto-tls: true, allowed-cn: [], skip-client-san-ver
   const options = await read(`--config-file ${file}`);
   expect(options).toMatchObject({
     additional: { http: [{ port: 81 }] },
-    api: { settings: { checksAtStart: true, progressIntervalMs: 5000 } },
+    settings: { checksAtStart: true, progressIntervalMs: 5000 },
     clientSecurity: { policy: { protocol: { maxVersion: 'TLSv1.2' } } },
   });
   expect(options.notes).not.toContain('unknown');

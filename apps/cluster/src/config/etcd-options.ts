@@ -2,10 +2,10 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/toolkit';
-import { type EtcdSettings, type EtcdUrl, etcdVersion, parseEtcdUrl, parseVersion } from '@synod/etcd-server';
+import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import type { ListenAddress } from '@synod/etcd-server/http';
 import { widestKvLimits } from '@synod/etcd-server/kv';
-import { type NodeTiming, snapshotDefaults, timingDefaults } from '@synod/node';
+import { parseSettings, type SettingOptions, type StoreSettings } from '@synod/node';
 import type { NodeOptions } from '../node/node-options.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { type EtcdFlags, parseDurationMs } from './etcd-flags.js';
@@ -14,18 +14,6 @@ import type { FlagName } from './flag-table.js';
 import { readMemberRecord } from './member-record.js';
 import { parseEngineKind, parseSkipCommands, parseStoreKind } from './node-flags.js';
 
-/**
- * Maximum number of client connections. It is higher than for `synod node`, because each etcd client and each JSON
- * watch keeps a connection open.
- */
-const connectionsMax = 16_384;
-
-/** Largest value of `--max-request-bytes`. The size limit for a log record is twice this value. */
-const requestBytesLimit = 32 * 1024 * 1024;
-/** Default election timeout in milliseconds. It can be shorter than etcd's because elections use pre-vote. */
-const electionMsDefault = 400;
-/** etcd's default election timeout, from which etcd derives request timeouts and the shortest lease. */
-const etcdElectionMs = 1_000;
 /** Time between two comparisons of the members' states, in milliseconds. */
 const stateCheckMs = 10_000;
 const logStreams = ['default', 'stderr', 'stdout', 'systemd/journal'];
@@ -38,7 +26,9 @@ export function dataDirectoryOf(flags: EtcdFlags): string {
 
 /** Returns the version of etcd that the member reports. */
 export function versionOf(flags: EtcdFlags): string {
-  return parseVersion(flags.text('reported-version') || etcdVersion, '--reported-version');
+  return parseSettings({ reportedVersion: flags.text('reported-version') || undefined }, 'store', {
+    program: 'etcd',
+  }).reportedVersion;
 }
 
 /**
@@ -50,8 +40,7 @@ export function versionOf(flags: EtcdFlags): string {
 export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
   checkSafetyFlags(flags);
   const data = dataDirectoryOf(flags);
-  const timing = readTiming(flags);
-  const settings = readSettings(flags);
+  const settings = parseSettings(readSettings(flags), 'store', { program: 'etcd' });
   const ports = await readPorts(flags, data);
   const { id, cluster, engine, founders, names, ...known } = await readMemberRecord(
     flags,
@@ -67,9 +56,9 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
     program: 'etcd',
     id,
     cluster,
-    engine,
     data,
-    timing,
+    settings: { ...settings, engine },
+    names,
     ...ports,
     // Left empty, because addresses given here would override those set by "etcdctl member update".
     peers: [],
@@ -77,25 +66,8 @@ export async function readEtcdOptions(flags: EtcdFlags): Promise<NodeOptions> {
     joinNeedsAdd: true,
     initialMembers: known,
     clientUrls: new Map(clientURLs.filter((url) => url.startsWith('http')).map((url) => [id, url])),
-    snapshots: {
-      retainedEntries: flags.integer('snapshot-catchup-entries', 0),
-      snapshotEntries: flags.integer('snapshot-count', 0) || snapshotDefaults.snapshotEntries,
-    },
-    store: parseStoreKind(flags.text('store')),
-    skipCommands: parseSkipCommands(flags.text('skip-command') || undefined),
     recording:
       directory === '' ? undefined : { directory, bytesMax: flags.integer('record-bytes-max', 4_096) },
-    api: {
-      catchesUpFirst: true,
-      initialMembers: names,
-      settings,
-      connectionsMax,
-      isStrict: flags.has('strict-reconfig-check'),
-      servesJson: flags.has('enable-grpc-gateway'),
-      ...(flags.has('max-concurrent-streams')
-        ? { streamsMax: flags.integer('max-concurrent-streams', 1, 2 ** 32 - 1) }
-        : {}),
-    },
   };
 }
 
@@ -161,40 +133,31 @@ function listenAddresses(urls: readonly EtcdUrl[]): readonly ListenAddress[] {
 }
 
 /**
- * Returns the timing of the engine.
- *
- * @throws InvalidArgumentError naming the first invalid flag.
- */
-function readTiming(flags: EtcdFlags): NodeTiming {
-  const heartbeatMs = flags.integer('heartbeat-interval', 1, 10_000);
-  const electionMs = flags.has('election-timeout')
-    ? flags.integer('election-timeout', 3 * heartbeatMs, 50_000)
-    : Math.max(electionMsDefault, 4 * heartbeatMs);
-  const tickMs = Math.max(5, Math.min(timingDefaults.tickMs, heartbeatMs));
-  return {
-    tickMs,
-    heartbeatTicks: Math.max(1, Math.floor(heartbeatMs / tickMs)),
-    electionTicks: Math.max(3, Math.ceil(electionMs / tickMs)),
-  };
-}
-
-/**
  * Returns the settings of the etcd API.
  *
  * @throws InvalidArgumentError naming the first invalid flag.
  */
-function readSettings(flags: EtcdFlags): Partial<EtcdSettings> {
+function readSettings(flags: EtcdFlags): SettingOptions<StoreSettings> {
   const quotaBytes = flags.integer('quota-backend-bytes', Number.MIN_SAFE_INTEGER);
   const progressIntervalMs = Math.min(flags.durationMs('watch-progress-notify-interval'), timerDelayMsMax);
   return {
-    requestBytesMax: flags.integer('max-request-bytes', 64, requestBytesLimit),
+    requestBytesMax: flags.integer('max-request-bytes', 64),
     transactionOperationsMax: flags.integer('max-txn-ops', 1, widestKvLimits.operationsMax),
-    electionTimeoutMs: flags.has('election-timeout') ? flags.integer('election-timeout', 1) : etcdElectionMs,
+    electionTimeoutMs: flags.has('election-timeout') ? flags.integer('election-timeout', 1) : undefined,
+    heartbeatMs: flags.integer('heartbeat-interval', 1),
+    retainedEntries: flags.integer('snapshot-catchup-entries', 0),
+    snapshotEntries: flags.integer('snapshot-count', 0) || undefined,
+    store: parseStoreKind(flags.text('store')),
+    skipCommands: parseSkipCommands(flags.text('skip-command') || undefined),
+    strictReconfigCheck: flags.has('strict-reconfig-check'),
+    servesJson: flags.has('enable-grpc-gateway'),
+    streamsMax: flags.has('max-concurrent-streams') ? flags.integer('max-concurrent-streams', 1) : undefined,
     bcryptCost: flags.integer('bcrypt-cost', 4, 31),
     commonNameAuth: flags.has('client-cert-auth'),
-    tokens: readTokens(flags),
+    jwt: readTokens(flags),
+    authTokenTtlSeconds: flags.integer('auth-token-ttl', 1),
     learnersMax: flags.integer('max-learners', 0),
-    version: versionOf(flags),
+    reportedVersion: versionOf(flags),
     checkpointsLeases: flags.has('enable-lease-checkpoint'),
     checksAtStart: flags.has('initial-corrupt-check'),
     ...readCompaction(flags),
@@ -203,9 +166,9 @@ function readSettings(flags: EtcdFlags): Partial<EtcdSettings> {
   };
 }
 
-function readTokens(flags: EtcdFlags): EtcdSettings['tokens'] {
+function readTokens(flags: EtcdFlags): StoreSettings['jwt'] {
   const [type, ...items] = flags.list('auth-token');
-  if (type === 'simple') return { type, ttlSeconds: flags.integer('auth-token-ttl', 1) };
+  if (type === 'simple') return undefined;
   const options = new Map(
     items
       .map((item) => /^(pub-key|priv-key|sign-method|ttl)=(.+)$/.exec(item))
@@ -219,7 +182,6 @@ function readTokens(flags: EtcdFlags): EtcdSettings['tokens'] {
       `--auth-token is "${flags.text('auth-token')}": it must be simple, or jwt,sign-method=METHOD with priv-key=FILE, pub-key=FILE and ttl=DURATION`,
     );
   return {
-    type,
     method,
     ttlSeconds: Math.ceil(parseDurationMs(options.get('ttl') ?? '5m', 'ttl in --auth-token') / 1_000),
     ...(privateKey === undefined
@@ -229,15 +191,15 @@ function readTokens(flags: EtcdFlags): EtcdSettings['tokens'] {
   };
 }
 
-function readCompaction(flags: EtcdFlags): Partial<EtcdSettings> {
+function readCompaction(flags: EtcdFlags): SettingOptions<StoreSettings> {
   const retention = 'auto-compaction-retention';
   const mode = flags.choice('auto-compaction-mode', ['periodic', 'revision']);
   if (mode === 'revision') {
     const revisions = flags.integer(retention, 0);
-    return revisions === 0 ? {} : { autoCompaction: { mode, revisions } };
+    return { autoCompactionRevisions: revisions };
   }
   const ms = /^\d+$/.test(flags.text(retention))
     ? flags.integer(retention, 0) * hourMs
     : flags.durationMs(retention);
-  return ms === 0 ? {} : { autoCompaction: { mode, ms } };
+  return { autoCompactionMs: ms };
 }

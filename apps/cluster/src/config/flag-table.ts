@@ -1,5 +1,4 @@
 /** The flags of `synod etcd`. Their names are those of etcd 3.4 to 3.6, without the prefix `experimental-`. */
-import { snapshotDefaults } from '@synod/node';
 import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { storeHelp } from '../node/store-choice.js';
 
@@ -35,7 +34,7 @@ export const supportedFlags = {
   'heartbeat-interval': ['100', 'milliseconds between heartbeats of the leader'],
   'election-timeout': ['', 'minimum election timeout in milliseconds (default: 4 heartbeats, at least 400)'],
   'snapshot-count': ['10000', 'number of log entries between snapshots'],
-  'snapshot-catchup-entries': [String(snapshotDefaults.retainedEntries), 'entries kept before a snapshot'],
+  'snapshot-catchup-entries': ['5000', 'entries kept before a snapshot'],
   'quota-backend-bytes': ['0', 'size of the store that raises the NOSPACE alarm; 0: default, negative: none'],
   'max-txn-ops': ['128', 'maximum number of operations in a transaction'],
   'max-request-bytes': ['1572864', 'maximum size of a request, up to 32 MiB'],

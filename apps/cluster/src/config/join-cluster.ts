@@ -20,7 +20,7 @@ export async function findCluster(
   own: NodeUrls,
   flags: SecurityFlags & { readonly join: string; readonly data: string },
   security: PeerSecurity,
-): Promise<Pick<NodeOptions, 'cluster' | 'engine' | 'join'>> {
+): Promise<Pick<MemberList, 'cluster' | 'engine'> & Pick<NodeOptions, 'join'>> {
   const endpoint = parseUrl(flags.join, '--join', 'ws', 'wss', 'http', 'https');
   const saved = await readMemberFile(flags.data);
   const { address, clientUrl } = saved?.members.find((member) => member.id === id) ?? {};

@@ -3,9 +3,8 @@ import { readEngineFlags } from './node-flags.js';
 
 const flags = {
   engine: 'raft',
-  tickMs: '50',
-  electionTicks: '10',
-  heartbeatTicks: '2',
+  electionTimeoutMs: '500',
+  heartbeatMs: '100',
   snapshotEntries: '10000',
   retainedEntries: '5000',
   recordBytesMax: '4096',
@@ -13,8 +12,8 @@ const flags = {
 
 describe('--skip-command', () => {
   it('specifies commands by index and term', () => {
-    expect(readEngineFlags(flags).skipCommands).toEqual([]);
-    expect(readEngineFlags({ ...flags, skipCommand: '1207@3,1300@4' }).skipCommands).toEqual([
+    expect(readEngineFlags(flags).settings.skipCommands).toEqual([]);
+    expect(readEngineFlags({ ...flags, skipCommand: '1207@3,1300@4' }).settings.skipCommands).toEqual([
       { index: 1207, term: 3 },
       { index: 1300, term: 4 },
     ]);

@@ -1,6 +1,7 @@
 /** Translates the flags of `synod node` into the options of a node. */
 import { type EngineKind, InvalidArgumentError, type LogPosition } from '@synod/core';
 import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { parseSettings } from '@synod/node';
 import {
   type HostPort,
   isWildcard,
@@ -21,9 +22,8 @@ import { findCluster } from './join-cluster.js';
 export interface EngineFlags {
   readonly engine: string;
   readonly store?: string;
-  readonly tickMs: string;
-  readonly electionTicks: string;
-  readonly heartbeatTicks: string;
+  readonly electionTimeoutMs: string;
+  readonly heartbeatMs: string;
   readonly snapshotEntries: string;
   readonly retainedEntries: string;
   readonly skipCommand?: string;
@@ -44,9 +44,6 @@ export interface NodeFlags extends EngineFlags, SecurityFlags {
   readonly advertise?: string | undefined;
 }
 
-/** The history has a size limit, and a diverged node does not raise the cluster-wide `CORRUPT` alarm. */
-const settings = { keepsHistory: false, corruptAlarm: false };
-
 /**
  * Validates the options of a node. With `--join`, this may contact the running cluster.
  *
@@ -64,7 +61,6 @@ export async function readNodeOptions(flags: NodeFlags): Promise<NodeOptions> {
     client,
     peerSecurity,
     clientSecurity,
-    api: { settings },
     ...readEngineFlags(flags),
   };
   const scheme = peerSecurity.tls === undefined ? 'ws' : 'wss';
@@ -83,8 +79,8 @@ export async function readNodeOptions(flags: NodeFlags): Promise<NodeOptions> {
     client: addressOf(clientSecurity.tls ? 'https' : 'http', client, '--client-listen', advertise),
   };
   const addresses = { peer, peers: [{ id, url: own.peer }], clientUrls: new Map([[id, own.client]]) };
-  const found = await findCluster(id, own, { ...flags, join }, peerSecurity);
-  return { program: 'node', ...shared, ...addresses, ...found };
+  const { engine, ...found } = await findCluster(id, own, { ...flags, join }, peerSecurity);
+  return { program: 'node', ...shared, ...addresses, ...found, settings: { ...shared.settings, engine } };
 }
 
 function readFounders({ id, cluster, peers: list, listen, clientUrls }: NodeFlags, scheme: Scheme) {
@@ -134,28 +130,24 @@ function addressOf(
  *
  * @throws {@link InvalidArgumentError} naming the first invalid option.
  */
-export function readEngineFlags(
-  flags: EngineFlags,
-): Pick<NodeOptions, 'engine' | 'store' | 'timing' | 'snapshots' | 'skipCommands' | 'recording'> {
-  const engine = parseEngineKind(flags.engine);
-  const store = parseStoreKind(flags.store ?? 'memory');
-  const timing = {
-    tickMs: parseInteger(Number(flags.tickMs), '--tick-ms', 5, 10_000),
-    electionTicks: parseInteger(Number(flags.electionTicks), '--election-ticks', 3, 10_000),
-    heartbeatTicks: parseInteger(Number(flags.heartbeatTicks), '--heartbeat-ticks', 1, 3_000),
-  };
-  if (timing.electionTicks < 3 * timing.heartbeatTicks) {
-    throw new InvalidArgumentError('--election-ticks must be at least 3 times --heartbeat-ticks');
-  }
-  const snapshots = {
-    snapshotEntries: parseInteger(Number(flags.snapshotEntries), '--snapshot-entries', 1, 1_000_000_000),
-    retainedEntries: parseInteger(Number(flags.retainedEntries), '--retained-entries', 0, 1_000_000_000),
-  };
+export function readEngineFlags(flags: EngineFlags): Pick<NodeOptions, 'settings' | 'recording'> {
+  const settings = parseSettings(
+    {
+      engine: parseEngineKind(flags.engine),
+      store: parseStoreKind(flags.store ?? 'memory'),
+      electionTimeoutMs: Number(flags.electionTimeoutMs),
+      heartbeatMs: Number(flags.heartbeatMs),
+      snapshotEntries: Number(flags.snapshotEntries),
+      retainedEntries: Number(flags.retainedEntries),
+      skipCommands: parseSkipCommands(flags.skipCommand),
+    },
+    'store',
+    { program: 'node' },
+  );
   const bytesMax = parseInteger(Number(flags.recordBytesMax), '--record-bytes-max', 4_096);
-  const skipCommands = parseSkipCommands(flags.skipCommand);
-  if (flags.record === undefined) return { engine, store, timing, snapshots, skipCommands };
+  if (flags.record === undefined) return { settings };
   if (flags.record === '') throw new InvalidArgumentError('--record is empty: it must be a directory');
-  return { engine, store, timing, snapshots, skipCommands, recording: { directory: flags.record, bytesMax } };
+  return { settings, recording: { directory: flags.record, bytesMax } };
 }
 
 /** Parses the value of `--engine`. */
@@ -164,7 +156,7 @@ export function parseEngineKind(text: string): EngineKind {
 }
 
 /** Parses the value of `--store`. */
-export function parseStoreKind(text: string): NodeOptions['store'] {
+export function parseStoreKind(text: string): NodeOptions['settings']['store'] {
   return parseChoice(text, '--store', ['memory', 'lmdb']);
 }
 

@@ -1,6 +1,5 @@
 /** Options that several commands share: timing, snapshots, recordings, certificates and tokens. */
 
-import { snapshotDefaults, timingDefaults } from '@synod/node';
 import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
 import { storeHelp } from '../node/store-choice.js';
@@ -12,27 +11,10 @@ export function addEngineFlags(command: Command): Command {
       new Option('--engine <name>', 'consensus engine: raft or paxos').env('SYNOD_ENGINE').default('raft'),
     )
     .option('--store <kind>', storeHelp, 'memory')
-    .option('--tick-ms <ms>', 'length of a tick, the time unit of the engine', String(timingDefaults.tickMs))
-    .option(
-      '--election-ticks <n>',
-      'minimum election timeout; each timeout is random, from n to 2n ticks',
-      String(timingDefaults.electionTicks),
-    )
-    .option(
-      '--heartbeat-ticks <n>',
-      'time between heartbeats of the leader',
-      String(timingDefaults.heartbeatTicks),
-    )
-    .option(
-      '--snapshot-entries <n>',
-      'number of log entries between snapshots',
-      String(snapshotDefaults.snapshotEntries),
-    )
-    .option(
-      '--retained-entries <n>',
-      'number of older log entries to keep after a snapshot',
-      String(snapshotDefaults.retainedEntries),
-    )
+    .option('--election-timeout-ms <ms>', 'minimum election timeout', '500')
+    .option('--heartbeat-ms <ms>', 'time between heartbeats of the leader', '100')
+    .option('--snapshot-entries <n>', 'number of log entries between snapshots', '10000')
+    .option('--retained-entries <n>', 'number of older log entries to keep after a snapshot', '5000')
     .option(
       '--skip-command <index@term,…>',
       'committed commands to skip because the state machine fails on them; must be the same on all nodes',

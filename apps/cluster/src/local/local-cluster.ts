@@ -60,7 +60,7 @@ const nodeFlags = [
     'store',
     'skipCommand',
   ] as const),
-  ...(['tickMs', 'electionTicks', 'heartbeatTicks', 'snapshotEntries', 'retainedEntries'] as const),
+  ...(['electionTimeoutMs', 'heartbeatMs', 'snapshotEntries', 'retainedEntries'] as const),
   ...(['record', 'recordBytesMax'] as const),
   ...securityFileFlags,
 ];
@@ -95,7 +95,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   const workerCount = parseInteger(Number(flags.workers ?? 0), '--workers', 0, nodesMax);
   const port = flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port;
   const strategy = parseStrategy(flags.strategy);
-  const { engine } = readEngineFlags(flags);
+  const { engine } = readEngineFlags(flags).settings;
   const security = readClientPortSecurity(flagsOf('gateway', flags), host);
   const clientSecurity = readClientSecurity(flagsOf('gateway', flags));
   const identity = await openClusterDirectory(data, count, engine);

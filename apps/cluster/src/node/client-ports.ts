@@ -64,7 +64,7 @@ export class ClientPorts {
           : this.#forRootOnly(this.#withNames(route)),
       ),
     ];
-    const { messageBytesMax } = sizeLimits(options.api.settings.requestBytesMax);
+    const { messageBytesMax } = sizeLimits(options.settings.requestBytesMax);
     const reserved = options.additional?.metrics.length ? monitoringConnectionsMax : 0;
     const isSplit = Boolean(options.additional?.http.length);
     const limits = {
@@ -79,7 +79,7 @@ export class ClientPorts {
       security,
     );
     const access = new ClientAccess(security.tokens);
-    const { streamsMax } = options.api;
+    const { streamsMax } = options.settings;
     const listeners = countCalls(() => this.server.traffic);
     this.#protocols = new ClientProtocols({
       services: deferredServices(
@@ -173,7 +173,7 @@ export class ClientPorts {
       this.#afterStart({ method, path: '/v3*', handler: gateway }),
     );
     return [
-      ...(this.#options.api.servesJson === false ? [] : jsonRoutes),
+      ...(this.#options.settings.servesJson ? jsonRoutes : []),
       ...['/version', ...probePaths].map((path) => ({ method: 'GET', path, handler: probe }) as const),
     ];
   }

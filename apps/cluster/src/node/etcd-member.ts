@@ -51,7 +51,7 @@ export class EtcdMember {
     if (this.#open !== undefined)
       this.#wasReady ||=
         this.#open.node.hasCaughtUp ||
-        (!this.#options.api.catchesUpFirst && this.#open.node.appliedIndex >= this.#authIndex);
+        (!this.#options.settings.catchesUpFirst && this.#open.node.appliedIndex >= this.#authIndex);
     return !this.#wasReady;
   }
 
@@ -172,8 +172,8 @@ export class EtcdMember {
 
   /** Returns the current names of the members. Only members of `synod etcd` have names that differ from their ids. */
   names(): MemberNames {
-    const { api, id: own } = this.#options;
-    if (this.#open === undefined) return new MemberNames(api.initialMembers ?? []);
+    const { names = [], id: own } = this.#options;
+    if (this.#open === undefined) return new MemberNames(names);
     // A member publishes its name in the metadata, so the names change only with its version.
     const version = this.#machine.metadataVersion;
     if (this.#names?.version === version) return this.#names.names;

@@ -78,7 +78,7 @@ export class RunningNode {
 
   constructor(options: NodeOptions, logThreshold: LogThreshold) {
     this.#options = options;
-    this.#storeFile = options.store === 'lmdb' ? new StoreFile() : undefined;
+    this.#storeFile = options.settings.store === 'lmdb' ? new StoreFile() : undefined;
     this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
     this.etcd = new EtcdMember(options, this.#machine);
     this.#observer = new ProgramObserver(options, this.#machine, this.etcd);
@@ -86,7 +86,7 @@ export class RunningNode {
     this.#connections = nodeConnections(
       Math.max(options.peers.length, options.initialMembers?.members.length ?? 0, peersMin),
       undefined,
-      options.api.connectionsMax,
+      options.settings.connectionsMax,
     );
     this.#ports = new ClientPorts(
       options,
@@ -125,20 +125,16 @@ export class RunningNode {
   }
 
   async open(): Promise<void> {
-    const { id, engine, founders, join, initialMembers, timing, snapshots, skipCommands, api } =
-      this.#options;
+    const { id, founders, join, initialMembers, names = [], settings: given } = this.#options;
     const clientPort = await this.#ports.listen();
     const platform = await this.#openPlatform();
     const hooks = await this.#observer.hooks(platform);
-    const { initialMembers: named = [], isStrict = true } = api;
     const warn = (message: string) => this.#observer.publish({ type: 'quotaTooLarge', message });
     // A store in a file may be larger than the memory.
-    const settings = this.#storeFile
-      ? api.settings
-      : { ...api.settings, quotaBytes: fitQuota(api.settings.quotaBytes, warn) };
+    const settings = this.#storeFile ? given : { ...given, quotaBytes: fitQuota(given.quotaBytes, warn) };
     const store = await openStore(
       {
-        ...{ id, platform, engine, founders, join, initialMembers, timing, snapshots, skipCommands },
+        ...{ id, platform, founders, join, initialMembers },
         addresses: this.#addresses(clientPort),
         joinNeedsAdd: this.#options.joinNeedsAdd,
         wrapEngine: (created, choice, start, parts) => {
@@ -151,7 +147,7 @@ export class RunningNode {
           hooks.onEvent(event);
         },
       },
-      { machine: this.#machine, settings, initialMembers: named, isStrict },
+      { machine: this.#machine, settings, initialMembers: names },
     );
     const { node } = store;
     this.#node = node;
@@ -166,7 +162,7 @@ export class RunningNode {
   }
 
   async #openPlatform(): Promise<SystemPlatform> {
-    const { id, cluster, data, peer, peers, additional, peerSecurity, api } = this.#options;
+    const { id, cluster, data, peer, peers, additional, peerSecurity, settings } = this.#options;
     const platform = await openSystemPlatform({
       machineKind: storeKind,
       id,
@@ -182,7 +178,7 @@ export class RunningNode {
       tls: peerSecurity.tls && this.#peerTls(peerSecurity.tls),
       insecureAllowAnyPeer: peerSecurity.allowsAnyPeer,
       limits: {
-        ...sizeLimits(api.settings.requestBytesMax).transport,
+        ...sizeLimits(settings.requestBytesMax).transport,
         pendingHandshakesMax: this.#connections.unauthenticated,
       },
     });

@@ -1,8 +1,8 @@
 /** Options of a node. `synod node` and `synod etcd` differ only in how they fill them in. */
-import type { EngineKind, LogPosition, NodeId } from '@synod/core';
-import type { EtcdSettings, NamedMember } from '@synod/etcd-server';
+import type { NodeId } from '@synod/core';
+import type { NamedMember } from '@synod/etcd-server';
 import type { ClientPortSecurity, ListenAddress } from '@synod/etcd-server/http';
-import type { KnownMembers, NodeTiming, SnapshotPolicy } from '@synod/node';
+import type { KnownMembers, StoreSettings } from '@synod/node';
 import type { RecordOptions } from '@synod/telemetry';
 import type { HostPort, NodeAddress } from '../addresses.js';
 import type { PeerSecurity } from '../security/security-options.js';
@@ -34,33 +34,11 @@ export interface NodeOptions {
   readonly clientUrls: ReadonlyMap<NodeId, string>;
   /** Data directory. */
   readonly data: string;
-  readonly engine: EngineKind;
-  /** Where values and history are kept. Can differ between nodes, and change at a restart. */
-  readonly store: 'memory' | 'lmdb';
-  readonly timing: NodeTiming;
-  readonly snapshots: SnapshotPolicy;
-  /** Log positions of commands that the state machine skips. */
-  readonly skipCommands: readonly LogPosition[];
+  readonly settings: StoreSettings;
   /** Default: no recording. */
   readonly recording?: RecordOptions | undefined;
   readonly peerSecurity: PeerSecurity;
   readonly clientSecurity: ClientPortSecurity;
-  readonly api: ApiOptions;
-}
-
-/** How the node serves clients. */
-interface ApiOptions {
-  readonly settings: Partial<EtcdSettings>;
   /** Names of the members that the cluster had when this node first started. Default: their ids. */
-  readonly initialMembers?: readonly NamedMember[];
-  /** Whether the node must catch up after every start before it serves its local state, as etcd does. Default `false`. */
-  readonly catchesUpFirst?: boolean;
-  /** Whether to refuse to add a voter while any other voter is disconnected. Default `true`. */
-  readonly isStrict?: boolean;
-  /** Whether etcd's JSON gateway is served. Default `true`. */
-  readonly servesJson?: boolean;
-  /** Maximum number of client connections. Default 1024. */
-  readonly connectionsMax?: number;
-  /** Maximum number of open calls on one connection. */
-  readonly streamsMax?: number;
+  readonly names?: readonly NamedMember[];
 }

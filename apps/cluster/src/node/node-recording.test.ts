@@ -8,7 +8,7 @@ import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '@synod/etcd-server/http';
 import type { NodeStatus } from '@synod/node';
-import { timingDefaults } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { NodeRecording, type RecordingEvent, RecordingFiles } from '@synod/telemetry/internal';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -42,7 +42,12 @@ afterEach(async () => {
 /** Records a cluster of one node that by default keeps no applied entries in memory. */
 async function record(
   bytesMax = 1_000_000,
-  { cluster = 'test', retainedEntries = 0, incarnation = 'a1', timing = timingDefaults } = {},
+  {
+    cluster = 'test',
+    retainedEntries = 0,
+    incarnation = 'a1',
+    timing = timingOf(parseSettings({}, 'node')),
+  } = {},
 ) {
   const recording = await NodeRecording.open({ node: 'n1', incarnation }, { directory, bytesMax }, (event) =>
     events.push(event),

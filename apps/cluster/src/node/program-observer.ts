@@ -32,7 +32,8 @@ export class ProgramObserver extends StoreObserver {
   #namesSaved = Promise.resolve();
 
   constructor(options: NodeOptions, machine: KvStateMachine, etcd: EtcdMember) {
-    const { id, cluster, engine, program, recording } = options;
+    const { id, cluster, program, recording } = options;
+    const { engine } = options.settings;
     super(
       {
         id,
@@ -109,7 +110,7 @@ export class ProgramObserver extends StoreObserver {
     const etcd =
       this.server &&
       this.#ports &&
-      this.#etcd.metrics.values(this.#ports.etcdTraffic, this.server.settings.version);
+      this.#etcd.metrics.values(this.#ports.etcdTraffic, this.server.settings.reportedVersion);
     return { ...super.metricValues(), ...etcd };
   }
 

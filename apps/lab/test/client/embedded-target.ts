@@ -14,10 +14,11 @@ export async function startEmbedded(size: number): Promise<Target> {
       id: `n${at}`,
       directory: path.join(root, `n${at}`),
       peers,
-      timing: { electionTimeoutMs: 1000 },
+      electionTimeoutMs: 1000,
       serve: { port: firstPort + at },
       client: { onWarning: () => {} },
-      settings: { bcryptCost: 4, tokens: { type: 'simple', ttlSeconds: 2 } },
+      bcryptCost: 4,
+      authTokenTtlSeconds: 2,
     });
     await eventually(() => store.client.keys('').revision());
     return store;

@@ -4,9 +4,9 @@ import { createHmac, createPrivateKey, createPublicKey, createSecretKey, type Ke
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice } from '@synod/core/toolkit';
 import { type Call, RpcError, status } from '@synod/etcd-client/wire';
+import type { JwtSettings, StoreSettings } from '@synod/node';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
-import type { EtcdSettings, TokenSettings } from '../settings.js';
 import { Accounts, type Rights, root } from './accounts.js';
 import { Passwords } from './passwords.js';
 
@@ -29,9 +29,9 @@ export class AccessControl {
   readonly #usesCommonName: boolean;
   #cached: { readonly version: number; readonly accounts: Accounts } | undefined;
 
-  constructor(kv: ReplicatedKv, { tokens, commonNameAuth, bcryptCost }: EtcdSettings) {
+  constructor(kv: ReplicatedKv, { jwt, authTokenTtlSeconds, commonNameAuth, bcryptCost }: StoreSettings) {
     this.#kv = kv;
-    this.tokens = new Tokens(tokens);
+    this.tokens = new Tokens(jwt, jwt?.ttlSeconds ?? authTokenTtlSeconds);
     this.passwords = new Passwords(bcryptCost);
     this.#usesCommonName = commonNameAuth;
   }
@@ -118,14 +118,14 @@ const methods = ['HS', 'RS', 'PS', 'ES'].flatMap((family) =>
  * authentication is disabled.
  */
 class Tokens {
-  readonly #settings: TokenSettings;
+  readonly #ttlSeconds: number;
   readonly #configuredKeys: Keys | undefined;
   /** Least recently used first. */
   readonly #verified = new Map<string, Verified>();
 
-  constructor(settings: TokenSettings) {
-    this.#settings = settings;
-    this.#configuredKeys = settings.type === 'jwt' ? parseKeys(settings) : undefined;
+  constructor(jwt: JwtSettings | undefined, ttlSeconds: number) {
+    this.#ttlSeconds = ttlSeconds;
+    this.#configuredKeys = jwt && parseKeys(jwt);
   }
 
   async issue(user: string, accounts: Accounts): Promise<string> {
@@ -133,7 +133,7 @@ class Tokens {
     if (keys?.signing === undefined)
       throw new RpcError(status.unknown, 'auth: token signing attempted with verify-only key');
     const { SignJWT } = await import('jose');
-    const exp = Math.ceil(Date.now() / 1000) + this.#settings.ttlSeconds;
+    const exp = Math.ceil(Date.now() / 1000) + this.#ttlSeconds;
     return await new SignJWT({ username: user, stamp: stampOf(user, accounts), exp })
       .setProtectedHeader({ alg: keys.method, typ: 'JWT' })
       .sign(keys.signing);
@@ -168,8 +168,7 @@ class Tokens {
     const { user, stamp, validFor } = verified;
     if (validFor !== accounts && stamp !== undefined && stamp !== stampOf(user, accounts)) return undefined;
     verified.validFor = accounts;
-    if (this.#settings.type === 'simple')
-      verified.expiresMs = performance.now() + this.#settings.ttlSeconds * 1000;
+    if (this.#configuredKeys === undefined) verified.expiresMs = performance.now() + this.#ttlSeconds * 1000;
     this.#verified.delete(token);
     this.#verified.set(token, verified);
     return user;
@@ -190,8 +189,8 @@ function stampOf(user: string, { secret = '', users }: Accounts): string {
     .slice(0, 16);
 }
 
-function parseKeys({ method, privateKey, publicKey }: Extract<TokenSettings, { type: 'jwt' }>): Keys {
-  parseChoice(method, 'tokens.method', methods);
+function parseKeys({ method, privateKey, publicKey }: JwtSettings): Keys {
+  parseChoice(method, 'jwt.method', methods);
   const isSymmetric = method.startsWith('HS');
   const source = isSymmetric ? privateKey : (publicKey ?? privateKey);
   try {

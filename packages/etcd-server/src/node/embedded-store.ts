@@ -3,7 +3,7 @@ import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { createClient } from '@synod/etcd-client/wire';
-import { parseUrls } from '@synod/node';
+import { parseSettings, parseUrls, type StoreSettings } from '@synod/node';
 import { checkAbsent, storeKind, writeBackupFile } from '@synod/node/internal';
 import {
   applicationOptionNames,
@@ -11,14 +11,14 @@ import {
   prepareApplicationNode,
   warn,
   warnOfLowMemory,
-  withApplicationAdvice,
+  withAdvice,
 } from '@synod/node/system';
 import { TransportListenError } from '@synod/transport-ws';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
 import { ClientAccess } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { KvStateMachine, widestKvLimits } from '../kv/index.js';
-import { type EtcdSettings, fitQuota, resolveSettings, sizeLimits } from '../settings.js';
+import { fitQuota, sizeLimits } from '../settings.js';
 import { countCalls } from './call-traffic.js';
 import { ClientPort } from './client-port.js';
 import { directChannel } from './direct-channel.js';
@@ -37,32 +37,27 @@ const serveNames: readonly (keyof ServeOptions)[] = [
   'tls',
   'token',
   'operatorToken',
-  'connectionsMax',
   'insecureAllowAnyClient',
 ];
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
-  const {
-    serve,
-    client: clientOptions,
-    settings: given,
-    ...shared
-  } = parseKnown(options, 'options', [...applicationOptionNames, 'serve', 'client', 'settings']);
-  const { id } = shared;
-  const settings = parseSettings(given);
+  const others = [...applicationOptionNames, 'serve', 'client'];
+  const given = parseSettings(options, 'store', { program: 'library', others });
+  const settings = { ...given, quotaBytes: fitQuota(given.quotaBytes, warn) };
+  const { id, serve, client: clientOptions } = options;
   let store: ObservedStore | undefined;
   const listeners = countCalls(() => store?.observer.traffic);
   const client = createClient(
     [directChannel(`the embedded node ${id}`, () => store, listeners)],
     clientOptions,
   );
-  const port = serve === undefined ? undefined : await listen(serve, id);
+  const port = serve === undefined ? undefined : await listen(serve, id, settings);
   try {
-    store = await openObservedStore(shared, settings);
+    store = await openObservedStore(options, settings);
   } catch (error) {
     await port?.close();
-    throw withApplicationAdvice(error, id, options.join);
+    throw withAdvice(error, options);
   }
   const { node, server, observer } = store;
   port?.serve(
@@ -73,7 +68,7 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   const endpoint = serve?.url ?? reachableUrl(port?.url, node.urlsOf(id).peer);
   // Fails only if the node ends or its disk is full, and the node reports both itself.
   server.publish(id, endpoint === undefined ? [] : [endpoint]).catch(() => undefined);
-  const failed = node.failed.catch((error: unknown) => Promise.reject(withApplicationAdvice(error, id)));
+  const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));
   failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
   warnOfLowMemory(node);
   let closed: Promise<void> | undefined;
@@ -112,25 +107,14 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   };
 }
 
-function parseSettings(given: Partial<EtcdSettings> = {}): EtcdSettings {
-  const { electionTimeoutMs, ...others } = resolveSettings();
-  const settings = resolveSettings({
-    keepsHistory: false,
-    // A watch continues from its last notification, which must still be in the short history.
-    progressIntervalMs: 1000,
-    corruptAlarm: false,
-    // The memory may be the application's. One process must not stop the writes of all others for that.
-    memoryAlarm: false,
-    ...parseKnown(given, 'settings', Object.keys(others)),
-  });
-  return { ...settings, quotaBytes: fitQuota(given.quotaBytes, warn) };
-}
-
-async function listen(serve: ServeOptions, id: string): Promise<ClientPort> {
-  const { host = '127.0.0.1', tls, connectionsMax = 1000 } = parseKnown(serve, 'serve', serveNames);
+async function listen(
+  serve: ServeOptions,
+  id: string,
+  { connectionsMax }: StoreSettings,
+): Promise<ClientPort> {
+  const { host = '127.0.0.1', tls } = parseKnown(serve, 'serve', serveNames);
   parseString(host, 'serve.host');
   parseInteger(serve.port, 'serve.port', 0, 65_535);
-  parseInteger(connectionsMax, 'serve.connectionsMax', 1);
   parseUrls({ client: serve.url }, id);
   parseTokens(serve.operatorToken ?? [], 'serve.operatorToken');
   const tokens = parseTokens(serve.token ?? [], 'serve.token');
@@ -168,7 +152,7 @@ function checkTls(tls: NonNullable<ServeOptions['tls']>): void {
   }
 }
 
-async function openObservedStore(options: EmbedOptions, settings: EtcdSettings): Promise<ObservedStore> {
+async function openObservedStore(options: EmbedOptions, settings: StoreSettings): Promise<ObservedStore> {
   const { id, cluster = 'synod', monitoring } = options;
   const machine = new KvStateMachine(widestKvLimits);
   const backup = (timeoutMs: number) => {
@@ -181,13 +165,13 @@ async function openObservedStore(options: EmbedOptions, settings: EtcdSettings):
   const { record, traces } = monitoring ?? {};
   const observer: StoreObserver = new StoreObserver({ id, cluster, record, traces, backup }, machine);
   const limits = sizeLimits(settings.requestBytesMax).transport;
-  const prepared = await prepareApplicationNode(options, { machineKind: storeKind, limits });
-  const { platform, timing } = prepared;
+  const prepared = await prepareApplicationNode(options, settings, { machineKind: storeKind, limits });
+  const { platform } = prepared;
   try {
     const hooks = await observer.hooks(platform, prepared.onEvent);
     const store = await openStore(
       { ...prepared, ...hooks, onSubmit: (outcome) => observer.traceWrite(outcome) },
-      { machine, settings: { ...settings, electionTimeoutMs: timing.tickMs * timing.electionTicks } },
+      { machine, settings },
     );
     observer.attach(store.node);
     observer.attachServer(store.server);

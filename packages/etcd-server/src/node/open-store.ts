@@ -1,6 +1,6 @@
 /** Assembles the store on a node. `embed`, `startEtcd` and the program `synod` all do so with this file. */
 
-import { type ClusterNode, type NodeOptions, openNode } from '@synod/node';
+import { type ClusterNode, type NodeOptions, openNode, pickSettings, type StoreSettings } from '@synod/node';
 import { EtcdServer, type EtcdServerOptions } from '../etcd-server.js';
 import { type KvResult, KvStateMachine, widestKvLimits } from '../kv/index.js';
 import { sizeLimits } from '../settings.js';
@@ -21,13 +21,13 @@ export interface OpenStore {
  */
 export async function openStore(
   options: Omit<NodeOptions<KvResult>, 'machine' | 'limits'>,
-  serverOptions: Partial<Omit<EtcdServerOptions, 'node'>>,
+  serverOptions: Partial<Omit<EtcdServerOptions, 'node'>> & { readonly settings: StoreSettings },
 ): Promise<OpenStore> {
   const { machine = new KvStateMachine(widestKvLimits), settings } = serverOptions;
-  const { commandBytesMax } = sizeLimits(settings?.requestBytesMax);
+  const { commandBytesMax } = sizeLimits(settings.requestBytesMax);
   // One read barrier settles all pending reads in one step.
   const limits = { commandBytesMax, pendingReadsMax: 32_768 };
-  const node = await openNode({ ...options, machine, limits });
+  const node = await openNode({ ...pickSettings(settings, 'node'), ...options, machine, limits });
   try {
     const server = new EtcdServer({ ...serverOptions, node, machine });
     if (node.ended.aborted) server.close();

@@ -1,6 +1,6 @@
+import { parseSettings } from '@synod/node';
 import { expect, it, vi } from 'vitest';
 import { encodeGrantLease, KvStateMachine } from '../kv/index.js';
-import { resolveSettings } from '../settings.js';
 import { LeaseExpiry } from './lease-expiry.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
@@ -23,7 +23,7 @@ async function busyLeader() {
     retry: (attempt: () => unknown) => attempt(),
     write: async (create: () => Uint8Array) => machine.apply(++index, create()),
   };
-  const expiry = new LeaseExpiry(kv as unknown as ReplicatedKv, resolveSettings());
+  const expiry = new LeaseExpiry(kv as unknown as ReplicatedKv, parseSettings({ failoverMs: 1000 }, 'store'));
   expiry.tick();
   await new Promise(setImmediate);
   for (const id of [1n, 2n]) await kv.write(() => encodeGrantLease({ id, ttlSeconds: 10 }));

@@ -19,9 +19,9 @@
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
 import { LargeMap, sleep } from '@synod/core/toolkit';
+import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
 import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '../kv/index.js';
-import type { EtcdSettings } from '../settings.js';
 import { checkNotFrozen, isFrozen } from './freezing.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 
@@ -77,10 +77,10 @@ export class LeaseExpiry {
   #checkpointed = new LargeMap<number>();
   #lastCheckpoint = 0;
 
-  constructor(kv: ReplicatedKv, { electionTimeoutMs, checkpointsLeases }: EtcdSettings) {
+  constructor(kv: ReplicatedKv, { failoverMs, checkpointsLeases }: StoreSettings) {
     this.#checkpoints = checkpointsLeases;
     this.#kv = kv;
-    this.#graceMs = electionTimeoutMs;
+    this.#graceMs = failoverMs;
     this.#clock = kv.node.platform.clock;
     this.#stopAnswering = kv.node.peers.handle(method, async (request) => {
       const bytes = Buffer.from(request);

@@ -3,7 +3,7 @@
 import { isSynodError, type Steps } from '@synod/core';
 import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Call, Wire } from '@synod/etcd-client/wire';
-import { type Scheduler, WorkQueue } from '@synod/node';
+import { type Scheduler, type StoreSettings, WorkQueue } from '@synod/node';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import {
@@ -16,7 +16,6 @@ import {
 import type { ClusterMembers } from '../members/cluster-members.js';
 import { checkNotFrozen } from '../replication/freezing.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
-import type { EtcdSettings } from '../settings.js';
 import { inSlices, Slots, startSteps } from '../slices.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 
@@ -28,7 +27,7 @@ export class Backend {
   readonly kv: ReplicatedKv;
   readonly machine: KvStateMachine;
   readonly members: ClusterMembers;
-  readonly settings: EtcdSettings;
+  readonly settings: StoreSettings;
   readonly access: AccessControl;
   readonly feed: ChangeFeed;
   readonly scheduler: Scheduler;
@@ -39,7 +38,7 @@ export class Backend {
   isDiskFull = false;
   readonly #memberId: bigint;
 
-  constructor(kv: ReplicatedKv, members: ClusterMembers, settings: EtcdSettings) {
+  constructor(kv: ReplicatedKv, members: ClusterMembers, settings: StoreSettings) {
     this.kv = kv;
     this.machine = kv.machine;
     this.members = members;

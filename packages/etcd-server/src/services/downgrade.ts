@@ -15,13 +15,13 @@ const actions = ['validate', 'enable', 'cancel'] as const;
 
 /** Returns the version of the cluster, such as `3.6.0`. */
 export function clusterVersionOf(backend: Backend): string {
-  return downgradeTargetOf(backend) ?? backend.settings.version.replace(/\d+$/, '0');
+  return downgradeTargetOf(backend) ?? backend.settings.reportedVersion.replace(/\d+$/, '0');
 }
 
 /** Returns the target version while a downgrade is in progress. */
 export function downgradeTargetOf({ machine, settings }: Backend): string | undefined {
   const target = machine.metadata.get(targetName);
-  return target === previousMinor(settings.version) ? target : undefined;
+  return target === previousMinor(settings.reportedVersion) ? target : undefined;
 }
 
 /** Validates, starts or cancels a downgrade. */
@@ -42,7 +42,8 @@ export async function downgrade(
     }
     const [, minor] = /^(\d+\.\d+)(\.\d+)?$/.exec(request.version) ?? [];
     if (minor === undefined) throw etcdError('wrongDowngradeVersionFormat');
-    if (`${minor}.0` !== previousMinor(backend.settings.version)) throw etcdError('invalidDowngradeTarget');
+    if (`${minor}.0` !== previousMinor(backend.settings.reportedVersion))
+      throw etcdError('invalidDowngradeTarget');
     if (isRunning) throw etcdError('downgradeInProcess');
     return encodeSetMetadata([[targetName, `${minor}.0`]]);
   };

@@ -97,7 +97,7 @@ export async function grantLease(
   // Positive, and always 16 hexadecimal digits long.
   const { random } = backend.kv.node.platform;
   const id = ID === 0n ? (BigInt(random.integer(2 ** 28, 2 ** 31)) << 32n) | BigInt(random.uint32()) : ID;
-  const ttlSeconds = Math.max(TTL, Math.ceil((1.5 * backend.settings.electionTimeoutMs) / 1000));
+  const ttlSeconds = Math.max(TTL, Math.ceil((1.5 * backend.settings.failoverMs) / 1000));
   await backend.write(call, anyUser, () => encodeGrantLease({ id, ttlSeconds }), 'quota');
   return { ID: id, TTL: ttlSeconds };
 }

@@ -68,7 +68,7 @@ function statusOf(backend: Backend): Wire<'StatusResponse'> {
   const targetVersion = downgradeTargetOf(backend) ?? '';
   return {
     header: backend.header(),
-    version: settings.version,
+    version: settings.reportedVersion,
     dbSize,
     dbSizeInUse: dbSize,
     leader: engine.leader === undefined ? 0n : members.idOf(engine.leader),
@@ -77,7 +77,7 @@ function statusOf(backend: Backend): Wire<'StatusResponse'> {
     raftAppliedIndex: appliedIndex,
     errors: engine.leader === undefined ? [etcdError('noLeader').message, ...alarms] : alarms,
     isLearner: members.isLearner,
-    ...(isAtLeast(settings.version, 6) && {
+    ...(isAtLeast(settings.reportedVersion, 6) && {
       storageVersion: clusterVersionOf(backend),
       dbSizeQuota: settings.quotaBytes,
       downgradeInfo: { enabled: targetVersion !== '', targetVersion },

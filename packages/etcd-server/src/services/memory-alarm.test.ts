@@ -1,6 +1,6 @@
 /** The alarm for exhausted memory, on a node whose gauge the test controls. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { type MemoryGauge, memoryPlatform } from '@synod/node';
+import { type MemoryGauge, memoryPlatform, parseSettings } from '@synod/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { openStore } from '../node/open-store.js';
 
@@ -16,7 +16,10 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
   };
   const network = new MemoryNetwork({ clusterId: 'c', defer: setImmediate });
   const platform = { memory, ...memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) };
-  const { node, machine, server } = await openStore({ id: 'n1', platform }, {});
+  const { node, machine, server } = await openStore(
+    { id: 'n1', platform },
+    { settings: parseSettings({}, 'store') },
+  );
   onTestFinished(() => node.stop());
   const caller = { token: undefined };
   const session = await server.store.openSession(caller);

@@ -31,7 +31,7 @@ export function handleProbe(backend: Backend, request: IncomingMessage, response
     response.writeHead(isHealthy ? 200 : 503, { 'content-type': type });
     response.end(typeof body === 'string' ? body : JSON.stringify(body));
   };
-  const { version } = backend.settings;
+  const { reportedVersion: version } = backend.settings;
   if (request.method !== 'GET') response.writeHead(405, { allow: 'GET' }).end('Method Not Allowed\n');
   else if (path === '/version') {
     const cluster = clusterVersionOf(backend);

@@ -1,40 +1,17 @@
-/** A node inside an application's process: the options, defaults and advice that `open` and `embed` share. */
+/** A node inside an application's process: the options that `open` and `embed` share. */
 import type { Server } from 'node:http';
-import { type EngineKind, InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
-import {
-  describeValue,
-  parseChoice,
-  parseFunction,
-  parseInteger,
-  parseKnown,
-  parseNodeId,
-  parseObject,
-} from '@synod/core/toolkit';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { describeValue, parseFunction, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import { type NodeUrls, parseAddress, parseUrls } from '../members/addresses.js';
-import type { NodeEvent, NodeOptions, NodeTiming } from '../node-options.js';
-import { IdentityMismatchError } from '../replica/index.js';
+import type { NodeEvent, NodeOptions } from '../node-options.js';
+import { type NodeSettings, pickSettings, type SettingOptions } from '../settings/settings.js';
 import type { PeerCredentials } from './join-route.js';
 import { readMemberFile } from './member-file.js';
 import { eventWarnings } from './node-warnings.js';
 import { openSystemPlatform, type SystemPlatformOptions } from './system-platform.js';
 
-/** How quickly the nodes react to a silent leader. Use the same values on all nodes. */
-export interface Timing {
-  /**
-   * Time without a message from the leader after which an election starts, in milliseconds; each node waits between
-   * once and twice this long. It must exceed the longest time for which the application blocks the event loop. When the
-   * leader's process dies or closes its node, the election does not wait for this time. 30 to 600 000. Default 2000.
-   */
-  readonly electionTimeoutMs?: number;
-  /**
-   * Time between the leader's heartbeats in milliseconds, at most a third of `electionTimeoutMs`. Default: a fifth of it,
-   * but at most 100.
-   */
-  readonly heartbeatMs?: number;
-}
-
 /** Options of a node that runs inside an application. */
-export interface ApplicationOptions extends PeerCredentials {
+export interface ApplicationOptions extends PeerCredentials, SettingOptions<NodeSettings> {
   /** Id of this node. A node that replaces a lost one needs a new id. */
   readonly id: NodeId;
   /** Directory for the data of this node. It is created if it does not exist. */
@@ -65,15 +42,11 @@ export interface ApplicationOptions extends PeerCredentials {
     | { readonly server: Server; readonly path?: string };
   /** Name of the cluster. Nodes of other clusters are refused. Default `synod`. */
   readonly cluster?: string;
-  /** Consensus protocol, which cannot be changed later. Default `raft`. */
-  readonly engine?: EngineKind;
   /**
    * Allows a node that other machines can reach to run without `token` or `tls`. Anyone who can connect to it can then
    * join the cluster, read all data and remove all members. Default `false`.
    */
   readonly insecureAllowAnyPeer?: boolean;
-  /** Election timeout and heartbeats. */
-  readonly timing?: Timing;
   /** Receives the events of the node, for logs and metrics. */
   readonly onEvent?: (event: NodeEvent) => void;
 }
@@ -83,7 +56,7 @@ interface Monitored {
   readonly monitoring?: { readonly url?: string | undefined; readonly traces?: boolean | undefined };
 }
 
-/** Names of the {@link ApplicationOptions}, and of the option `monitoring`. */
+/** Names of the {@link ApplicationOptions} that are not settings, and of the option `monitoring`. */
 export const applicationOptionNames = [
   'id',
   'directory',
@@ -92,11 +65,9 @@ export const applicationOptionNames = [
   'address',
   'listen',
   'cluster',
-  'engine',
   'token',
   'tls',
   'insecureAllowAnyPeer',
-  'timing',
   'monitoring',
   'onEvent',
 ] as const;
@@ -105,18 +76,17 @@ export const applicationOptionNames = [
  * Checks the options of an application and opens the data directory. Returns all options of `openNode` except for the
  * state machine. Problems that need an operator are emitted as process warnings.
  *
+ * @param settings - The result of `parseSettings`, which has also checked the names of the options.
  * @param product - Kind of the state machine, and the limits of the transport that it needs.
  * @throws InvalidArgumentError when an option is wrong, and the errors of {@link openSystemPlatform}.
  */
 export async function prepareApplicationNode(
   options: ApplicationOptions & { readonly monitoring?: object },
+  settings: NodeSettings,
   product: Pick<SystemPlatformOptions, 'machineKind' | 'limits'>,
-): Promise<Omit<NodeOptions<unknown>, 'machine'> & { readonly timing: NodeTiming }> {
-  parseKnown(options, 'options', applicationOptionNames);
-  const { directory, peers, join, onEvent, engine = 'raft' } = options;
+): Promise<Omit<NodeOptions<unknown>, 'machine'>> {
+  const { directory, peers, join, onEvent } = options;
   const id = parseNodeId(options.id, 'id');
-  parseChoice(engine, 'engine', ['raft', 'paxos']);
-  const timing = parseTiming(options.timing);
   if (peers !== undefined) parseObject(peers, 'peers');
   if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
   if (typeof directory !== 'string' || directory === '')
@@ -135,15 +105,14 @@ export async function prepareApplicationNode(
     tls: options.tls,
     insecureAllowAnyPeer: options.insecureAllowAnyPeer,
     // A closed connection starts an election, so the transport must not give up on a blocked leader first.
-    heartbeatMs: Math.max(1000, Math.ceil((timing.tickMs * timing.electionTicks) / 2)),
+    heartbeatMs: Math.max(1000, Math.ceil(settings.electionTimeoutMs / 2)),
   });
   const warnAbout = eventWarnings(id);
   const addresses = Object.entries({ ...peers, ...(address === undefined ? {} : { [id]: address }) });
   return {
+    ...pickSettings(settings, 'node'),
     id,
     platform,
-    engine,
-    timing,
     join,
     founders: peers === undefined ? undefined : addresses.map(([each]) => each),
     addresses: { ...Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])), [id]: ownUrls },
@@ -152,29 +121,6 @@ export async function prepareApplicationNode(
       return onEvent?.(event);
     },
   };
-}
-
-/**
- * Rewrites an error of a node so that its advice names the options of an application. Other errors are returned unchanged.
- *
- * @param member - Peer address of another member, if known.
- */
-export function withApplicationAdvice<Thrown>(
-  error: Thrown,
-  id: NodeId,
-  member = 'ws://HOST:PORT',
-): Thrown | SynodError {
-  if (error instanceof IdentityMismatchError && error.option === 'clusterId') {
-    const { code, recorded, given } = error;
-    const message = `cluster is '${given}', but the directory belongs to the cluster '${recorded}': set cluster: '${recorded}', or use another directory`;
-    return new SynodError({ code, message });
-  }
-  if (!isSynodError(error) || error.code !== 'INCARNATION_LOST') return error;
-  const message =
-    `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its original ` +
-    'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
-    `directory, with join: '${member}', and call node.members.replace('${id}', 'NEW ID')`;
-  return new SynodError({ code: 'INCARNATION_LOST', message });
 }
 
 /** Returns the address of this node; `undefined` for a single node that has none. */
@@ -228,17 +174,4 @@ function parseMonitoring(
       `monitoring.url is ${url}, but peers connect at ${listen.path}: use a path outside of that one, such as /ops`,
     );
   return urls;
-}
-
-function parseTiming(timing: Timing = {}): NodeTiming {
-  const { electionTimeoutMs = 2000 } = parseKnown(timing, 'timing', ['electionTimeoutMs', 'heartbeatMs']);
-  parseInteger(electionTimeoutMs, 'timing.electionTimeoutMs', 30, 600_000);
-  const { heartbeatMs = Math.min(100, Math.floor(electionTimeoutMs / 5)) } = timing;
-  parseInteger(heartbeatMs, 'timing.heartbeatMs', 1, Math.floor(electionTimeoutMs / 3));
-  const tickMs = Math.min(50, heartbeatMs);
-  return {
-    tickMs,
-    electionTicks: Math.ceil(electionTimeoutMs / tickMs),
-    heartbeatTicks: Math.floor(heartbeatMs / tickMs),
-  };
 }

@@ -12,7 +12,7 @@ import {
   NotLeaderError,
   openNode,
 } from '@synod/node';
-import { warn, withApplicationAdvice } from '@synod/node/system';
+import { warn, withAdvice } from '@synod/node/system';
 import type { ExplainDocument, NodeObserver, NodeStatusDocument, RecordingRange } from '@synod/telemetry';
 import { saveBackup, streamBackup } from '../backup.js';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
@@ -115,7 +115,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = await this.#openNode().catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
       await this.#monitoring.close();
-      throw withApplicationAdvice(error, this.id, options.join);
+      throw withAdvice(error, options);
     });
     this.#node = node;
     this.#monitoring.opened(node);
@@ -320,7 +320,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     else
       this.#fail(
         cause instanceof IncarnationLostError
-          ? withApplicationAdvice(cause, this.id, node.urlsOf(cause.peer).peer)
+          ? withAdvice(cause, { id: this.id, join: node.urlsOf(cause.peer).peer })
           : cause,
       );
   }

@@ -1,21 +1,21 @@
 /** A cluster in one process, with memory instead of disks and network. */
 
-import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { parseInteger, parseKnown } from '@synod/core/toolkit';
-import { memoryPlatform } from '@synod/node';
+import { parseInteger, parseObject } from '@synod/core/toolkit';
+import { memoryPlatform, type NodeSettings, parseSettings, type SettingOptions } from '@synod/node';
 import { type Machine, parseMachine } from '../machine/machine.js';
-import { parseEngine } from '../options.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
 import { memoryReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
 
-/** Options of {@link openCluster}. */
-export interface ClusterOptions {
+/**
+ * Options of {@link openCluster}. Here, the election timeout is 50 ms by default, and a snapshot is taken every 100
+ * entries, so that tests also exercise restoring one.
+ */
+export interface ClusterOptions extends SettingOptions<NodeSettings> {
   /** Number of nodes, 1 to 9. They are called `n1`, `n2` and so on. Default 3. */
   readonly size?: number;
-  /** Consensus protocol. Default `raft`. */
-  readonly engine?: EngineKind;
 }
 
 /** A cluster in this process. */
@@ -84,21 +84,26 @@ export async function openCluster<State, Commands>(
   machine: Machine<State, Commands>,
   options: ClusterOptions = {},
 ): Promise<TestCluster<State, Commands>> {
-  const { size = 3, engine } = parseKnown(options, 'options', ['size', 'engine']);
+  const {
+    size = 3,
+    electionTimeoutMs = 50,
+    snapshotEntries = 100,
+    retainedEntries = 10,
+  } = parseObject(options, 'options');
+  const settings = parseSettings(
+    { ...options, electionTimeoutMs, snapshotEntries, retainedEntries },
+    'node',
+    { others: ['size'] },
+  );
   parseInteger(size, 'size', 1, 9);
-  const cluster = new MemoryCluster(machine, size, parseEngine(engine));
+  const cluster = new MemoryCluster(machine, size, settings);
   await cluster.open();
   return cluster;
 }
 
-/** The election timeout is 50 ms. */
-const timing = { tickMs: 5 };
-/** Snapshots are frequent, so that tests also exercise restoring them. */
-const snapshots = { snapshotEntries: 100, retainedEntries: 10 };
-
 class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   readonly #machine: Machine<State, Commands>;
-  readonly #engine: EngineKind;
+  readonly #settings: NodeSettings;
   readonly #ids: readonly NodeId[];
   readonly #network = new MemoryNetwork();
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
@@ -107,9 +112,9 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   #disks = 0;
   readonly #nodes = new Map<NodeId, MachineNode<State, Commands>>();
 
-  constructor(machine: Machine<State, Commands>, size: number, engine: EngineKind) {
+  constructor(machine: Machine<State, Commands>, size: number, settings: NodeSettings) {
     this.#machine = machine;
-    this.#engine = engine;
+    this.#settings = settings;
     this.#ids = Array.from({ length: size }, (_, position) => `n${position + 1}`);
   }
 
@@ -197,9 +202,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
         id,
         platform: memoryPlatform(id, this.#network, storage),
         founders: this.#ids,
-        engine: this.#engine,
-        timing,
-        snapshots,
+        ...this.#settings,
       },
     });
     const opened = await node.open();

@@ -19,7 +19,7 @@ export interface Advice {
 }
 
 const forNode: Advice = {
-  electionFlag: '--election-ticks',
+  electionFlag: '--election-timeout-ms',
   flagsByRefusal: {
     WRONG_CLUSTER: 'the same --cluster as the other nodes',
     UNAUTHENTICATED: 'the same --peer-token-file as the other nodes',
@@ -32,7 +32,7 @@ const forNode: Advice = {
     bytesMax: '--record-bytes-max',
     enable: 'start the nodes with --record DIR',
     largeLog:
-      'raise --record-bytes-max and --election-ticks, or lower --snapshot-entries and --retained-entries',
+      'raise --record-bytes-max and --election-timeout-ms, or lower --snapshot-entries and --retained-entries',
   },
   replace: (id) => `start a node NEW with --join and run: synod member replace ${id} NEW`,
   renewCertificate: (id) =>
@@ -53,7 +53,7 @@ const forEtcd: Advice = {
 };
 
 const forLibrary: Advice = {
-  electionFlag: 'timing.electionTimeoutMs',
+  electionFlag: 'electionTimeoutMs',
   flagsByRefusal: {
     WRONG_CLUSTER: 'the same option cluster as the other nodes',
     UNAUTHENTICATED: 'the same option token as the other nodes',
@@ -65,7 +65,7 @@ const forLibrary: Advice = {
     directory: 'monitoring.record.directory',
     bytesMax: 'monitoring.record.bytesMax',
     enable: 'open the nodes with the option monitoring.record.directory',
-    largeLog: 'raise monitoring.record.bytesMax and timing.electionTimeoutMs',
+    largeLog: 'raise monitoring.record.bytesMax and electionTimeoutMs',
   },
   replace: (id) => `open a node NEW with the option join, and call node.members.replace('${id}', 'NEW')`,
   renewCertificate: (id) => `Restart ${id} with a new certificate in the option tls.`,

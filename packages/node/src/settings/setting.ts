@@ -1,0 +1,140 @@
+/** One row of the table of settings, and the types that a setting can have. */
+import { InvalidArgumentError, type LogPosition } from '@synod/core';
+import {
+  describeValue,
+  parseArray,
+  parseChoice,
+  parseInteger,
+  parseKnown,
+  parseObject,
+  parseString,
+} from '@synod/core/toolkit';
+
+/** How a node was started: by `open` or `embed`, by `synod node`, or by `synod etcd`. */
+export type Program = 'library' | 'node' | 'etcd';
+
+/** The settings from which the defaults of others are derived. */
+export interface BaseSettings {
+  /** The election timeout in effect. */
+  readonly electionTimeoutMs: number;
+  /** The values that the caller has set. */
+  readonly given: { readonly electionTimeoutMs?: number; readonly heartbeatMs?: number };
+}
+
+/** A default, or the function that derives it. */
+export type SettingDefault<Value> = Value | ((base: BaseSettings) => Value);
+
+/** The optional columns of a row. */
+export interface SettingDetails<Value> {
+  /** Defaults of the programs that differ from the general one. */
+  readonly defaults?: { readonly [Name in Program]?: SettingDefault<Value> };
+  /** etcd's flag, without the dashes; `true` if it is the same as Synod's. */
+  readonly etcd?: string | true;
+  /** How a value under etcd's name is written, if that differs. */
+  readonly etcdSyntax?: 'count' | 'duration' | 'quota' | 'word';
+  /** The flag that messages name, if it is not the name in kebab case. */
+  readonly flag?: string;
+  /** The option of `open` and `embed` for a setting that the program takes as text or as a file. */
+  readonly option?: string;
+}
+
+/** A setting. */
+export interface Setting<Value = unknown> extends SettingDetails<Value> {
+  /** Determines how the value is written in a flag. */
+  readonly type: 'integer' | 'boolean' | 'text' | 'list' | 'positions' | 'jwt';
+  /** The allowed values, for the help and the reference. */
+  readonly range: string;
+  /** The general default. */
+  readonly default: SettingDefault<Value>;
+  /** Returns the value, or throws an InvalidArgumentError that names `subject`. */
+  parse(value: unknown, subject: string): Value;
+}
+
+/** How JSON Web Tokens are signed. */
+export interface JwtSettings {
+  /** Signing method, such as `RS256`. */
+  readonly method: string;
+  /** Private key in PEM format; for the `HS` methods, the secret. */
+  readonly privateKey?: string | Uint8Array | undefined;
+  /** Public key in PEM format. */
+  readonly publicKey?: string | Uint8Array | undefined;
+  /** Time from the issue of a token to its expiry, in seconds. */
+  readonly ttlSeconds: number;
+}
+
+/** An integer within a range. */
+export function integer(
+  fallback: SettingDefault<number>,
+  [least, most]: readonly [number, number?],
+  details?: SettingDetails<number>,
+): Setting<number> {
+  const range = most === undefined ? `${least} or more` : `${least} to ${most}`;
+  const parse = (value: unknown, subject: string) => parseInteger(value, subject, least, most);
+  return { type: 'integer', range, default: fallback, parse, ...details };
+}
+
+/** `true` or `false`. */
+export function boolean(fallback: boolean, details?: SettingDetails<boolean>): Setting<boolean> {
+  const parse = (value: unknown, subject: string) => parseChoice(value, subject, [true, false]);
+  return { type: 'boolean', range: 'true or false', default: fallback, parse, ...details };
+}
+
+/** One of a few words. The first is the default. */
+export function choice<const Word extends string>(
+  words: readonly [Word, ...Word[]],
+  details?: SettingDetails<NoInfer<Word>>,
+): Setting<Word> {
+  const parse = (value: unknown, subject: string) => parseChoice(value, subject, words);
+  return { type: 'text', range: words.join(' or '), default: words[0], parse, ...details };
+}
+
+/** Any text, whose form `range` shows. It has no default. */
+export function text(range: string, details?: SettingDetails<string>): Setting<string | undefined> {
+  return { type: 'text', range, default: undefined, parse: parseString, ...details };
+}
+
+/** Text that matches a pattern, which `range` describes. */
+export function matching(
+  fallback: string,
+  pattern: RegExp,
+  range: string,
+  details?: SettingDetails<string>,
+): Setting<string> {
+  const parse = (value: unknown, subject: string) => {
+    if (typeof value === 'string' && pattern.test(value)) return value;
+    throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${range}`);
+  };
+  return { type: 'text', range, default: fallback, parse, ...details };
+}
+
+/** A list of texts, each of the form `item`. */
+export function list(item: string, details?: SettingDetails<readonly string[]>): Setting<readonly string[]> {
+  const parse = (value: unknown, subject: string) =>
+    parseArray(value as unknown[], subject).map((each) => parseString(each, `an element of ${subject}`));
+  return { type: 'list', range: `${item},…`, default: [], parse, ...details };
+}
+
+/** A list of log positions. */
+export function positions(): Setting<readonly LogPosition[]> {
+  const parse = (value: unknown, subject: string) =>
+    parseArray(value as LogPosition[], subject).map((each) => ({
+      index: parseInteger(parseObject(each, `an element of ${subject}`).index, `index in ${subject}`, 1),
+      term: parseInteger(each.term, `term in ${subject}`, 0),
+    }));
+  return { type: 'positions', range: 'INDEX@TERM,…', default: [], parse };
+}
+
+/** Method and keys of JSON Web Tokens. The store checks that they fit together. */
+export function jwt(details: SettingDetails<undefined>): Setting<JwtSettings | undefined> {
+  const parse = (value: unknown, subject: string) => {
+    const given = parseKnown(value as JwtSettings, subject, [
+      'method',
+      'privateKey',
+      'publicKey',
+      'ttlSeconds',
+    ]);
+    return { ...given, ttlSeconds: parseInteger(given.ttlSeconds, `${subject}.ttlSeconds`, 1) };
+  };
+  const range = 'jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=DURATION';
+  return { type: 'jwt', range, default: undefined, parse, ...details };
+}

@@ -1,0 +1,123 @@
+/** What the table of settings gives to callers: their types, their checks and their spellings. */
+import { InvalidArgumentError } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
+import type { BaseSettings, Program, Setting } from './setting.js';
+import { nodeSettings, programSettings, storeSettings } from './table.js';
+
+/** The values of some rows of the table. */
+export type SettingValues<Rows> = {
+  readonly [Name in keyof Rows]: Rows[Name] extends { parse(...given: never): infer Value } ? Value : never;
+};
+
+/** The settings of every node. The guide "Settings" has their ranges and defaults. */
+export interface NodeSettings extends SettingValues<typeof nodeSettings> {}
+
+/** The settings of a node with the key-value store. The guide "Settings" has their ranges and defaults. */
+export interface StoreSettings extends NodeSettings, SettingValues<typeof storeSettings> {}
+
+/** The settings of `synod node` and `synod etcd`. */
+export interface ProgramSettings extends StoreSettings, SettingValues<typeof programSettings> {}
+
+/** Settings as a caller gives them: each one is optional. */
+export type SettingOptions<Settings> = { readonly [Name in keyof Settings]?: Settings[Name] | undefined };
+
+/** Name of a setting. */
+export type SettingName = keyof ProgramSettings;
+
+/** The settings by what they concern. Each scope includes the one before. */
+export interface SettingScopes {
+  /** Every node. */
+  readonly node: NodeSettings;
+  /** A node with the key-value store. */
+  readonly store: StoreSettings;
+  /** The program `synod`. */
+  readonly program: ProgramSettings;
+}
+
+/** The rows of each scope, by name. */
+export const settingTable: {
+  readonly [Scope in keyof SettingScopes]: Readonly<Record<keyof SettingScopes[Scope], Setting>>;
+} = {
+  node: nodeSettings,
+  store: { ...nodeSettings, ...storeSettings },
+  program: { ...nodeSettings, ...storeSettings, ...programSettings },
+};
+
+/**
+ * Checks the settings among a caller's options, and fills in the defaults.
+ *
+ * @param caller - The program whose defaults and spellings apply, and the names of the options that are not settings.
+ * @returns Only the settings.
+ * @throws InvalidArgumentError for an unknown name or a wrong value.
+ */
+export function parseSettings<Scope extends keyof SettingScopes>(
+  options: SettingOptions<SettingScopes[Scope]>,
+  scope: Scope,
+  { program, others = [] }: { readonly program?: Program; readonly others?: readonly string[] } = {},
+): SettingScopes[Scope] {
+  const rows = Object.entries<Setting>(settingTable[scope]);
+  checkNames(options, others, Object.keys(settingTable[scope]));
+  const values: Record<string, unknown> = {};
+  for (const [name, row] of rows) {
+    const value: unknown = Reflect.get(options, name);
+    if (value !== undefined) values[name] = row.parse(value, spellSetting(name as SettingName, program));
+  }
+  const given = { ...values };
+  for (const [name, row] of rows) {
+    const fallback = (program && row.defaults?.[program]) ?? row.default;
+    const base = { ...values, given } as BaseSettings;
+    values[name] ??= typeof fallback === 'function' ? fallback(base) : fallback;
+  }
+  const settings = values as unknown as SettingScopes[Scope];
+  checkCombinations(settings, (name) => spellSetting(name, program));
+  return settings;
+}
+
+/** Returns the settings of a scope from an object that has more, such as those of the node from those of the store. */
+export function pickSettings<Scope extends keyof SettingScopes>(
+  settings: SettingScopes[Scope],
+  scope: Scope,
+): SettingScopes[Scope] {
+  const entries = Object.entries(settings).filter(([name]) => Object.hasOwn(settingTable[scope], name));
+  return Object.fromEntries(entries) as unknown as SettingScopes[Scope];
+}
+
+/** Returns a setting as the users of a program write it: `heartbeatMs`, `--heartbeat-ms` or `--heartbeat-interval`. */
+export function spellSetting(name: SettingName, program: Program = 'library'): string {
+  const {
+    option = name,
+    flag = name.replaceAll(/[A-Z]/g, '-$&').toLowerCase(),
+    etcd,
+  } = settingTable.program[name];
+  if (program === 'library') return option;
+  return `--${program === 'etcd' && typeof etcd === 'string' ? etcd : flag}`;
+}
+
+function checkNames(options: object, others: readonly string[], settings: readonly string[]): void {
+  const known = [...others, ...settings];
+  for (const [name, value] of Object.entries(parseObject(options, 'options'))) {
+    const nested = Object.keys(known.includes(name) ? {} : (value ?? {})).find((key) =>
+      settings.includes(key),
+    );
+    if (nested !== undefined)
+      throw new InvalidArgumentError(
+        `"${name}" in options is not known: write ${nested} directly in the options`,
+      );
+  }
+  parseKnown(options, 'options', known);
+}
+
+function checkCombinations(
+  settings: NodeSettings & Partial<StoreSettings>,
+  spell: (name: SettingName) => string,
+): void {
+  const { electionTimeoutMs, heartbeatMs, autoCompactionMs, autoCompactionRevisions } = settings;
+  if (electionTimeoutMs < 3 * heartbeatMs)
+    throw new InvalidArgumentError(
+      `${spell('electionTimeoutMs')} is ${electionTimeoutMs}: it must be at least 3 times ${spell('heartbeatMs')}, which is ${heartbeatMs}`,
+    );
+  if (autoCompactionMs && autoCompactionRevisions)
+    throw new InvalidArgumentError(
+      `${spell('autoCompactionMs')} and ${spell('autoCompactionRevisions')} are both set: use one of them`,
+    );
+}

@@ -1,0 +1,245 @@
+/**
+ * The table of all settings. The types and checks of options, the flags, the environment variables, the keys of the
+ * configuration file, the help, the reference and the names in advice are derived from it.
+ *
+ * The comment of a row is its description everywhere: editors show it on the option, and a test copies it into the help
+ * and the reference. A default may depend only on rows above it.
+ */
+import { timerDelayMsMax } from '@synod/core/toolkit';
+import {
+  type BaseSettings,
+  boolean,
+  choice,
+  integer,
+  jwt,
+  list,
+  matching,
+  positions,
+  text,
+} from './setting.js';
+
+const mebibyte = 2 ** 20;
+/** The program allows for etcd's election timeout, although its own is shorter, because elections use pre-vote. */
+const failoverOfEtcd = ({ given }: BaseSettings) => given.electionTimeoutMs ?? 1000;
+const offExceptInEtcd = { defaults: { library: false, node: false } };
+const onInEtcd = { defaults: { etcd: true } };
+const asInEtcd = { etcd: true } as const;
+
+/** Settings of every node, whatever its state machine. */
+export const nodeSettings = {
+  /** Consensus protocol. It cannot be changed later. */
+  engine: choice(['raft', 'paxos']),
+  /**
+   * Time without a message from the leader after which an election starts, in milliseconds; each node waits between once
+   * and twice this long. It must exceed the longest time for which the process blocks its event loop. When the leader's
+   * process dies or closes its node, the election does not wait for this time. Use the same value on all nodes.
+   */
+  electionTimeoutMs: integer(500, [30, 600_000], {
+    defaults: { library: 2000, etcd: ({ given }) => Math.max(400, 4 * (given.heartbeatMs ?? 0)) },
+    etcd: 'election-timeout',
+  }),
+  /**
+   * Time between the leader's heartbeats in milliseconds, at most a third of the election timeout. The default is lowered
+   * to fit a short election timeout.
+   */
+  heartbeatMs: integer(
+    ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 5)),
+    [1, 200_000],
+    {
+      defaults: { etcd: ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 3)) },
+      etcd: 'heartbeat-interval',
+    },
+  ),
+  /** Number of applied log entries between snapshots. */
+  snapshotEntries: integer(10_000, [1], { etcd: 'snapshot-count', etcdSyntax: 'count' }),
+  /** Number of log entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
+  retainedEntries: integer(5000, [0], { etcd: 'snapshot-catchup-entries' }),
+  /**
+   * Committed commands that are not applied, because the state machine fails on them. Copy the position from that error,
+   * and use the same list on all nodes.
+   */
+  skipCommands: positions(),
+};
+
+/** Settings of the key-value store. They may differ between nodes, and change at a restart. */
+export const storeSettings = {
+  /** Where values and history are kept. `lmdb` is for data that is larger than the memory, and needs the package `lmdb`. */
+  store: choice(['memory', 'lmdb']),
+  /**
+   * Size of the store with its history at which the alarm `NOSPACE` is raised, in bytes. 0 stands for 2 GiB, but for a
+   * durable store in memory at most a quarter of the memory limit.
+   */
+  quotaBytes: integer(0, [0], { etcd: 'quota-backend-bytes', etcdSyntax: 'quota' }),
+  /** Maximum size of a write request in bytes. */
+  requestBytesMax: integer(1.5 * mebibyte, [64, 32 * mebibyte], { etcd: 'max-request-bytes' }),
+  /** Maximum length of each list in a transaction. */
+  transactionOperationsMax: integer(128, [1, 4096], { etcd: 'max-txn-ops' }),
+  /** Whether only compaction discards history. Otherwise the store keeps the latest 16 MiB of it. */
+  keepsHistory: boolean(true, offExceptInEtcd),
+  /** Compacts the history that is older than this many milliseconds; 0 for never. */
+  autoCompactionMs: integer(0, [0]),
+  /** Compacts the history before the latest so many revisions; 0 for never. */
+  autoCompactionRevisions: integer(0, [0]),
+  /**
+   * Time that the store allows for an election, in milliseconds. As in etcd, the shortest lease is 1.5 times this value,
+   * and requests time out after twice this value plus 5 seconds. If the election timeout is set, that is the default.
+   */
+  failoverMs: integer(({ electionTimeoutMs }) => electionTimeoutMs, [1, 600_000], {
+    defaults: { node: failoverOfEtcd, etcd: failoverOfEtcd },
+  }),
+  /** Time between progress notifications of an idle watch, in milliseconds. */
+  progressIntervalMs: integer(600_000, [1, timerDelayMsMax], {
+    // A watch continues from its last notification, which must still be in the short history.
+    defaults: { library: 1000 },
+    etcd: 'watch-progress-notify-interval',
+    etcdSyntax: 'duration',
+  }),
+  /** Whether the leader stores how much of its TTL each lease has used, so that an election does not renew it. */
+  checkpointsLeases: boolean(false, { etcd: 'enable-lease-checkpoint' }),
+  /** Whether a diverged node raises the alarm `CORRUPT`, which stops the whole cluster. Otherwise it stops only itself. */
+  corruptAlarm: boolean(true, offExceptInEtcd),
+  /** Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. */
+  memoryAlarm: boolean(true, {
+    // The memory may be the application's. One process must not stop the writes of all others for that.
+    defaults: { library: false },
+  }),
+  /** Whether a starting member compares its data with the other members' before it serves clients. */
+  checksAtStart: boolean(false, { etcd: 'initial-corrupt-check' }),
+  /** Whether the node must catch up after every start before it serves its local state. */
+  catchesUpFirst: boolean(false, onInEtcd),
+  /** Whether `MemberAdd` refuses to add a voter while another voter is disconnected. */
+  strictReconfigCheck: boolean(true, asInEtcd),
+  /** Maximum number of learners up to which `MemberAdd` adds another. */
+  learnersMax: integer(1, [0], { etcd: 'max-learners' }),
+  /** Maximum number of client connections. Keep it below the limit on open files, because the log needs some too. */
+  connectionsMax: integer(1024, [1], {
+    // Each etcd client and each JSON watch keeps a connection open.
+    defaults: { library: 1000, etcd: 16_384 },
+  }),
+  /** Maximum number of open calls on one client connection. */
+  streamsMax: integer(2 ** 32 - 1, [1, 2 ** 32 - 1], { etcd: 'max-concurrent-streams' }),
+  /** Whether etcd's JSON gateway is served under `/v3`. */
+  servesJson: boolean(true, { etcd: 'enable-grpc-gateway' }),
+  /** The version of etcd that the server reports. Clients use it to select features. */
+  reportedVersion: matching('3.6.6', /^3\.[4-6]\.\d+$/, 'a version of etcd 3.4, 3.5 or 3.6, such as 3.5.24'),
+  /** Cost factor of password hashes. */
+  bcryptCost: integer(10, [4, 31], asInEtcd),
+  /** Time from the last use of a user's token to its expiry, in seconds. Does not apply with `jwt`. */
+  authTokenTtlSeconds: integer(300, [1], { etcd: 'auth-token-ttl' }),
+  /** Signs the tokens of users with your own keys. They then expire at a fixed time after the login. */
+  jwt: jwt({ etcd: 'auth-token' }),
+  /** Whether the common name of a client certificate is used as the user name. */
+  commonNameAuth: boolean(false, { etcd: 'client-cert-auth' }),
+};
+
+/** Settings that only the program takes in this form: addresses, files and the log. */
+export const programSettings = {
+  /** YAML file whose keys are flags without the dashes. In `synod etcd`, it replaces etcd's flags and variables. */
+  configFile: text('FILE', asInEtcd),
+  /** Data directory of this node. The default of `synod etcd` is NAME.etcd. */
+  directory: text('DIR', { flag: 'data', etcd: 'data-dir' }),
+  /** Id of this node. A node that replaces a lost one needs a new id. Without it, the id is derived as in etcd. */
+  id: text('ID'),
+  /** With `--id`: name of the cluster, the same on every node. */
+  cluster: text('NAME'),
+  /** With `--id`: the founding members of the cluster, including this node. */
+  peers: text('ID=ws://HOST:PORT,…'),
+  /** With `--id`: client addresses of the nodes, to direct clients to the leader. */
+  clientUrls: text('ID=http://HOST:PORT,…'),
+  /** With `--id`: address of a node or gateway of the running cluster to join. Replaces `--cluster` and `--peers`. */
+  join: text('URL'),
+  /** With `--join`: host name or address at which other nodes reach this machine. */
+  advertise: text('HOST'),
+  /** With `--join`: certificate authorities of the server at that address, in PEM. */
+  cacert: text('FILE'),
+  /** Without `--id`: name of this member. */
+  name: text('NAME', { defaults: { etcd: 'default' }, etcd: true }),
+  /** Without `--id`: the members at the first start. The default is only this one. */
+  initialCluster: list('NAME=URL', asInEtcd),
+  /** Without `--id`: `existing` joins a running cluster after `etcdctl member add`. */
+  initialClusterState: choice(['new', 'existing'], asInEtcd),
+  /** Without `--id`: text from which the ids of a new cluster are derived. */
+  initialClusterToken: matching('etcd-cluster', /./, 'TEXT', asInEtcd),
+  /** Without `--id`: URLs at which other members reach this one. */
+  initialAdvertisePeerUrls: list('URL', asInEtcd),
+  /** URLs at which clients reach this node. The default is the addresses on which it listens. */
+  advertiseClientUrls: list('URL', asInEtcd),
+  /** Addresses to listen on for peers. With `--peers`, the default is this node's address there. */
+  listen: list('HOST:PORT or URL', {
+    defaults: { etcd: ['http://localhost:2380'] },
+    etcd: 'listen-peer-urls',
+  }),
+  /** Addresses to listen on for clients. */
+  clientListen: list('HOST:PORT or URL', {
+    defaults: { etcd: ['http://localhost:2379'] },
+    etcd: 'listen-client-urls',
+    option: 'serve.port',
+  }),
+  /** Addresses for HTTP and JSON. The client addresses then serve only gRPC. */
+  listenClientHttpUrls: list('URL', asInEtcd),
+  /** Further addresses that serve only `/metrics`, `/health`, `/livez` and `/readyz`. */
+  listenMetricsUrls: list('URL', asInEtcd),
+  /** Host names that requests without TLS may use, as a protection against DNS rebinding; `*` for all. */
+  hostWhitelist: list('HOST', { defaults: { node: ['*'], etcd: ['*'] }, etcd: true }),
+  /** Tokens, one per line. Clients must send one of them. */
+  tokenFile: text('FILE', { option: 'serve.token' }),
+  /** Certificate for clients, in PEM. */
+  cert: text('FILE', { etcd: 'cert-file', option: 'serve.tls.cert' }),
+  /** Private key of the certificate for clients, in PEM. */
+  key: text('FILE', { etcd: 'key-file', option: 'serve.tls.key' }),
+  /** Certificate authorities of clients, in PEM. Clients must then present a certificate. */
+  clientCa: text('FILE', { etcd: 'trusted-ca-file', option: 'serve.tls.ca' }),
+  /** List of revoked client certificates. */
+  clientCrlFile: text('FILE', asInEtcd),
+  /** Host names, for one of which a client certificate must be valid. */
+  clientCertAllowedHostname: list('HOST', asInEtcd),
+  /** Common names, one of which a client certificate must have. */
+  clientCertAllowedCn: list('NAME', asInEtcd),
+  /** Generates a certificate for clients. */
+  autoTls: boolean(false, asInEtcd),
+  /** Beyond loopback, lets anyone who can connect read and change everything. */
+  insecureAllowAnyClient: boolean(false, { ...onInEtcd, option: 'serve.insecureAllowAnyClient' }),
+  /** Secrets that all nodes share, one per line. The first is used, and all are accepted. */
+  peerTokenFile: text('FILE', { option: 'token' }),
+  /** Certificate for connections between nodes, in PEM. With `--id`, it must have the id as a DNS name. */
+  peerCert: text('FILE', { etcd: 'peer-cert-file', option: 'tls' }),
+  /** Private key of the certificate for connections between nodes, in PEM. */
+  peerKey: text('FILE', { etcd: 'peer-key-file', option: 'tls.key' }),
+  /** Certificate authorities of the other nodes, in PEM. */
+  peerCa: text('FILE', { etcd: 'peer-trusted-ca-file', option: 'tls.ca' }),
+  /** Requires certificates from other nodes, which their certificate authorities imply. */
+  peerClientCertAuth: boolean(false, asInEtcd),
+  /** List of revoked certificates of nodes. */
+  peerCrlFile: text('FILE', asInEtcd),
+  /** Host names, for one of which the certificate of a node must be valid. */
+  peerCertAllowedHostname: list('HOST', asInEtcd),
+  /** Common names, one of which the certificate of a node must have. */
+  peerCertAllowedCn: list('NAME', asInEtcd),
+  /** Generates a certificate for connections between nodes. It encrypts, but does not authenticate. */
+  peerAutoTls: boolean(false, asInEtcd),
+  /** Beyond loopback, lets anyone who can connect join the cluster, read all data and remove all members. */
+  insecureAllowAnyPeer: boolean(false, onInEtcd),
+  /** Years for which generated certificates are valid. */
+  selfSignedCertValidity: integer(1, [1, 100], asInEtcd),
+  /** Allowed cipher suites, by their IANA names. */
+  cipherSuites: list('NAME', asInEtcd),
+  /** Lowest version of TLS. */
+  tlsMinVersion: choice(['TLS1.2', 'TLS1.3'], asInEtcd),
+  /** Highest version of TLS. */
+  tlsMaxVersion: choice(['TLS1.3', 'TLS1.2'], asInEtcd),
+  /** Directory for a recording of the most recent steps, for `synod replay` and the dashboard. */
+  record: text('DIR', { option: 'monitoring.record.directory' }),
+  /** Size of a node's recording at which its oldest files are deleted, in bytes. */
+  recordBytesMax: integer(256 * mebibyte, [4096], { option: 'monitoring.record.bytesMax' }),
+  /** Lowest level that is logged. etcd's levels `panic` and `fatal` stand for `error`. */
+  logLevel: choice(['info', 'debug', 'warn', 'error'], { etcd: true, etcdSyntax: 'word' }),
+  /** The same as `--log-level debug`. */
+  verbose: boolean(false, { etcd: 'debug' }),
+  /** Format of the log. `auto` is text on a terminal, and otherwise JSON. etcd's `console` stands for `text`. */
+  logFormat: choice(['auto', 'text', 'json'], { defaults: { etcd: 'text' }, etcd: true, etcdSyntax: 'word' }),
+  /** Where the log is written. */
+  logOutputs: list('stdout, stderr or FILE', {
+    defaults: { node: ['stdout'], etcd: ['stderr'] },
+    etcd: true,
+  }),
+};
