@@ -20,3 +20,4 @@ export {
   type SystemPlatformOptions,
   UnprotectedNodeError,
 } from './system/system-platform.js';
+export { formatBytes, formatDuration } from './system/units.js';

@@ -5,6 +5,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { MemoryGauge } from '../platform.js';
+import { formatBytes } from './units.js';
 
 const mebibyte = 2 ** 20;
 /** A state ends only this far below its threshold, so that it does not flap. */
@@ -70,8 +71,7 @@ function meter(kind: string, limit: number, source: string, low: number, exhaust
     isLow = used / limit >= low - (isLow ? hysteresis : 0);
     isExhausted = used / limit >= exhausted - (isExhausted ? hysteresis : 0);
     if (!isLow) return undefined;
-    const format = (bytes: number) => `${Math.round(bytes / mebibyte)} MiB`;
-    const message = `${kind} memory is at ${format(used)} of ${format(limit)}, the limit set by ${source}. Buffers outside the heap hold ${format(process.memoryUsage().external)}`;
+    const message = `${kind} memory is at ${formatBytes(used)} of ${formatBytes(limit)}, the limit set by ${source}. Buffers outside the heap hold ${formatBytes(process.memoryUsage().external)}`;
     return { isExhausted, message };
   };
 }

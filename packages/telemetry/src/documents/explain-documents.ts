@@ -21,6 +21,8 @@ export interface SignalsDocument {
   readonly history: readonly Occurrence[];
   /** Number of times that the process was paused or blocked for more than half a second. */
   readonly stalls: number;
+  /** What accounts for the stall that `history` describes. */
+  readonly lastStall?: Delay | undefined;
   /** The last jump of the wall clock; positive is forwards. */
   readonly lastClockStep?: { readonly stepMs: number; readonly ageMs: number } | undefined;
   /** How long each current condition has lasted: `noLeader`, `commitStuck`, and the node's own findings by code. */

@@ -6,7 +6,7 @@ import { formatBytes } from '../signals/quantities.js';
 import type { NodeStatusDocument } from './status-documents.js';
 
 const stateDiffers =
-  'the state differs from that of the other nodes, so clients are refused. "synod status" shows the remedy';
+  'the state differs from that of the other nodes, so clients are refused. "synod explain" shows the remedy';
 
 /** Returns the fields of the status that the node itself knows. There is no node while its storage is opened. */
 export function describeNode(

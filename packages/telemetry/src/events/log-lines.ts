@@ -36,7 +36,7 @@ const notices: Sentences = {
   snapshotFailed: ['warn', `${snapshotsFail}: {reason}`],
   stateDiverged: [
     'warn',
-    'the state of {differing} differs from that of the other nodes. "synod status" shows the remedy',
+    'the state of {differing} differs from that of the other nodes. "synod explain" shows the remedy',
   ],
   storeFileFailed: ['warn', '{message}'],
   nodeMismatch: ['warn', '{message}'],

@@ -9,6 +9,7 @@ import {
   formatBytes,
   formatDuration,
   formatList,
+  formatShare,
   limits,
 } from '../signals/quantities.js';
 import type { ClusterView, Observed, Symptom } from './cluster-view.js';
@@ -145,8 +146,7 @@ export function overloads({ ports, refusals }: ClusterView): readonly Symptom[] 
         next: `Look for a client that leaks connections. Otherwise raise the limit of open files on ${id}: ulimit -n`,
       };
     const top = clients.find((each) => each.requests * 2 > requests);
-    const source =
-      top && `; the client ${top.address} sends ${Math.round((100 * top.requests) / requests)} % of them`;
+    const source = top && `; the client ${top.address} sends ${formatShare(top.requests / requests)} of them`;
     return {
       code: 'OVERLOADED',
       severity: 'warning',

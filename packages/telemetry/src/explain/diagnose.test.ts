@@ -90,6 +90,7 @@ function statusOf(id: string, { links = {}, signals, engine, status }: Situation
       timing: { heartbeatMs: 50, electionMs: 500 },
       history: [],
       stalls: 0,
+      lastStall: 'stopped',
       lastedMs: {},
       halfOpenPorts: [],
       ...signals?.[id],

@@ -24,22 +24,12 @@ import {
   viewOf,
   works,
 } from './cluster-view.js';
+import { isOfKind } from './finding-kinds.js';
 import { historyOf } from './history.js';
 import { clockFaults, linkFaults } from './link-rules.js';
 import { absentMembers, restartingMembers, timingFaults, unknownPeers } from './member-rules.js';
 import { frequentElections, outageOf, unexplainedFault } from './progress-rules.js';
 import { nodeFaults, storeFaults } from './resource-rules.js';
-
-/** Findings that delay neither elections nor writes, so they explain no symptom. */
-const harmless =
-  /^(CLOCK_|DISK_FILLING|CERTIFICATE_EXPIRES|SNAPSHOT_FAILED|STORE_NEAR_QUOTA|WATCH_SLOW|CLIENTS_REFUSED|UNKNOWN_PEER)/;
-/**
- * Findings that can be the consequence of heavy load, so they are listed after it. They are also listed after slow disks
- * and links, which are only reported for the time that the process does not account for.
- */
-const ofLoad = /^(PROCESS_BUSY|CPU_STARVED|OVERLOADED|CONNECTIONS_EXHAUSTED)/;
-/** Findings for which the whole cluster refuses writes. */
-const refusing = /^(ALARM_|FROZEN)/;
 
 /** Returns the diagnosis. A pure function: it reads no clock and contacts no node. */
 export function diagnose(observation: Observation): ExplainDocument {
@@ -47,14 +37,14 @@ export function diagnose(observation: Observation): ExplainDocument {
   const { timeMs, nodes, leader, observer } = view;
   const causes = causesOf(view);
   const outage = outageOf(view);
-  const delaying = causes.filter(({ code }) => !harmless.test(code));
+  const delaying = causes.filter(({ code }) => !isOfKind(code, 'harmless'));
   const faults = [...delaying, ...unexplained(view, delaying, outage)];
   const symptoms = [
     ...faults,
     ...(outage ? [outage] : []),
-    ...causes.filter(({ code }) => harmless.test(code)),
+    ...causes.filter(({ code }) => isOfKind(code, 'harmless')),
   ];
-  const isUnavailable = outage !== undefined || faults.some(({ code }) => refusing.test(code));
+  const isUnavailable = outage !== undefined || faults.some(({ code }) => isOfKind(code, 'refusesWrites'));
   const [failure] = failuresOf(view);
   const past =
     failure &&
@@ -119,14 +109,14 @@ function causesOf(view: ClusterView): readonly Symptom[] {
   ];
   const busy = found.flatMap(({ code, nodes }) => (code === 'PROCESS_BUSY' ? nodes : []));
   const isStrained =
-    found.some(({ code }) => /^(PROCESS_BUSY|CPU_|DISK_SLOW|LINK_SATURATED|MEMORY_LOW)/.test(code)) ||
-    (found.every(({ code }) => harmless.test(code)) && clientImpact(view) !== undefined);
-  const primary = found.filter(({ code }) => !ofLoad.test(code));
+    found.some(({ code }) => isOfKind(code, 'strain')) ||
+    (found.every(({ code }) => isOfKind(code, 'harmless')) && clientImpact(view) !== undefined);
+  const primary = found.filter(({ code }) => !isOfKind(code, 'followsLoad'));
   return [
     ...primary.filter(({ severity }) => severity === 'critical'),
     ...primary.filter(({ severity }) => severity === 'warning'),
     ...heavyLoad(view, isStrained, busy),
-    ...found.filter(({ code }) => ofLoad.test(code)),
+    ...found.filter(({ code }) => isOfKind(code, 'followsLoad')),
   ];
 }
 
@@ -152,7 +142,7 @@ function unexplained(
     isCutOff ||
     causes.some(
       ({ code, severity, nodes }) =>
-        nodes.includes(id) && (severity === 'critical' || code.startsWith('LINK_')),
+        nodes.includes(id) && (severity === 'critical' || isOfKind(code, 'poorLink')),
     );
   const ofNodes = view.nodes.flatMap((node) =>
     isExplained(node.id) ? [] : (unexplainedFault(node, view) ?? []),

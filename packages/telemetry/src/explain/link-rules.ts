@@ -11,6 +11,7 @@ import {
   median,
 } from '../signals/quantities.js';
 import { type ClusterView, carries, type Link, type Symptom, silenceOf, works } from './cluster-view.js';
+import { isOfKind } from './finding-kinds.js';
 import { factsOf } from './history.js';
 import { delayOf } from './resource-rules.js';
 
@@ -46,7 +47,8 @@ export function linkFaults(
     const back = view.links.find((each) => each.from === peer && each.peer === from);
     if (absent.has(from) || absent.has(peer) || (back !== undefined && peer < from)) return [];
     // Without the peer's status, only its last report shows that its process is the cause.
-    if (back === undefined && /CPU_|PAGING/.test(link.lastReport ?? '')) return [];
+    if (back === undefined && link.lastReport?.split(', ').some((code) => isOfKind(code, 'silencesProcess')))
+      return [];
     const ends = back === undefined ? [link] : [link, back];
     const lateMs = Math.max(...[from, peer].map((id) => delayOf(id, view, ofNodes)));
     if (ends.every(carries))
@@ -65,7 +67,7 @@ export function linkFaults(
 /** Returns the finding for a node that is running and has no contact with any other. */
 export function isolation(id: NodeId, links: readonly Link[]): Symptom {
   const errors = [...new Set(links.flatMap(({ probe }) => probe?.error ?? []))];
-  const names = errors.some((error) => /^(ENOTFOUND|EAI_)/.test(error)) && ': their names do not resolve';
+  const names = errors.some(isDnsError) && ': their names do not resolve';
   const alternative = links.every(({ from }) => from === id) ? ', unless they have all failed' : '';
   return {
     code: 'NODE_ISOLATED',
@@ -77,6 +79,11 @@ export function isolation(id: NodeId, links: readonly Link[]): Symptom {
     evidence: linkFacts(links),
     next: `Check the network, the DNS and the firewall of ${id}, and run synod explain against another node too.`,
   };
+}
+
+/** Returns whether the code of a system error means that a name does not resolve. */
+export function isDnsError(code: string): boolean {
+  return code === 'ENOTFOUND' || code.startsWith('EAI_');
 }
 
 /** Combines faults of the same kind on all links of the cluster, or on all links of one node. */

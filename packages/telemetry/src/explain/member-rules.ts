@@ -14,7 +14,7 @@ import {
   works,
 } from './cluster-view.js';
 import { factsOf } from './history.js';
-import { isolation, linkFacts } from './link-rules.js';
+import { isDnsError, isolation, linkFacts } from './link-rules.js';
 
 /** A node with its outgoing and incoming links. */
 interface Member extends ObservedNode {
@@ -215,7 +215,7 @@ function silent({ id, status, incoming, process }: Member): Cause | undefined {
   const lost = incoming.find(({ probe }) => probe?.result === 'unreachable');
   if (lost === undefined) return undefined;
   const error = lost.probe?.error ?? 'a timeout';
-  const isName = /^(ENOTFOUND|EAI_)/.test(error);
+  const isName = isDnsError(error);
   const reason = isName
     ? `the name in ${lost.address} does not resolve`
     : 'either its machine or the network is down';

@@ -13,6 +13,7 @@ import {
 } from '../signals/quantities.js';
 import { adviceFor } from './advice.js';
 import type { ClusterView, Report, Symptom } from './cluster-view.js';
+import { isOfKind } from './finding-kinds.js';
 import { factsOf } from './history.js';
 
 type Remedy = readonly [severity: Symptom['severity'], effect: string, next: string];
@@ -96,7 +97,7 @@ export function storeFaults({ reports }: ClusterView): readonly Symptom[] {
  * @param findings - The findings about the nodes.
  */
 export function delayOf(id: NodeId, { reports }: ClusterView, findings: readonly Symptom[]): number {
-  const found = findings.find(({ code, nodes }) => nodes[0] === id && /^(PROCESS|CPU)_/.test(code));
+  const found = findings.find(({ code, nodes }) => nodes[0] === id && isOfKind(code, 'lateProcess'));
   const lateMs = reports.find((each) => each.id === id)?.signals.process?.lateMs ?? 0;
   if (found === undefined) return turnsUsual * lateMs;
   // A process without CPU time can have punctual timers and still make little progress between them.
@@ -104,13 +105,14 @@ export function delayOf(id: NodeId, { reports }: ClusterView, findings: readonly
 }
 
 /** Reports a process that stalls, is late all the time, or has no CPU time to spare. */
-function lateProcess({ id, signals: { process } }: Report, { history }: ClusterView): Symptom | undefined {
+function lateProcess({ id, signals }: Report, { history }: ClusterView): Symptom | undefined {
+  const { process, lastStall } = signals;
   const stalls = history.filter(
     (each) => each.id === id && each.kind === 'stalled' && (each.recurs || each.ageMs < limits.recentMs),
   );
   const [stall] = stalls;
   const strain = process && strainOf(process);
-  const ofStall = (Object.keys(delays) as Delay[]).find((each) => stall?.detail.startsWith(delays[each]));
+  const ofStall = stall && lastStall;
   // A shortage of CPU time does not account for a time in which the process did not even wait for one.
   const delay = ofStall === 'stopped' || ofStall === 'paging' ? ofStall : (strain ?? ofStall);
   if (delay === undefined) return undefined;
@@ -163,6 +165,12 @@ function noDescriptors({ id, signals }: Report): Symptom | undefined {
 
 function diverged({ id, replica, engine, addresses }: Report, view: ClusterView): Symptom | undefined {
   if (replica?.diverged !== true) return undefined;
+  // A node of the package `synod` stays failed until it is opened again.
+  const again = view.program === 'library' ? ', and restart it again' : '';
+  const repair =
+    engine?.kind === 'raft' && addresses.client !== ''
+      ? `run "synod resync --endpoint ${addresses.client}"${again}`
+      : adviceFor(view).replace(id);
   return {
     code: 'STATE_DIVERGED',
     severity: 'critical',
@@ -170,7 +178,7 @@ function diverged({ id, replica, engine, addresses }: Report, view: ClusterView)
     cause: `The data of ${id} differs from that of the other nodes after the same entries.`,
     effect: `${id} refuses clients.`,
     evidence: [{ node: id, fact: String(replica.explanation) }],
-    next: `Copy its data directory for a bug report. Then ${engine?.kind === 'raft' && addresses.client !== '' ? `run: synod resync --endpoint ${addresses.client}` : adviceFor(view).replace(id)}`,
+    next: `Copy its data directory for a bug report. Fix the cause and restart the node. If its state still differs, ${repair}`,
   };
 }
 

@@ -4,9 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { NodeId } from '@synod/core';
 import type { ClusterNode, NodeEvent } from '@synod/node';
-import type { DiskSignals, Finding, SignalsDocument } from '../documents/explain-documents.js';
+import type { Delay, DiskSignals, Finding, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { EventDocument } from '../documents/status-documents.js';
+import { isOfKind } from '../explain/finding-kinds.js';
 import { answerPings, LinkMonitor, readHalfOpenPorts } from './link-monitor.js';
 import { Occurrences } from './occurrences.js';
 import { ProcessMonitor } from './process-monitor.js';
@@ -26,10 +27,6 @@ const ticksPerSample = 4;
 const halfOpenPortsMax = 256;
 /** Time for which a finding must be absent until it counts as ended, so that the log does not alternate. */
 const endedMs = 20_000;
-/** Findings that can explain why a process has ended or does not respond. */
-const canBeFatal = /^(MEMORY_|DESCRIPTORS_|DISK_F|PROCESS_PAGING|CPU_)/;
-/** Findings whose beginning has an event of its own. */
-const hasOwnEvent = /^(DISK_FULL|STATE_DIVERGED|SNAPSHOT_FAILED|CERTIFICATE_|PROCESS_STALLED)/;
 
 /** Kinds of occurrences whose details are the text of a finding or of a failure. */
 const isPrivate = /^([A-Z]|restarted)/;
@@ -54,6 +51,7 @@ export class NodeSignals {
   /** Wall clock minus monotonic clock. */
   #clockBaseMs = Date.now() - performance.now();
   #stalls = 0;
+  #lastStall: Delay | undefined;
   #step: { readonly stepMs: number; readonly atMs: number } | undefined;
   #halfOpenPorts: readonly number[] = [];
   #commitIndex = 0;
@@ -117,6 +115,7 @@ export class NodeSignals {
         .document()
         .map((each) => (withClients || !isPrivate.test(each.kind) ? each : { ...each, detail: '' })),
       stalls: this.#stalls,
+      lastStall: this.#lastStall,
       lastClockStep: this.#step && { stepMs: this.#step.stepMs, ageMs: ageOf(this.#step.atMs) },
       lastedMs: Object.fromEntries([...this.#beganAtMs].map(([condition, atMs]) => [condition, ageOf(atMs)])),
       halfOpenPorts: this.#halfOpenPorts,
@@ -146,7 +145,11 @@ export class NodeSignals {
     const durationMs = Math.round(lateMs);
     const detail = `${delays[delay]} for ${formatDuration(durationMs)}`;
     this.#stalls += 1;
-    this.#history.add('stalled', () => detail);
+    // Set together with the detail, so that both describe the same stall.
+    this.#history.add('stalled', () => {
+      this.#lastStall = delay;
+      return detail;
+    });
     for (const link of this.#links.values()) link.resumed();
     // A write that was in flight was delayed by the stall of this process, so do not count that time against the disk.
     void this.#disk.sample(false);
@@ -228,7 +231,7 @@ export class NodeSignals {
       const isNew = !this.#findings.has(code);
       this.#findings.set(code, { cause, seenAtMs: nowMs });
       this.#set(code, true);
-      if (isNew && !hasOwnEvent.test(code)) this.#publish('findingBegan', cause, { code });
+      if (isNew && !isOfKind(code, 'hasOwnEvent')) this.#publish('findingBegan', cause, { code });
     }
     for (const [code, { cause, seenAtMs }] of this.#findings) {
       if (nowMs - seenAtMs < endedMs) continue;
@@ -236,10 +239,12 @@ export class NodeSignals {
       this.#findings.delete(code);
       this.#set(code, false);
       this.#history.add(code, () => cause, undefined, seenAtMs);
-      if (!hasOwnEvent.test(code))
+      if (!isOfKind(code, 'hasOwnEvent'))
         this.#publish('findingEnded', `${code} has ended after ${formatDuration(lastedMs)}`, { code });
     }
-    this.#report = findings.flatMap(({ code }) => (canBeFatal.test(code) ? code : [])).join(', ');
+    this.#report = findings
+      .flatMap(({ code }) => (isOfKind(code, 'endsProcess', 'silencesProcess') ? code : []))
+      .join(', ');
   }
 
   #set(condition: string, holds: boolean): void {

@@ -29,22 +29,26 @@ interface Tick extends Counters {
 
 /** Fewer retransmissions than this say nothing about a network. */
 const resentMin = 10;
-const ticksPerSearch = 8;
+/** The counters of the control group and of TCP are expensive to read, so most punctual ticks do not read them. */
+const ticksPerSample = 8;
+/** Delay from which a tick may have been throttled, in milliseconds. */
+const lateMsMin = 20;
 
 /** The recent ticks of a timer. */
 export class ProcessMonitor {
   readonly #ticks: Tick[] = [];
   #cpuStatFile: string | undefined;
+  /** A process can be moved to another control group, but that matters only if it is late there. */
+  #isSearchDue = true;
   #count = 0;
   #lacksDescriptors = false;
 
   /** Records a tick that was due `intervalMs` after the previous one. Returns how late it is, and why. */
   tick(intervalMs: number): { readonly lateMs: number; readonly delay: Delay } {
-    // A process can be moved to another control group.
-    if (this.#count++ % ticksPerSearch === 0) this.#cpuStatFile = findCpuStat() ?? this.#cpuStatFile;
     const last = this.#ticks.at(-1);
-    const now = this.#read(last);
-    const lateMs = last === undefined ? 0 : Math.max(0, now.atMs - last.atMs - intervalMs);
+    const atMs = performance.now();
+    const lateMs = last === undefined ? 0 : Math.max(0, atMs - last.atMs - intervalMs);
+    const now = this.#read(last, atMs, lateMs > lateMsMin);
     const delay = delayOf(last ?? now, now, lateMs);
     this.#ticks.push({ lateMs, delay, ...now });
     while (now.atMs - (this.#ticks[1]?.atMs ?? now.atMs) > limits.recentMs) this.#ticks.shift();
@@ -81,17 +85,26 @@ export class ProcessMonitor {
     };
   }
 
-  /** A counter that cannot be read keeps its value. */
-  #read(last: Counters | undefined): Counters {
+  /** A counter that is not read, or cannot be read, keeps its value. */
+  #read(last: Counters | undefined, atMs: number, isLate: boolean): Counters {
+    const isSample = this.#count++ % ticksPerSample === 0;
+    this.#isSearchDue ||= isLate;
+    if (isSample && this.#isSearchDue) {
+      this.#cpuStatFile = findCpuStat() ?? this.#cpuStatFile;
+      this.#isSearchDue = false;
+    }
     const { userCPUTime, systemCPUTime, majorPageFault } = process.resourceUsage();
     const cpuMs = (userCPUTime + systemCPUTime) / 1000;
+    // Read at every tick, because the reason for a delay follows from the times since the tick before it.
     const schedule = read('/proc/thread-self/schedstat');
     this.#lacksDescriptors = /^E[MN]FILE$/.test(schedule);
     const [, runNs, waitNs] = /^(\d+) (\d+)/.exec(schedule) ?? [];
-    const [, periods, throttled] = /nr_periods (\d+)\nnr_throttled (\d+)/.exec(read(this.#cpuStatFile)) ?? [];
-    const [, sent, resent] = /^Tcp: (?:[-\d]+ ){10}(\d+) (\d+)/m.exec(read('/proc/net/snmp')) ?? [];
+    const group = isSample || isLate ? read(this.#cpuStatFile) : '';
+    const [, periods, throttled] = /nr_periods (\d+)\nnr_throttled (\d+)/.exec(group) ?? [];
+    const tcp = isSample ? read('/proc/net/snmp') : '';
+    const [, sent, resent] = /^Tcp: (?:[-\d]+ ){10}(\d+) (\d+)/m.exec(tcp) ?? [];
     return {
-      atMs: performance.now(),
+      atMs,
       cpuMs,
       runMs: runNs === undefined ? (last?.runMs ?? 0) + cpuMs - (last?.cpuMs ?? 0) : Number(runNs) / 1e6,
       waitMs: waitNs === undefined ? (last?.waitMs ?? 0) : Number(waitNs) / 1e6,
