@@ -33,15 +33,14 @@ async function createNode(): Promise<void> {
   await storage.incarnations.record('n2', '11'.repeat(16));
   await storage.incarnations.record('n3', '22'.repeat(16));
   await storage.incarnations.admit({ id: 'n1', founders: ['n1'] });
-  const group = storage.group(0);
   const noop: Entry = { index: 1, term: 1, kind: 'noop', data: new Uint8Array(0) };
-  await group.save(
+  await storage.save(
     writeOf(noop, encodeHardState({ term: 1, votedFor: 'n1', commitIndex: 0, startNumber: 1 })),
   );
   for (const [at, color] of ['red', 'green', 'blue'].entries()) {
     const data = encodePut({ key: 'color', value: color });
     const hardState = encodeHardState({ term: 1, votedFor: 'n1', commitIndex: at + 1, startNumber: 1 });
-    await group.save(writeOf({ index: at + 2, term: 1, kind: 'command', data }, hardState));
+    await storage.save(writeOf({ index: at + 2, term: 1, kind: 'command', data }, hardState));
   }
   await storage.close();
 }

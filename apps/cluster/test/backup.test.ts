@@ -194,7 +194,7 @@ describe('synod wal', () => {
     // After acknowledged data was discarded, no node can use the directory, and the others continue.
     const done = await succeed('wal', 'repair', node, '--discard-acknowledged', '--yes');
     expect(done.stdout).toMatch(
-      /step: retire the directory[\s\S]*lost in group 0, as far as readable: \d+ entries[\s\S]*the remaining data can be read/,
+      /step: retire the directory[\s\S]*lost, as far as readable: \d+ entries[\s\S]*the remaining data can be read/,
     );
     const started = await runSynod([
       ...['node', '--id', 'n1', '--cluster', 'x', '--peers', 'n1=ws://127.0.0.1:0', '--data', node],

@@ -135,7 +135,7 @@ async function readLog(
   directory: string,
 ): Promise<{ readonly entries: readonly Entry[]; readonly discarded: number }> {
   const storage = await openWalDirectory(directory);
-  const { entries, discarded } = storage.group(0).recover();
+  const { entries, discarded } = storage.recover();
   await storage.close();
   return { entries, discarded: discarded.index };
 }

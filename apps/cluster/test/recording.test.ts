@@ -100,7 +100,7 @@ async function serve(handler: HttpRoute['handler']): Promise<string> {
 /** Serves a short recording. All nodes but n3 close the connection within the last block. */
 async function serveNode(id: string) {
   const recovered = { discarded: logStart, entries: [] };
-  const engine = createRaftEngine({ id, group: 0, seed: 1, membership: createMembership(ids), recovered });
+  const engine = createRaftEngine({ id, seed: 1, membership: createMembership(ids), recovered });
   const blocks: Uint8Array[] = [];
   new EngineRecorder(engine, {
     codec: raftMessageCodec,

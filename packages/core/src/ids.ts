@@ -1,5 +1,5 @@
 /**
- * Ids and numbers used by all packages: nodes, groups and incarnations, terms (or ballots) and log indexes (or slots).
+ * Ids and numbers used by all packages: nodes and incarnations, terms (or ballots) and log indexes (or slots).
  * Numbers are safe integers, because bigint would be slow on hot paths; their range is checked wherever they are read
  * from outside.
  */
@@ -11,12 +11,6 @@ export type EngineKind = 'raft' | 'paxos';
 
 /** Id of a node: 1 to 64 of the characters `A-Z a-z 0-9 . _ -`, unique in its cluster and never reused. */
 export type NodeId = string;
-
-/** Number of a consensus group in a process: 0 to 2^32 - 1. One process can host many groups. */
-export type GroupId = number;
-
-/** Maximum {@link GroupId}. */
-export const groupIdMax = 0xffff_ffff;
 
 /**
  * A Raft term, or a Paxos ballot packed into one ordered number. 0 means "no term yet"; at most 2^53 - 1.

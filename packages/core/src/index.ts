@@ -28,9 +28,8 @@ export {
 export type { Clock, Defer } from './contracts/clock.js';
 export type {
   DurableWrite,
-  GroupIdentity,
-  GroupStorage,
   IncarnationRegister,
+  LogIdentity,
   NodeIdentity,
   NodeStorage,
   RecoveredState,
@@ -110,8 +109,6 @@ export {
 } from './errors.js';
 export {
   type EngineKind,
-  type GroupId,
-  groupIdMax,
   type Incarnation,
   isIncarnation,
   isNodeId,

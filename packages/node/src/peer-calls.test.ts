@@ -15,9 +15,9 @@ function network() {
     const transport: Partial<Transport> = {
       local,
       start: async (handler) => void handlers.set(local, handler),
-      send: (to, group, payload) => {
+      send: (to, payload) => {
         const copy = payload.slice();
-        return sent.push(() => handlers.get(to)?.onPayload(local, group, copy)) > 0;
+        return sent.push(() => handlers.get(to)?.onPayload(local, copy)) > 0;
       },
     };
     const calls = new PeerCalls(

@@ -9,7 +9,6 @@ import {
   DecodeError,
   type Effect,
   type Fingerprint,
-  groupIdMax,
   InvalidArgumentError,
   isSynodError,
   type NodeId,
@@ -19,6 +18,7 @@ import {
 } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import type { Platform } from './platform.js';
+import { payloadKinds } from './replica/group/payload.js';
 
 /**
  * Answers a call. If it throws a SynodError, the caller gets its code, message and effect.
@@ -35,9 +35,6 @@ interface OpenCall {
   readonly reject: (error: unknown) => void;
 }
 
-/** Group number of the calls. No consensus group uses it. */
-const callGroup = groupIdMax - 1;
-const types = { call: 0, answer: 1, failure: 2 } as const;
 /** Time between two checks of the time limits, in milliseconds. */
 const checkMs = 50;
 /** Number of starts of other nodes whose highest call number is remembered. */
@@ -78,7 +75,7 @@ export class PeerCalls {
       payloadBytesMax,
       ...(clusterId === undefined ? {} : { clusterId }),
       start: (handler, incarnation) => transport.start(this.#intercept(handler), incarnation),
-      send: (to, group, payload, lane) => transport.send(to, group, payload, lane),
+      send: (to, payload, lane) => transport.send(to, payload, lane),
       connected: () => transport.connected(),
       close: async (options?: { readonly drainMs?: number }) => {
         await transport.close(options).finally(() => this.#fail(() => `${local} was closed`));
@@ -127,11 +124,11 @@ export class PeerCalls {
     if (to === transport.local) return this.#execute(method, request, to).then(decode);
     return new Promise((resolve, reject) => {
       const number = ++this.#last;
-      const writer = this.#begin(types.call, this.#start, number);
+      const writer = this.#begin(payloadKinds.call, this.#start, number);
       writer.u32(this.#cluster);
       writer.string(method);
       writer.raw(request);
-      if (!transport.send(to, callGroup, writer.view()))
+      if (!transport.send(to, writer.view()))
         throw retryable('NOT_CONNECTED', `${to} is not connected, or the queue to it is full`);
       const answered = (answer: Uint8Array) => resolve(decode(answer));
       this.#open.set(number, { to, timeoutMs, endMs: clock.now() + timeoutMs, answered, reject });
@@ -149,8 +146,8 @@ export class PeerCalls {
         this.#fail(({ to }) => (to === peer ? `the connection to ${peer} was lost: ${reason}` : undefined));
         handler.onPeerDown(peer, reason);
       },
-      onPayload: (from, group, payload) => {
-        if (group !== callGroup) return handler.onPayload(from, group, payload);
+      onPayload: (from, payload) => {
+        if ((payload[0] ?? 0) < payloadKinds.call) return handler.onPayload(from, payload);
         try {
           this.#receive(from, new ByteReader(payload));
         } catch (error) {
@@ -162,10 +159,10 @@ export class PeerCalls {
 
   #receive(from: NodeId, reader: ByteReader): void {
     const [type, start, number] = [reader.u8(), reader.varint(), reader.varint()];
-    if (type === types.call) return this.#answer(from, start, number, reader);
+    if (type === payloadKinds.call) return this.#answer(from, start, number, reader);
     const call = start === this.#start ? this.#open.get(number) : undefined;
     if (call?.to !== from) return;
-    if (type === types.answer) call.answered(reader.raw(reader.remaining));
+    if (type === payloadKinds.answer) call.answered(reader.raw(reader.remaining));
     else {
       const [code, message] = [reader.string(), reader.string()];
       const effect: Effect = reader.boolean() ? 'unknown' : 'none';
@@ -185,14 +182,14 @@ export class PeerCalls {
         : Promise.reject(retryable('IDENTITY_MISMATCH', `${transport.local} has other founding members`));
     outcome
       .then((answer) => {
-        const writer = this.#begin(types.answer, start, number);
+        const writer = this.#begin(payloadKinds.answer, start, number);
         writer.raw(answer);
-        transport.send(from, callGroup, writer.view());
+        transport.send(from, writer.view());
       })
       .catch((thrown: unknown) => {
-        const writer = this.#begin(types.failure, start, number);
+        const writer = this.#begin(payloadKinds.failure, start, number);
         writeError(writer, thrown);
-        transport.send(from, callGroup, writer.view());
+        transport.send(from, writer.view());
       });
   }
 

@@ -18,7 +18,7 @@ describe('a node before its admission', () => {
   it('does not process ticks, messages or proposals, and reports what it waits for', async () => {
     const { host, replica, engine, transport, tick } = await openFirstTime();
     await tick(5);
-    transport.handler.onPayload('n2', 0, new Uint8Array([1, 1, 0x61, 0, 0]));
+    transport.handler.onPayload('n2', new Uint8Array([1, 1, 0x61, 0, 0]));
     await settled();
     expect(engine.inputs).toEqual([]);
     await expect(replica.propose(new Uint8Array())).rejects.toMatchObject({

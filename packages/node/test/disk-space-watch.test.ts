@@ -59,7 +59,7 @@ describe('a node with a full disk', () => {
     const { host, replica, storage, events, tick } = await openSolo();
     await replica.propose(add(1));
     let fail: (error: Error) => void = () => undefined;
-    storage.group(0).beginSnapshot = () =>
+    storage.beginSnapshot = () =>
       new Promise((_, reject) => {
         fail = reject;
       });

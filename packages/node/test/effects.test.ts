@@ -47,7 +47,7 @@ describe('order of effects', () => {
   it('steps receipts in the order of the writes, even if the storage completes them in another order', async () => {
     const answers: (() => void)[] = [];
     const { engine, storage, emit, transport } = await openScripted();
-    storage.group(0).save = () => new Promise((resolve) => answers.push(resolve));
+    storage.save = () => new Promise((resolve) => answers.push(resolve));
     for (const text of ['one', 'two', 'three'])
       await emit({ save: engine.write(), sendAfterSave: [note(text)] });
     answers[2]?.();
@@ -164,7 +164,7 @@ describe('a stalled disk', () => {
     });
     await emit({ save: engine.write() });
     const payload = new Uint8Array([1, 3, 0x61, 0x61, 0x61, 0, 0]);
-    for (let round = 0; round < 5; round++) transport.handler.onPayload('n2', 0, payload);
+    for (let round = 0; round < 5; round++) transport.handler.onPayload('n2', payload);
     expect(engine.inputsOf('receive').length).toBe(2);
     expect(events.filter(({ event }) => event.type === 'payloadDropped').length).toBe(3);
   });

@@ -1,11 +1,7 @@
 import { ByteReader, ByteWriter } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import {
-  type HostMessage,
-  hostGroup,
-  readHostMessages,
-  writeHostMessage,
-} from '../src/replica/host/host-payload.js';
+import { payloadKinds } from '../src/replica/group/payload.js';
+import { type HostMessage, readHostMessages, writeHostMessage } from '../src/replica/host/host-payload.js';
 import { settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 
@@ -24,8 +20,9 @@ async function open(peers: readonly string[]) {
   transport.sent.length = 0;
   const receive = (from: string, message: HostMessage) => {
     const writer = new ByteWriter();
+    writer.u8(payloadKinds.host);
     writeHostMessage(writer, message);
-    transport.handler.onPayload(from, hostGroup, writer.take());
+    transport.handler.onPayload(from, writer.take());
   };
   return {
     ...solo,
@@ -41,7 +38,8 @@ async function open(peers: readonly string[]) {
         voters,
         index: 9,
       }),
-    sent: () => transport.sent.map(({ to, payload }) => [to, ...readHostMessages(new ByteReader(payload))]),
+    sent: () =>
+      transport.sent.map(({ to, payload }) => [to, ...readHostMessages(new ByteReader(payload.subarray(1)))]),
   };
 }
 

@@ -21,7 +21,7 @@ describe('a storage failure that no save reveals', () => {
 
   it('stops the host when a snapshot reveals it', async () => {
     const { host, replica, storage, tick } = await openSolo({ group: { snapshotEveryEntries: 1 } });
-    storage.group(0).beginSnapshot = fail;
+    storage.beginSnapshot = fail;
     await replica.propose(add(1));
     await tick(5);
     expect(host.status().state).toBe('failed');
@@ -40,12 +40,6 @@ describe('a failing replica', () => {
     const { host, replica, engine, counter, storage, transport, events } = await openSolo({
       holdsSaves: true,
     });
-    const other = host.openGroup({
-      group: 1,
-      createEngine: (start) => new ScriptedEngine(start),
-      codec: noteCodec,
-      stateMachine: new Counter(),
-    });
     const pending = replica.propose(add(1));
     const read = replica.read(() => counter.total);
     engine.emit({ sendAfterSave: [note('ack')] });
@@ -61,7 +55,6 @@ describe('a failing replica', () => {
     expect(wait).toMatchObject({ reason: { code: 'REPLICA_FAILED', effect: 'none' } });
     const cause = { code: 'STORAGE_FAILED' };
     await expect(replica.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED', cause });
-    await expect(other.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED', cause });
     await expect(host.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED', cause });
     engine.emit({ sendNow: [note('more')] });
     await settled();
@@ -76,26 +69,18 @@ describe('a failing replica', () => {
     await host.close();
   });
 
-  it('because of its state machine stops alone; the other groups of the host continue', async () => {
+  it('because of its state machine ends its calls, and fails the host', async () => {
     const counter = new Counter();
     counter.apply = () => {
       throw new Error('division by zero');
     };
     const { host, replica } = await openSolo({ counter });
-    const sound = host.openGroup({
-      group: 1,
-      createEngine: (start) => new ScriptedEngine(start),
-      codec: noteCodec,
-      stateMachine: new Counter(),
-    });
     await expect(replica.propose(add(1))).rejects.toMatchObject({
       code: 'REPLICA_FAILED',
       effect: 'unknown',
     });
     await expect(replica.failed).rejects.toThrow(/division by zero/);
     await expect(host.failed).rejects.toThrow(/division by zero/);
-    expect(sound.status().state).toBe('running');
-    expect(host.status().state).toBe('running');
     await host.close();
   });
 
@@ -106,11 +91,11 @@ describe('a failing replica', () => {
       engine.emit({ sendNow: [note('wrong')] });
       throw new InvariantViolation('terms only grow');
     };
-    transport.handler.onPayload('n2', 0, payloadOf('boom'));
+    transport.handler.onPayload('n2', payloadOf('boom'));
     await expect(replica.failed).rejects.toMatchObject({ cause: { code: 'INVARIANT_VIOLATION' } });
     const inputs = engine.inputs.length;
     await tick(3);
-    transport.handler.onPayload('n2', 0, payloadOf('again'));
+    transport.handler.onPayload('n2', payloadOf('again'));
     await settled();
     expect(engine.inputs.length).toBe(inputs);
     expect(transport.notes()).toEqual([]);
@@ -125,7 +110,7 @@ describe('a payload of a peer', () => {
     noteCodec.encode({ from: 'liar', to: 'n1', text: 'one', body: new Uint8Array([1, 2]) }, writer);
     noteCodec.encode({ from: 'liar', to: 'n1', text: 'two' }, writer);
     const payload = Buffer.from(writer.take());
-    transport.handler.onPayload('n2', 0, payload);
+    transport.handler.onPayload('n2', payload);
     payload.fill(0);
     expect(engine.inputsOf('receive').map(({ message }) => message)).toEqual([
       { from: 'n2', to: 'n1', text: 'one', body: new Uint8Array([1, 2]) },
@@ -135,7 +120,7 @@ describe('a payload of a peer', () => {
 
   it('with damage is processed up to the damage, then dropped with an event', async () => {
     const { engine, transport, events, replica } = await openSolo({ actsAlone: false });
-    transport.handler.onPayload('n2', 0, new Uint8Array([...payloadOf('one'), 200, 1]));
+    transport.handler.onPayload('n2', new Uint8Array([...payloadOf('one'), 200, 1]));
     expect(engine.inputsOf('receive').length).toBe(1);
     expect(events.at(-1)).toMatchObject({ group: 0, event: { type: 'payloadDropped', peer: 'n2' } });
     expect(replica.metrics()).toMatchObject({ messagesReceived: 1, payloadsDropped: 1 });
@@ -147,7 +132,7 @@ describe('a payload of a peer', () => {
     writer.u8(1);
     const snapshot = { index: 5, term: 1, membership: createMembership(['n1']) };
     noteCodec.encode({ from: 'n2', to: 'n1', text: 'install', snapshot }, writer);
-    transport.handler.onPayload('n2', 0, writer.take());
+    transport.handler.onPayload('n2', writer.take());
     expect(engine.inputsOf('receive')).toEqual([]);
     expect(replica.metrics().payloadsDropped).toBe(1);
   });
@@ -159,19 +144,12 @@ describe('a payload of a peer', () => {
       .map(([kind, rest]) => new Uint8Array([kind, ...rest]));
     fc.assert(
       fc.property(fc.oneof(likely, fc.uint8Array({ maxLength: 60 })), (payload) => {
-        transport.handler.onPayload('n2', 0, payload);
+        transport.handler.onPayload('n2', payload);
       }),
       { numRuns: 2000 },
     );
     await settled();
     expect(replica.status().state).toBe('running');
-  });
-
-  it('for a group that is not open is ignored', async () => {
-    const { engine, transport } = await openSolo({ actsAlone: false });
-    const before = engine.inputs.length;
-    transport.handler.onPayload('n2', 7, payloadOf('one'));
-    expect(engine.inputs.length).toBe(before);
   });
 });
 
@@ -195,7 +173,7 @@ describe('close', () => {
     await closed;
     expect(transport.isClosed).toBe(true);
     expect(clock.timers).toBe(0);
-    expect(storage.reopen().group(0).recover().entries.length).toBe(1);
+    expect(storage.reopen().recover().entries.length).toBe(1);
     expect(events.filter(({ event }) => event.type === 'closed').map(({ group }) => group)).toEqual([
       0,
       undefined,
@@ -304,27 +282,24 @@ describe('openReplicaHost', () => {
       await host.close();
     }
     const membership = createMembership(['n1', 'n2', 'n3']);
-    expect(seen.get('n1')).toMatchObject({ id: 'n1', group: 0, membership });
-    expect(seen.get('n2')).toMatchObject({ id: 'n2', group: 0, membership });
+    expect(seen.get('n1')).toMatchObject({ id: 'n1', membership });
+    expect(seen.get('n2')).toMatchObject({ id: 'n2', membership });
     const seeds = [...seen.values()].map((start) => JSON.stringify(start).match(/"seed":"[^"]*"/)?.[0]);
     expect(new Set(seeds).size).toBe(2);
   });
 
   it('opens a group only once, and checks its limits', async () => {
-    const { host } = await openSolo();
+    const { host, replica } = await openSolo();
     const options = {
       createEngine: (start: ConstructorParameters<typeof ScriptedEngine>[0]) => new ScriptedEngine(start),
       codec: noteCodec,
       stateMachine: new Counter(),
     };
     expect(() => host.openGroup(options)).toThrow(/group 0 is already open/);
+    await replica.close();
     expect(() => host.openGroup({ ...options, group: -1 })).toThrow(/group is -1/);
-    expect(() => host.openGroup({ ...options, group: 1, limits: { savesInFlightMax: 0 } })).toThrow(
-      /savesInFlightMax/,
-    );
-    expect(() => host.openGroup({ ...options, group: 1, snapshotEveryEntries: 0 })).toThrow(
-      /snapshotEveryEntries/,
-    );
+    expect(() => host.openGroup({ ...options, limits: { savesInFlightMax: 0 } })).toThrow(/savesInFlightMax/);
+    expect(() => host.openGroup({ ...options, snapshotEveryEntries: 0 })).toThrow(/snapshotEveryEntries/);
     await host.close();
   });
 });

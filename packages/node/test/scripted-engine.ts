@@ -22,7 +22,7 @@ import {
   type TransportHandler,
   writeMembership,
 } from '@synod/core';
-import { hostGroup } from '../src/replica/host/host-payload.js';
+import { payloadKinds } from '../src/replica/group/payload.js';
 
 /** A message of the scripted engine. */
 export interface Note {
@@ -62,7 +62,6 @@ type NoteInput = EngineInput<Note>;
 export class ScriptedEngine implements ConsensusEngine<Note> {
   readonly kind = 'raft';
   readonly id: NodeId;
-  readonly group: number;
   readonly start: EngineStart;
   readonly inputs: NoteInput[] = [];
   /** Called for each input; can throw, like an engine with a violated invariant. */
@@ -72,7 +71,6 @@ export class ScriptedEngine implements ConsensusEngine<Note> {
 
   constructor(start: EngineStart) {
     this.id = start.id;
-    this.group = start.group;
     this.start = start;
   }
 
@@ -128,7 +126,6 @@ export class ScriptedEngine implements ConsensusEngine<Note> {
     return {
       kind: this.kind,
       id: this.id,
-      group: this.group,
       role: 'follower',
       term: 0,
       leader: undefined,
@@ -183,7 +180,6 @@ export function actAlone(engine: ScriptedEngine): void {
 /** A sent payload. */
 export interface SentPayload {
   readonly to: NodeId;
-  readonly group: number;
   readonly payload: Uint8Array;
   readonly lane: Lane;
 }
@@ -213,9 +209,9 @@ export class HeldTransport implements Transport {
     this.#handler = handler;
   }
 
-  send(to: NodeId, group: number, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
+  send(to: NodeId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
     if (!this.takes) return false;
-    this.sent.push({ to, group, payload: new Uint8Array(payload), lane });
+    this.sent.push({ to, payload: new Uint8Array(payload), lane });
     return true;
   }
 
@@ -230,13 +226,17 @@ export class HeldTransport implements Transport {
   /** Connects a peer with the same founding members and settings as this node. */
   connect(peer: NodeId): void {
     this.handler.onPeerUp(peer);
-    const introduction = this.sent.findLast(({ to, group }) => to === peer && group === hostGroup);
-    if (introduction !== undefined) this.handler.onPayload(peer, hostGroup, introduction.payload);
+    const introduction = this.sent.findLast(
+      ({ to, payload }) => to === peer && payload[0] === payloadKinds.host,
+    );
+    if (introduction !== undefined) this.handler.onPayload(peer, introduction.payload);
   }
 
   /** Returns the texts of the sent notes, in order. */
   notes(): readonly string[] {
-    return this.sent.filter(({ group }) => group !== hostGroup).flatMap(({ payload }) => noteTexts(payload));
+    return this.sent
+      .filter(({ payload }) => payload[0] !== payloadKinds.host)
+      .flatMap(({ payload }) => noteTexts(payload));
   }
 }
 

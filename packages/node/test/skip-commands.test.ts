@@ -98,10 +98,10 @@ describe('a command on which every node throws', () => {
 
     // The question of this node is returned to it as if n2 had sent it.
     const question = transport.sent[0]?.payload ?? new Uint8Array();
-    transport.handler.onPayload('n2', 0, question);
+    transport.handler.onPayload('n2', question);
     const answer = transport.sent.at(-1);
     expect(answer?.to).toBe('n2');
-    transport.handler.onPayload('n2', 0, answer?.payload ?? new Uint8Array());
+    transport.handler.onPayload('n2', answer?.payload ?? new Uint8Array());
     await settled();
     expect(replica.status()).toMatchObject({ appliedIndex: 1, explanation: 'nothing is pending' });
     expect(counter.commands).toBe(0);
@@ -146,29 +146,29 @@ describe('a command whose voters have left', () => {
     for (const id of ['n4', 'n5']) transport.connect(id);
     await tick(20);
     expect(transport.sent).toContainEqual(expect.objectContaining({ to: 'n4', payload: question }));
-    for (const id of ['n4', 'n5']) transport.handler.onPayload(id, 0, agrees);
+    for (const id of ['n4', 'n5']) transport.handler.onPayload(id, agrees);
     await settled();
     expect(replica.status().appliedIndex).toBe(0);
-    transport.handler.onPayload('n4', 0, decided);
+    transport.handler.onPayload('n4', decided);
     await settled();
     expect(replica.status().appliedIndex).toBe(1);
   });
 
   it('is skipped again after a restart without any answer, and the decision is passed on', async () => {
     const before = await reachCommand();
-    before.transport.handler.onPayload('n2', 0, agrees);
+    before.transport.handler.onPayload('n2', agrees);
     await settled();
     await before.host.close();
     const { replica, counter, transport } = await reachCommand(before.storage.reopen());
     expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
-    transport.handler.onPayload('n2', 0, question);
+    transport.handler.onPayload('n2', question);
     expect(transport.sent.at(-1)).toMatchObject({ to: 'n2', payload: decided });
   });
 
   it('is skipped without any answer by a node that was told the decision before it listed the command', async () => {
     const storage = new MemoryNodeStorage(incarnation);
     const before = await reachCommand(storage, []);
-    before.transport.handler.onPayload('n2', 0, decision);
+    before.transport.handler.onPayload('n2', decision);
     await settled();
     await before.host.close();
     const { replica, counter } = await reachCommand(before.storage.reopen());
@@ -179,7 +179,7 @@ describe('a command whose voters have left', () => {
     const { replica, transport, storage } = await reachCommand();
     const stored = deferred<void>();
     vi.spyOn(storage.incarnations, 'mark').mockReturnValue(stored.promise);
-    transport.handler.onPayload('n2', 0, decision);
+    transport.handler.onPayload('n2', decision);
     await settled();
     expect(replica.status().appliedIndex).toBe(0);
     stored.resolve();
@@ -189,7 +189,7 @@ describe('a command whose voters have left', () => {
 
   it('is not skipped because of a decision about another term', async () => {
     const { replica, transport } = await reachCommand();
-    transport.handler.onPayload('n2', 0, Uint8Array.of(10, 1, 2));
+    transport.handler.onPayload('n2', Uint8Array.of(10, 1, 2));
     await settled();
     expect(replica.status().appliedIndex).toBe(0);
   });
@@ -198,9 +198,9 @@ describe('a command whose voters have left', () => {
     const { transport } = await reachCommand();
     const timesTold = () =>
       transport.sent.filter(({ to, payload }) => to === 'n4' && payload.join() === decision.join()).length;
-    const hear = () => transport.handler.onPayload('n4', 0, Uint8Array.of(1));
+    const hear = () => transport.handler.onPayload('n4', Uint8Array.of(1));
     transport.connect('n4');
-    transport.handler.onPayload('n2', 0, agrees);
+    transport.handler.onPayload('n2', agrees);
     expect(timesTold()).toBe(1);
     hear();
     hear();
@@ -238,9 +238,9 @@ describe('a node that has applied a command which others skip', () => {
     const { replica, transport } = await openSolo();
     await replica.propose(add(1));
     const question = (isDecided: number) => Uint8Array.of(8, 1, 1, isDecided);
-    transport.handler.onPayload('n2', 0, question(0));
+    transport.handler.onPayload('n2', question(0));
     expect(transport.sent).toMatchObject([{ to: 'n2', payload: Uint8Array.of(9, 1, 0) }]);
-    transport.handler.onPayload('n2', 0, question(1));
+    transport.handler.onPayload('n2', question(1));
     await expect(replica.failed).rejects.toThrow(/n2 and a majority skip the command at index 1 \(term 1\)/);
   });
 });

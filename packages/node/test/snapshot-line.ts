@@ -22,12 +22,12 @@ export function meta(index: number): SnapshotMeta {
 export async function storeWith(bytes: Uint8Array | undefined, index: number) {
   const storage = new MemoryNodeStorage('a'.repeat(32));
   if (bytes !== undefined) {
-    const writer = await storage.group(0).beginSnapshot(meta(index));
+    const writer = await storage.beginSnapshot(meta(index));
     await writer.write(bytes);
     await writer.commit();
   }
-  const { snapshot } = storage.group(0).recover();
-  return { storage, store: new SnapshotStore(storage.group(0), snapshot, systemScheduler) };
+  const { snapshot } = storage.recover();
+  return { storage, store: new SnapshotStore(storage, snapshot, systemScheduler) };
 }
 
 /** Number of times that a payload is delivered, or that it is refused. */
@@ -48,7 +48,7 @@ class Line {
       start: async () => undefined,
       connected: () => [],
       close: async () => undefined,
-      send: (_to, _group, payload, lane = 'protocol') => {
+      send: (_to, payload, lane = 'protocol') => {
         const fate = this.fate();
         if (fate === 'refuse') return false;
         this.sent.push(lane);
@@ -141,7 +141,7 @@ export async function openTransfer(
 }
 
 export async function stored(storage: MemoryNodeStorage): Promise<Uint8Array | undefined> {
-  const reader = await storage.group(0).openSnapshot();
+  const reader = await storage.openSnapshot();
   return reader?.read(0, reader.bytesTotal);
 }
 

@@ -11,7 +11,7 @@ describe('a snapshot transfer', () => {
     offer(10);
     let seenBefore = 0;
     while (durable.length === 0) {
-      if ((await to.storage.group(0).openSnapshot()) !== undefined) break;
+      if ((await to.storage.openSnapshot()) !== undefined) break;
       seenBefore++;
       await settled(1);
     }

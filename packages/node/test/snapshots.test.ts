@@ -10,7 +10,7 @@ function command(index: number, term = 1): Entry {
 }
 
 async function storedBytes(storage: MemoryNodeStorage): Promise<Uint8Array | undefined> {
-  const reader = await storage.group(0).openSnapshot();
+  const reader = await storage.openSnapshot();
   return reader?.read(0, reader.bytesTotal);
 }
 
@@ -18,7 +18,7 @@ async function storedBytes(storage: MemoryNodeStorage): Promise<Uint8Array | und
 async function storageWith(meta: SnapshotMeta, counter: Counter): Promise<MemoryNodeStorage> {
   const storage = new MemoryNodeStorage(incarnation);
   await storage.incarnations.admit({ id: 'n1', founders: ['n1'] });
-  const writer = await storage.group(0).beginSnapshot(meta);
+  const writer = await storage.beginSnapshot(meta);
   for (const piece of counter.snapshot()) await writer.write(piece);
   await writer.commit();
   return storage.reopen();
@@ -45,7 +45,7 @@ describe('a snapshot of the local state machine', () => {
     const meta = engine.inputsOf('snapshotSaved')[0]?.meta;
     expect(meta).toMatchObject({ index: 3, term: 5 });
     expect(meta?.membership.members.map(({ id }) => id)).toEqual(['n1', 'n2']);
-    expect(storage.reopen().group(0).recover().snapshot).toEqual(meta);
+    expect(storage.reopen().recover().snapshot).toEqual(meta);
     expect([...((await storedBytes(storage)) ?? [])]).toEqual([2, 2]);
     expect(replica.metrics().snapshotsSaved).toBe(1);
   });
@@ -108,7 +108,7 @@ describe('a snapshot of the local state machine', () => {
     await replica.propose(add(1));
     await host.close();
     expect(events.map(({ event }) => event.type)).toContain('snapshotAbandoned');
-    expect(storage.reopen().group(0).recover().snapshot).toBeUndefined();
+    expect(storage.reopen().recover().snapshot).toBeUndefined();
   });
 });
 
@@ -171,7 +171,7 @@ describe('installing a snapshot', () => {
     engine.emit({ committed: [command(1)] });
     replica.campaign();
     await settled(1);
-    const writer = await storage.group(0).beginSnapshot({ index: 20, term: 3, membership });
+    const writer = await storage.beginSnapshot({ index: 20, term: 3, membership });
     for (const piece of counted(90, 20).snapshot()) await writer.write(piece);
     await writer.commit();
     engine.emit({ snapshots: [{ type: 'install', meta: { index: 20, term: 3, membership } }] });

@@ -2,8 +2,9 @@
 
 import { ByteWriter, createMembership } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
+import { payloadKinds } from '../src/replica/group/payload.js';
 import { StateCheck } from '../src/replica/group/state-check.js';
-import { hostGroup, writeHostMessage } from '../src/replica/host/host-payload.js';
+import { writeHostMessage } from '../src/replica/host/host-payload.js';
 import type { RuntimeEvent } from '../src/replica/index.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
@@ -133,12 +134,13 @@ it('a diverged replica does not send its stored snapshot', async () => {
   engine.emit({ events: [{ type: 'membershipChanged', index: 1, membership, reason: 'a test' }] });
   await tick(5);
   const writer = new ByteWriter();
+  writer.u8(payloadKinds.host);
   writeHostMessage(writer, {
     type: 'state',
     group: 0,
     content: { type: 'digest', index: 1, digest: 'other' },
   });
-  transport.handler.onPayload('n2', hostGroup, writer.take());
+  transport.handler.onPayload('n2', writer.take());
   expect([replica.status().diverged, replica.metrics().snapshotsSaved]).toEqual([true, 1]);
   const meta = { index: 1, term: 1, membership };
   const message = { from: 'n1', to: 'n2', text: 'offer', snapshot: meta };

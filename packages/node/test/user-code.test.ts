@@ -94,17 +94,17 @@ describe('a failing snapshot() of the state machine', () => {
   });
 
   it('with a result of a wrong type is rejected when the group is opened', async () => {
-    const { host } = await openSolo();
+    const { host, replica } = await openSolo();
+    await replica.close();
     const stateMachine = Object.assign(new Counter(), { snapshot: () => JSON.parse('"text"') });
     const open = () =>
       host.openGroup({
-        group: 1,
         createEngine: (start) => new ScriptedEngine(start),
         codec: noteCodec,
         stateMachine,
       });
     expect(open).toThrow(/snapshot\(\) returned text/);
-    expect(host.status().groups).toEqual([0]);
+    expect(host.status().groups).toEqual([]);
   });
 });
 
@@ -177,7 +177,6 @@ describe('the bytes of a command', () => {
     expect(
       storage
         .reopen()
-        .group(0)
         .recover()
         .entries.map(({ data }) => [...data]),
     ).toEqual([[5]]);

@@ -131,7 +131,6 @@ describe('encoded messages', () => {
       fc.property(fc.array(message, { maxLength: 30 }), fc.boolean(), (messages, leads) => {
         const engine = createMultiPaxosEngine({
           id: 'n2',
-          group: 0,
           membership: createMembership(leads ? ['n2'] : ['n1', 'n2', 'n3']),
           recovered: { discarded: logStart, entries: [] },
           seed: 1,

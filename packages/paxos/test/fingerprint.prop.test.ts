@@ -124,7 +124,6 @@ class Driven {
   constructor() {
     this.engine = createMultiPaxosEngine({
       id: 'n1',
-      group: 0,
       membership,
       recovered: { discarded: logStart, entries: [] },
       seed: 1,

@@ -4,7 +4,7 @@
  */
 import type { FieldVisitor } from '@synod/core/engine-parts';
 
-/** Initial capacity in pairs. Small, because a process with many groups has a queue for every peer in every group. */
+/** Initial capacity in pairs. */
 const initialCapacity = 4;
 
 /** A first-in, first-out queue of number pairs, stored in a growing ring buffer. */

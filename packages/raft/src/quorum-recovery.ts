@@ -20,8 +20,7 @@ import { parseArray, parseKnown, parseNodeId, parseObject } from '@synod/core/to
 import { createState, type RaftState, takeSave } from './state.js';
 
 /** Input of {@link recoverQuorum}: the node, the content of its storage, and the surviving nodes. */
-export interface QuorumRecoveryOptions
-  extends Pick<EngineStart, 'id' | 'group' | 'membership' | 'recovered'> {
+export interface QuorumRecoveryOptions extends Pick<EngineStart, 'id' | 'membership' | 'recovered'> {
   /** The surviving nodes, including this one. They become the only members, all of them voters. */
   readonly survivors: readonly NodeId[];
 }
@@ -64,15 +63,14 @@ export interface QuorumRecovery {
  *
  * @example
  * ```ts
- * const group = storage.group(0);
- * const recovered = group.recover();
- * const { write } = recoverQuorum({ id: 'n1', group: 0, membership, recovered, survivors: ['n1'] });
- * await group.save(write);
+ * const recovered = storage.recover();
+ * const { write } = recoverQuorum({ id: 'n1', membership, recovered, survivors: ['n1'] });
+ * await storage.save(write);
  * await storage.close();
  * ```
  */
 export function recoverQuorum(options: QuorumRecoveryOptions): QuorumRecovery {
-  const names = ['id', 'group', 'membership', 'recovered', 'survivors'];
+  const names = ['id', 'membership', 'recovered', 'survivors'];
   const { survivors, ...start } = parseKnown(options, 'options', names);
   const { id, recovered } = start;
   parseArray(survivors, 'survivors');

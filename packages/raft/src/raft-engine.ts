@@ -12,7 +12,6 @@ import {
   type EngineStatus,
   type Fingerprint,
   type FingerprintView,
-  type GroupId,
   InvariantViolation,
   logStart,
   MajorityQuorum,
@@ -87,7 +86,7 @@ import {
 } from './transfer.js';
 
 /**
- * Creates a Raft engine for one node of one group, either new or from recovered storage.
+ * Creates a Raft engine for one node, either new or from recovered storage.
  *
  * @param options - The node, its recovered state, and its limits.
  * @returns The engine, as a follower.
@@ -145,10 +144,6 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
 
   get id(): NodeId {
     return this.#state.id;
-  }
-
-  get group(): GroupId {
-    return this.#state.group;
   }
 
   step(input: EngineInput<RaftMessage>): void {

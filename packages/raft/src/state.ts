@@ -7,7 +7,6 @@ import {
   checkMembership,
   type DurableWrite,
   type EngineEvent,
-  type GroupId,
   type LogIndex,
   MajorityQuorum,
   type Membership,
@@ -48,7 +47,6 @@ export interface DroppedProposal {
 /** The complete state of a Raft node. */
 export interface RaftState {
   readonly id: NodeId;
-  readonly group: GroupId;
   settings: RaftSettings;
   readonly random: Random;
   readonly startNumber: number;
@@ -120,7 +118,7 @@ export interface RaftState {
 
 /** Creates the state of a node from its options and its recovered storage. */
 export function createState(options: RaftOptions): RaftState {
-  const { id, group, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
+  const { id, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
   const settings = resolveOptions(options);
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const snapshot = recovered.snapshot;
@@ -150,7 +148,6 @@ export function createState(options: RaftOptions): RaftState {
   const { membership } = memberships.latest;
   const state: RaftState = {
     id,
-    group,
     settings,
     random: new Random(seed),
     startNumber: hardState.startNumber + 1,

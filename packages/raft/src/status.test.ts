@@ -24,7 +24,6 @@ const otherMembership = createMembership(['n1', 'n2', 'n4']);
 function newState(id: NodeId = 'n1'): RaftState {
   const state = createState({
     id,
-    group: 0,
     membership,
     recovered: { discarded: logStart, entries: [] },
     seed: 7,
@@ -48,9 +47,6 @@ const derived: readonly (keyof RaftState)[] = ['membership', 'quorum', 'peers', 
 const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   id: (state) => {
     mutable(state).id = 'n2';
-  },
-  group: (state) => {
-    mutable(state).group = 3;
   },
   settings: (state) => {
     mutable(state).settings = { ...state.settings, retainedEntries: 1 };

@@ -30,7 +30,6 @@ export function statusOf(state: RaftState): EngineStatus {
   return {
     kind: 'raft',
     id: state.id,
-    group: state.group,
     role: state.role,
     term: state.term,
     leader: state.leader,
@@ -86,7 +85,7 @@ function explain(state: RaftState): string {
 export function fingerprintOf(state: RaftState, view: FingerprintView): Fingerprint {
   const digest = new FingerprintBuilder();
   const name = view.rename ?? ownName;
-  digest.text(name(state.id)).number(state.group);
+  digest.text(name(state.id));
   for (const limit of Object.values(state.settings)) digest.plain(limit);
   digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
   digest.number(state.memberships.known.length);

@@ -22,7 +22,6 @@ function withBug(inner: Engine, change: Bug[1]): Engine {
   return {
     kind: inner.kind,
     id: inner.id,
-    group: inner.group,
     step: (input) => inner.step(input),
     takeEffects: () => inner.takeEffects(),
     status: () => inner.status(),

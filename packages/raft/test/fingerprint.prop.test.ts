@@ -116,7 +116,6 @@ class Driven {
   constructor() {
     this.engine = createRaftEngine({
       id: 'n1',
-      group: 0,
       membership,
       recovered: { discarded: logStart, entries: [] },
       seed: 1,

@@ -38,7 +38,7 @@ function recover(
   id = 'n1',
   membership: Membership = five,
 ) {
-  return recoverQuorum({ id, group: 0, membership, recovered, survivors });
+  return recoverQuorum({ id, membership, recovered, survivors });
 }
 
 /** Returns the state that a storage recovers after the write. */
@@ -47,13 +47,13 @@ async function after(recovered: RecoveredState, survivors: readonly NodeId[], id
   const { write } = recover(recovered, survivors, id);
   const { hardState, entries } = recovered;
   const receipt = { sequence: 1, last: undefined };
-  await storage.group(0).save({ receipt, entries, ...(hardState === undefined ? {} : { hardState }) });
-  await storage.group(0).save(write);
-  return storage.reopen().group(0).recover();
+  await storage.save({ receipt, entries, ...(hardState === undefined ? {} : { hardState }) });
+  await storage.save(write);
+  return storage.reopen().recover();
 }
 
 function engineOf(id: NodeId, recovered: RecoveredState) {
-  return createRaftEngine({ id, group: 0, seed: id, membership: five, recovered });
+  return createRaftEngine({ id, seed: id, membership: five, recovered });
 }
 
 describe('recoverQuorum', () => {

@@ -301,7 +301,6 @@ describe('determinism', () => {
   it('options out of range cause an error that names them', () => {
     const start = {
       id: 'n1',
-      group: 0,
       seed: 1,
       membership: createMembership(['n1']),
       recovered: { discarded: logStart, entries: [] },

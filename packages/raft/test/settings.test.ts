@@ -49,7 +49,6 @@ describe('timing changes at run time', () => {
 describe('limits', () => {
   const start = {
     id: 'n1',
-    group: 0,
     seed: 1,
     membership: createMembership(['n1']),
     recovered: { discarded: logStart, entries: [] },

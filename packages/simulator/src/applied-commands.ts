@@ -1,11 +1,10 @@
 /**
- * Checks how the runtime calls the state machines of one group: all replicas apply the same commands in order, each
+ * Checks how the runtime calls the state machines: all replicas apply the same commands in order, each
  * command once; a command is skipped by all replicas or by none; and no method is called after `close()`.
  * Also makes state machines throw on chosen commands.
  */
 import {
   compareBytes,
-  type GroupId,
   type LogIndex,
   type LogPosition,
   type NodeId,
@@ -14,7 +13,7 @@ import {
 } from '@synod/core';
 import type { RuntimeRule } from './world.js';
 
-/** Commands of one group that its replicas have applied or skipped. */
+/** Commands that the replicas have applied or skipped. */
 export class AppliedCommands {
   readonly #commands = new Map<LogIndex, Uint8Array>();
   readonly #applied = new Set<LogIndex>();
@@ -126,7 +125,6 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
 export type ThrowReason = 'everywhere' | 'once' | 'once, skipped by mistake';
 
 interface ThrowingCommand {
-  readonly group: GroupId;
   readonly index: LogIndex;
   /** The only node that throws; `undefined` for all. */
   readonly node: NodeId | undefined;
@@ -144,7 +142,8 @@ export class ThrowingCommands {
   /** Whether the members may have changed. A node that is a majority by itself could then skip a command alone. */
   haveMembersChanged = false;
   #commands: ThrowingCommand[] = [];
-  readonly #skips = new Map<GroupId, LogPosition[]>();
+  /** The commands that every replica skips. */
+  readonly skips: LogPosition[] = [];
 
   /**
    * Makes state machines throw on a command.
@@ -152,10 +151,10 @@ export class ThrowingCommands {
    * @param node - The node that throws, only once; `undefined` if all nodes always throw.
    * @param isSkippedByMistake - Whether an operator then makes this node skip the command.
    */
-  add(group: GroupId, index: LogIndex, node?: NodeId, isSkippedByMistake = false): void {
+  add(index: LogIndex, node?: NodeId, isSkippedByMistake = false): void {
     // At most one fault for each command, so that the cause of an exception is unambiguous.
-    if (this.#find(group, index) !== undefined) return;
-    this.#commands.push({ group, index, node, isSkippedByMistake, hasThrown: false });
+    if (this.#find(index) !== undefined) return;
+    this.#commands.push({ index, node, isSkippedByMistake, hasThrown: false });
   }
 
   /** Cancels the faults of the commands that have not thrown yet. */
@@ -164,8 +163,8 @@ export class ThrowingCommands {
   }
 
   /** Returns whether the state machine of a node must throw on a command now. */
-  throwsAt(group: GroupId, index: LogIndex, node: NodeId): boolean {
-    const command = this.#find(group, index);
+  throwsAt(index: LogIndex, node: NodeId): boolean {
+    const command = this.#find(index);
     if (command === undefined || (command.node ?? node) !== node) return false;
     if (command.node !== undefined && command.hasThrown) return false;
     command.hasThrown = true;
@@ -173,25 +172,19 @@ export class ThrowingCommands {
   }
 
   /** Returns why a state machine threw on a command; `undefined` if no fault was injected. */
-  reasonOf(group: GroupId, index: LogIndex): ThrowReason | undefined {
-    const command = this.#find(group, index);
+  reasonOf(index: LogIndex): ThrowReason | undefined {
+    const command = this.#find(index);
     if (command?.hasThrown !== true) return undefined;
     if (command.node === undefined) return 'everywhere';
     return command.isSkippedByMistake ? 'once, skipped by mistake' : 'once';
   }
 
   /** Makes every replica that is opened from now on skip a command. */
-  skip(group: GroupId, at: LogPosition): void {
-    const skips = this.skipsOf(group);
-    if (!skips.some(({ index }) => index === at.index)) this.#skips.set(group, [...skips, at]);
+  skip(at: LogPosition): void {
+    if (!this.skips.some(({ index }) => index === at.index)) this.skips.push(at);
   }
 
-  /** Returns the commands that the replicas of a group skip. */
-  skipsOf(group: GroupId): LogPosition[] {
-    return this.#skips.get(group) ?? [];
-  }
-
-  #find(group: GroupId, index: LogIndex): ThrowingCommand | undefined {
-    return this.#commands.find((each) => each.group === group && each.index === index);
+  #find(index: LogIndex): ThrowingCommand | undefined {
+    return this.#commands.find((each) => each.index === index);
   }
 }

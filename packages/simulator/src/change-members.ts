@@ -1,11 +1,9 @@
-/** Operators who change the members through the nodes' own API and check the result, or change those of a further group. */
-import { type GroupId, isSynodError, type Member, nextMembership, type Random, votersOf } from '@synod/core';
-import { nextOrdinal } from '@synod/core/toolkit';
+/** Operators who change the members through the nodes' own API and check the result. */
+import { isSynodError, type Random, votersOf } from '@synod/core';
 import type { ClusterMember, MemberService } from '@synod/node';
-import { changeMembershipWhenCaughtUp } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeCluster } from './runtime-cluster.js';
-import type { OpenReplica, RuntimeNode } from './runtime-node.js';
+import type { RuntimeNode } from './runtime-node.js';
 
 /** An operator during one change. */
 interface Operator {
@@ -32,12 +30,10 @@ export async function changeMembers(
   const outside = others.filter((each) => !members.includes(each));
   const staying = others.filter((each) => each !== node && members.includes(each) && !learners.has(each));
   const isMember = members.includes(node);
-  // The other groups run on the founding members, so these must stay connected.
-  const mayLeave = isMember && (cluster.groups.length === 1 || !cluster.founders.includes(node));
   const changes = [
     ...(outside.length > 0 ? ['add'] : []),
-    ...(outside.length > 0 && mayLeave ? ['replace', 'replace'] : []),
-    ...(mayLeave && staying.length > 0 ? ['remove'] : []),
+    ...(outside.length > 0 && isMember ? ['replace', 'replace'] : []),
+    ...(isMember && staying.length > 0 ? ['remove'] : []),
     ...(isMember && addresses !== undefined && members.length > 1 && !cluster.isChanging ? ['move'] : []),
   ];
   if (changes.length === 0) return;
@@ -63,7 +59,7 @@ export async function changeMembers(
   // Nodes that have missed the change must find a leader whose address they do not know.
   const newest = added ?? node;
   if (random.chance(0.5))
-    await newest.call(0, (open) => open.node.members.transferLeadership(newest.id, options)).catch(codeOf);
+    await newest.call((open) => open.node.members.transferLeadership(newest.id, options)).catch(codeOf);
   world.reach(`members: ${change}`);
   for (const each of own) changing.delete(each);
 }
@@ -135,7 +131,7 @@ async function request(
   const repeat = async (firstPauseMs: number) => {
     for (await world.pause(firstPauseMs); ; await world.pause(100)) {
       const outcome = await pick(random, cluster.members)
-        .call(0, ({ node }) => run(node.members))
+        .call(({ node }) => run(node.members))
         .catch(codeOf);
       world.log('', () => `OPERATOR gets ${JSON.stringify(outcome)}`);
       if (typeof outcome !== 'string') {
@@ -143,7 +139,7 @@ async function request(
         checkVoters(cluster, operator.own, 'returned', voters);
       } else if (outcome !== 'NODE_NOT_FOUND') continue;
       // With `NODE_NOT_FOUND`, another attempt has removed the node.
-      const committed = cluster.committedMembership(0);
+      const committed = cluster.committedMembership();
       const settled = cluster.nodes.filter(
         (node) => operator.own.includes(node) || !cluster.changing.has(node),
       );
@@ -170,36 +166,6 @@ function checkVoters(
       'members',
       `a change ended, but the ${what} voters ${voters.join(', ')} are wrong about ${wrong.id}`,
     );
-}
-
-/**
- * Adds, removes, promotes or demotes founding members in a group from 1, at its leader's replica. The change may overlap
- * others, and is not repeated if it fails.
- */
-export async function changeGroup(
-  cluster: RuntimeCluster,
-  group: GroupId,
-  random: Random,
-  timeoutMs: number,
-): Promise<void> {
-  const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
-  cluster.throwing.haveMembersChanged = true;
-  const change = async ({ replica, node }: OpenReplica) => {
-    const { membership } = replica.status().engine;
-    let ordinal = nextOrdinal(membership);
-    const members = cluster.founders.flatMap(({ id }): readonly Member[] => {
-      const known = membership.members.find((member) => member.id === id);
-      if (random.chance(0.6)) return known === undefined ? [] : [known];
-      const role = random.chance(0.7) ? 'voter' : 'learner';
-      return random.chance(0.3) ? [] : [{ id, ordinal: known?.ordinal ?? ordinal++, role }];
-    });
-    const target = nextMembership(membership, members);
-    if (random.chance(0.5))
-      await changeMembershipWhenCaughtUp(replica, target, { clock: node.platform.clock, timeoutMs });
-    else await replica.changeMembership(target, { timeoutMs, admitLagging: random.chance(0.5) });
-    cluster.world.reach('members: further group');
-  };
-  await leader?.call(group, change).catch(codeOf);
 }
 
 /** Returns the code of a SynodError, and throws any other error. A cluster may refuse any request of an operator. */

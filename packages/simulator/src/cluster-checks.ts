@@ -1,12 +1,5 @@
 /** Checks of a cluster whose faults have ended. */
-import {
-  FingerprintBuilder,
-  type GroupId,
-  isSynodError,
-  type NodeStorage,
-  Random,
-  votersOf,
-} from '@synod/core';
+import { FingerprintBuilder, isSynodError, type NodeStorage, Random, votersOf } from '@synod/core';
 import type { SimulatedDrive } from '@synod/testing';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import { drawnWal } from './runtime-subject.js';
@@ -16,42 +9,28 @@ import { describeError } from './world.js';
 export const recoveryMsMax = 10_000;
 
 /**
- * Waits until every group has a leader, and every member is ready and has applied all entries. Then checks that all
- * members of a group have the same state as the leader.
+ * Waits until there is a leader, and every member is ready and has applied all entries. Then checks that all
+ * members have the same state as the leader.
  */
 export async function recover(cluster: RuntimeCluster): Promise<void> {
-  const { world, groups } = cluster;
-  const whyNot = () => {
-    for (const group of groups.keys()) {
-      const reason = whyNotRecovered(cluster, group);
-      if (reason !== undefined) return `group ${group}: ${reason}`;
-    }
-    return whyNotReady(cluster);
-  };
-  await world.until('recovery', whyNot, recoveryMsMax);
-  for (const [group, { workload }] of groups.entries()) {
-    const leader = cluster.leaderOf(group);
-    if (leader === undefined) continue;
-    const expected = workload.hash(leader.machine);
-    for (const { id, groups: open } of cluster.membersOf(group)) {
-      const machine = open.get(group)?.machine;
-      if (machine !== undefined && workload.hash(machine) !== expected)
-        world.fail(
-          'equal states',
-          `group ${group}: ${id} has a different state than its leader ${leader.replica.id}`,
-        );
-    }
-  }
+  const { world, workload } = cluster;
+  await world.until('recovery', () => whyNotRecovered(cluster) ?? whyNotReady(cluster), recoveryMsMax);
+  const leader = cluster.leader();
+  if (leader === undefined) return;
+  const expected = workload.hash(leader.machine);
+  for (const { id, open } of cluster.members)
+    if (open !== undefined && workload.hash(open.machine) !== expected)
+      world.fail('equal states', `${id} has a different state than its leader ${leader.replica.id}`);
 }
 
-function whyNotRecovered(cluster: RuntimeCluster, group: GroupId): string | undefined {
-  const leader = cluster.leaderOf(group)?.replica.status();
+function whyNotRecovered(cluster: RuntimeCluster): string | undefined {
+  const leader = cluster.leader()?.replica.status();
   if (leader === undefined) return 'no replica leads';
   const { commitIndex, lastIndex, term, id, membership } = leader.engine;
   if (membership.outgoingVoters.length > 0) return `${id} has not completed a membership change`;
   if (commitIndex !== lastIndex) return `${id} has committed ${commitIndex} of ${lastIndex} entries`;
-  for (const member of cluster.membersOf(group)) {
-    const replica = member.groups.get(group)?.replica.status();
+  for (const member of cluster.members) {
+    const replica = member.open?.replica.status();
     if (replica === undefined) return `${member.id} has no open replica`;
     if (replica.appliedIndex !== commitIndex)
       return `${member.id} has applied ${replica.appliedIndex} of ${commitIndex} entries (${replica.explanation})`;
@@ -76,9 +55,8 @@ export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> 
   const { world, nodes, members, options } = cluster;
   const silenceMs = 2.5 * options.timing.electionTicks * options.tickMs;
   const whoCampaigns = () => {
-    const leader = cluster.leaderOf(0)?.replica.id ?? '';
-    for (const { groups } of nodes.filter((node) => !members.includes(node))) {
-      const open = groups.get(0);
+    const leader = cluster.leader()?.replica.id ?? '';
+    for (const { open } of nodes.filter((node) => !members.includes(node))) {
       if (open === undefined || world.nowMs - (open.campaignedMs ?? -silenceMs) >= silenceMs) continue;
       const { engine, connected } = open.node.status();
       if (votersOf(engine.membership).includes(leader) && connected.includes(leader))
@@ -95,12 +73,12 @@ export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> 
  *
  * @param cluster - The cluster, while its nodes run: a storage that was closed can detect damage more easily.
  */
-export async function checkDamage({ nodes, options, world, subject }: RuntimeCluster): Promise<void> {
+export async function checkDamage({ nodes, world, subject }: RuntimeCluster): Promise<void> {
   const open = subject.storage ?? drawnWal();
   for (const { id, machine } of nodes) {
     const read = async (drive: SimulatedDrive) => {
       const opening = { node: id, fileSystem: drive.boot(), settings: new Random(0), reach: () => undefined };
-      return digestOf(await open(opening), options.groups);
+      return digestOf(await open(opening));
     };
     const intact = machine.drive.copyAsIs();
     // The power losses empty the page cache, which may hold unsynced data, or the byte as it was before the flip.
@@ -123,14 +101,12 @@ export async function checkDamage({ nodes, options, world, subject }: RuntimeClu
   }
 }
 
-/** Returns a digest of the logs and snapshots of all groups, and closes the storage. */
-async function digestOf(storage: NodeStorage, groups: number): Promise<string> {
+/** Returns a digest of the log and the snapshot, and closes the storage. */
+async function digestOf(storage: NodeStorage): Promise<string> {
   const digest = new FingerprintBuilder().text(storage.incarnations.own);
-  for (let number = 0; number < groups; number++) {
-    const group = storage.group(number);
-    digest.plain(group.recover());
-    const snapshot = await group.openSnapshot();
-    if (snapshot === undefined) continue;
+  digest.plain(storage.recover());
+  const snapshot = await storage.openSnapshot();
+  if (snapshot !== undefined) {
     for (let offset = 0; offset < snapshot.bytesTotal; ) {
       const chunk = await snapshot.read(offset, snapshot.bytesTotal - offset);
       digest.bytes(chunk);

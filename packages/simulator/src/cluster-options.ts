@@ -19,9 +19,7 @@ export interface ClusterOptions {
   readonly founders: readonly NodeId[];
   /** Nodes that do not belong to the cluster at first and may join later. */
   readonly spares: readonly NodeId[];
-  /** Number of groups. */
-  readonly groups: number;
-  /** Number of clients of each group. */
+  /** Number of clients. */
   readonly clients: number;
   readonly tickMs: number;
   /** Timing of the engines. Operators can change it by restarting one node after the other. */
@@ -31,10 +29,7 @@ export interface ClusterOptions {
   readonly clockDrift: number;
 }
 
-/**
- * Draws the options that are the same on all nodes. If `nodes` is given, the cluster has that many founding members and
- * a single group.
- */
+/** Draws the options that are the same on all nodes. `nodes` is the number of founding members, if given. */
 export function drawClusterOptions(
   random: Random,
   { engine, transport }: RuntimeSubject,
@@ -54,7 +49,6 @@ export function drawClusterOptions(
     hasAddresses: !isReliable && (!isTuned || random.chance(0.6)),
     founders: Array.from({ length: size }, (_, position) => `n${position + 1}`),
     spares: Array.from({ length: 2 }, (_, position) => `n${size + position + 1}`),
-    groups: nodes === undefined ? draw(1, 1, 1, 2, 3) : 1,
     clients: random.integer(1, 5) + (isTuned ? 0 : 3),
     tickMs,
     timing: isTuned

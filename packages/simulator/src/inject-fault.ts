@@ -1,17 +1,16 @@
 /** Injects the faults of a script. Each function resolves when the fault has ended. */
-import { type GroupId, isSynodError, Random } from '@synod/core';
+import { Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
-import { changeGroup, changeMembers, codeOf } from './change-members.js';
+import { changeMembers, codeOf } from './change-members.js';
 import { drawTiming } from './cluster-options.js';
 import type { Disk } from './machine.js';
 import type { RuntimeCluster } from './runtime-cluster.js';
-import type { OpenReplica, RuntimeNode, WrongStart } from './runtime-node.js';
+import type { RuntimeNode, WrongStart } from './runtime-node.js';
 import type { RuntimeFault, RuntimeFaultKind } from './runtime-script.js';
 
 interface Fault {
   readonly cluster: RuntimeCluster;
   readonly node: RuntimeNode;
-  readonly group: GroupId;
   readonly random: Random;
   readonly durationMs: number;
 }
@@ -61,52 +60,31 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     await cluster.pause(durationMs);
     disk.drive.clearFailure();
   },
-  members: ({ cluster, node, group, random, durationMs }) =>
-    group === 0 ? changeMembers(cluster, node, random) : changeGroup(cluster, group, random, durationMs),
-  transfer: async ({ cluster, node, group, durationMs: timeoutMs }) => {
-    const asked = group === 0 ? node : cluster.node(cluster.leaderOf(group)?.replica.id);
-    const transfer = (open: OpenReplica) =>
-      (group === 0 ? open.node.members : open.replica).transferLeadership(undefined, { timeoutMs });
-    await asked?.call(group, transfer).catch(codeOf);
+  members: ({ cluster, node, random }) => changeMembers(cluster, node, random),
+  transfer: async ({ node, durationMs: timeoutMs }) => {
+    await node.call((open) => open.node.members.transferLeadership(undefined, { timeoutMs })).catch(codeOf);
   },
-  campaign: async ({ node, group }) => node.groups.get(group)?.replica.campaign(),
-  snapshot: async ({ node, group }) => node.groups.get(group)?.replica.requestSnapshot(),
-  closeGroup: async (fault) => {
-    const { cluster, node, group, durationMs } = fault;
-    if (group === 0) return await restart(fault);
-    const { process } = node.machine;
-    await node.closeGroup(group);
-    await cluster.pause(durationMs / 10);
-    if (process !== node.machine.process) return;
-    try {
-      node.openGroup(group);
-    } catch (error) {
-      // Some storages return the recovered state only once per start.
-      if (!isSynodError(error)) throw error;
-      cluster.world.reach('group needs a restart');
-      await node.close();
-      await node.start();
-    }
-  },
+  campaign: async ({ node }) => node.open?.replica.campaign(),
+  snapshot: async ({ node }) => node.open?.replica.requestSnapshot(),
   emptyDisk: startOnEmptyDisk,
-  silence: async ({ cluster, group, random, durationMs }) => {
+  silence: async ({ cluster, random, durationMs }) => {
     cluster.quietUntilMs = Math.max(cluster.quietUntilMs, cluster.world.nowMs + durationMs);
     if (random.chance(0.5)) return;
     // Isolate the idle leader while the others elect a new one.
     await cluster.pause(durationMs / 2);
-    const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
+    const leader = cluster.node(cluster.leader()?.replica.id);
     if (leader !== undefined) await isolate(cluster, leader, durationMs);
   },
-  throwingCommand: async ({ cluster, node, group, random }) => {
-    const leader = cluster.leaderOf(group)?.replica;
+  throwingCommand: async ({ cluster, node, random }) => {
+    const leader = cluster.leader()?.replica;
     if (leader === undefined) return;
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
     // The index may already be applied, because a deposed leader can be far behind the other nodes.
-    if (cluster.groups[group]?.commands.wasApplied(index) === true) return;
-    if (random.chance(0.5)) return cluster.throwing.add(group, index);
+    if (cluster.commands.wasApplied(index)) return;
+    if (random.chance(0.5)) return cluster.throwing.add(index);
     // If this node were a majority by itself, it could skip a command that no other node skips.
     const isSafe = cluster.options.founders.length > 2;
-    cluster.throwing.add(group, index, node.id, isSafe && random.chance(0.5));
+    cluster.throwing.add(index, node.id, isSafe && random.chance(0.5));
   },
   timing: changeTiming,
   brokenSnapshot: breakSnapshot,
@@ -116,10 +94,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     return startWrongly(fault, [node], { founders: [node, ...others].map(({ id }) => id) });
   },
   otherEngine: async (fault) => {
-    // A wrong engine can be detected only after the group's first save has recorded the right one.
-    const isRecorded = [...fault.node.groups.values()].every(
-      ({ replica }) => replica.status().engine.commitIndex > 0,
-    );
+    // A wrong engine can be detected only after the first save has recorded the right one.
+    const isRecorded = fault.node.open?.replica.status().engine.commitIndex !== 0;
     if (isRecorded) await startWrongly(fault, [fault.node], { hasOtherEngine: true });
   },
   swappedDisks: async (fault) => {
@@ -135,13 +111,12 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
  */
 export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault): Promise<void> {
   const random = new Random(fault.seed);
-  const group = random.integer(0, cluster.options.groups);
-  const leader = fault.node < 0 ? cluster.leaderOf(group)?.replica.id : undefined;
+  const leader = fault.node < 0 ? cluster.leader()?.replica.id : undefined;
   const node = cluster.node(leader) ?? cluster.nodes[Math.max(0, fault.node) % cluster.nodes.length];
   if (node === undefined) return;
   cluster.world.faults.reach(fault.kind);
   cluster.world.log(node.id, () => `FAULT ${fault.kind} for ${fault.durationMs} ms`);
-  await injections[fault.kind]({ cluster, node, group, random, durationMs: fault.durationMs });
+  await injections[fault.kind]({ cluster, node, random, durationMs: fault.durationMs });
 }
 
 /**
@@ -225,12 +200,12 @@ async function breakSnapshot(fault: Fault): Promise<void> {
  * Restarts the nodes one after the other with a new timing. With leases, nodes with different timings refuse each
  * other.
  */
-async function changeTiming({ cluster, group, random, durationMs }: Fault): Promise<void> {
+async function changeTiming({ cluster, random, durationMs }: Fault): Promise<void> {
   const { options, nodes } = cluster;
   const hasLeases = options.timing.leaseDriftTicks !== undefined;
   const timing = drawTiming(random, options.tickMs, hasLeases, options.timing);
   options.timing = timing;
-  const leader = cluster.leaderOf(group)?.replica.id;
+  const leader = cluster.leader()?.replica.id;
   const others = nodes.filter(({ id }) => id !== leader);
   // An isolated leader trusts its lease while the others restart, so the restarted nodes must still respect the old
   // lease duration.

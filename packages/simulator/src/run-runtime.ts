@@ -7,7 +7,7 @@ import { injectFault } from './inject-fault.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
-import type { RuntimeClient, RuntimeSubject, RuntimeWorkload } from './runtime-subject.js';
+import type { RuntimeClient, RuntimeSubject } from './runtime-subject.js';
 import { type LogListener, type RuntimeFinding, World } from './world.js';
 
 /** Options of {@link runRuntime}. */
@@ -81,7 +81,7 @@ export async function runRuntime<Message extends EngineMessage, State extends St
     nodes: cluster.nodes.map(({ id }) => id),
     virtualMs: world.nowMs,
     events: world.events,
-    answered: cluster.groups.reduce((sum, { workload }) => sum + workload.answered(), 0),
+    answered: cluster.workload.answered(),
     recoveryMs,
     faults: world.faults.counts(),
     coverage: world.coverage.counts(),
@@ -103,7 +103,7 @@ async function startAlone(cluster: RuntimeCluster, random: Random): Promise<void
     await node.start({ founders: [node.id] });
     await world.pause(20 * options.tickMs);
     if (workload.serve === undefined)
-      await workload.operate({ ...cluster.client(0, 0, random), nodes: [node.id] });
+      await workload.operate({ ...cluster.client(0, random), nodes: [node.id] });
     await node.close();
     node.isAlone = false;
     node.isMisconfigured = true;
@@ -162,10 +162,10 @@ async function injectFaults(cluster: RuntimeCluster, script: RuntimeScript, rand
 
 /** Starts the clients. Returns a function that ends them, and waits until the replicas have converged again. */
 function startClients(cluster: RuntimeCluster, random: Random): () => Promise<void> {
-  const { world, options, groups } = cluster;
+  const { world, options, workload } = cluster;
   const thinkMs = random.integer(5, 100);
   let running = 0;
-  const run = async (workload: RuntimeWorkload, client: RuntimeClient) => {
+  const run = async (client: RuntimeClient) => {
     running++;
     while (cluster.phase !== 'over') {
       await workload.operate(client);
@@ -174,11 +174,8 @@ function startClients(cluster: RuntimeCluster, random: Random): () => Promise<vo
     }
     running--;
   };
-  for (const [group, { workload }] of groups.entries())
-    for (let number = 0; number < options.clients; number++)
-      world.spawn(
-        run(workload, cluster.client(number, group, random.fork(`client ${number} of group ${group}`))),
-      );
+  for (let number = 0; number < options.clients; number++)
+    world.spawn(run(cluster.client(number, random.fork(`client ${number}`))));
   return async () => {
     cluster.phase = 'over';
     await world.until('calls settle', () => running > 0 && `${running} clients still wait for an answer`);
@@ -191,11 +188,10 @@ function startClients(cluster: RuntimeCluster, random: Random): () => Promise<vo
  * further commands, because a later command could mask a bug.
  */
 async function crashLast(cluster: RuntimeCluster, random: Random): Promise<void> {
-  const { world, options, groups } = cluster;
-  const group = random.integer(0, groups.length);
-  const leader = cluster.node(cluster.leaderOf(group)?.replica.id);
+  const { world, options, workload } = cluster;
+  const leader = cluster.node(cluster.leader()?.replica.id);
   if (random.chance(0.5) || leader === undefined) return;
-  const answered = groups[group]?.workload.operate(cluster.client(options.clients, group, random));
+  const answered = workload.operate(cluster.client(options.clients, random));
   await Promise.race([leader.machine.nextSync(), world.pause(100)]);
   leader.crash('power');
   await world.pause(random.integer(0, 2000));
@@ -211,7 +207,7 @@ async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
   // Lets elections and heartbeat timeouts end that the faults have caused.
   await world.pause(1600);
   await recover(cluster);
-  const leaderNow = () => cluster.node(cluster.leaderOf(0)?.replica.id);
+  const leaderNow = () => cluster.node(cluster.leader()?.replica.id);
   const leader = leaderNow();
   if (leader === undefined) return;
   const follower = pick(
@@ -248,10 +244,10 @@ async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
 
 /** Makes the final checks of the recovered cluster, and closes it. */
 async function checkAtRest(cluster: RuntimeCluster): Promise<void> {
-  const { world, nodes, groups } = cluster;
+  const { world, nodes, workload } = cluster;
   const leases = () => {
-    const machine = cluster.leaderOf(0)?.machine;
-    return (machine && groups[0]?.workload.leases?.(machine)) ?? [];
+    const machine = cluster.leader()?.machine;
+    return (machine && workload.leases?.(machine)) ?? [];
   };
   await world.until(
     'leases',
@@ -267,8 +263,6 @@ async function checkAtRest(cluster: RuntimeCluster): Promise<void> {
     return open.length > 0 && `close() of ${open.join(' ')} has not completed`;
   };
   await world.until('closes end', whyOpen, recoveryMsMax);
-  for (const [group, { workload }] of groups.entries()) {
-    const verdict = workload.checkHistory();
-    if (verdict !== undefined) world.fail('history', `group ${group}: ${verdict}`);
-  }
+  const verdict = workload.checkHistory();
+  if (verdict !== undefined) world.fail('history', verdict);
 }

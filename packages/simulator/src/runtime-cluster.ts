@@ -1,10 +1,15 @@
 /** The nodes of a simulated cluster, with the functions that clients, operators and checks use. */
-import type { GroupId, LogIndex, Membership, NodeId, Random } from '@synod/core';
+import type { LogIndex, Membership, NodeId, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, ThrowingCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
 import { type MembershipStatus, type OpenReplica, RuntimeNode, type Surroundings } from './runtime-node.js';
-import { NoAnswerError, type RuntimeClient, type RuntimeSubject } from './runtime-subject.js';
+import {
+  NoAnswerError,
+  type RuntimeClient,
+  type RuntimeSubject,
+  type RuntimeWorkload,
+} from './runtime-subject.js';
 import { SimulatedAddresses } from './simulated-addresses.js';
 import { SimulatedNetwork } from './simulated-network.js';
 import type { World } from './world.js';
@@ -19,7 +24,8 @@ export class RuntimeCluster implements Surroundings {
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
   readonly addresses: SimulatedAddresses | undefined;
-  readonly groups: Surroundings['groups'];
+  readonly workload: RuntimeWorkload;
+  readonly commands = new AppliedCommands();
   readonly throwing = new ThrowingCommands();
   /** The founding members, followed by the spare nodes. */
   readonly nodes: readonly RuntimeNode[];
@@ -34,21 +40,18 @@ export class RuntimeCluster implements Surroundings {
   quietUntilMs = 0;
   phase: RuntimeClient['phase'] = 'faults';
   readonly #faults = new Set<() => void>();
-  /** For each group, the latest membership that any node has committed. */
-  readonly #committed = new Map<GroupId, { readonly index: LogIndex; readonly membership: Membership }>();
+  /** The latest membership that any node has committed. */
+  #committed: { readonly index: LogIndex; readonly membership: Membership } | undefined;
   #haveFaultsEnded = false;
 
   constructor(subject: RuntimeSubject, world: World, random: Random, nodes?: number) {
     this.subject = subject;
     this.world = world;
     this.options = drawClusterOptions(random.fork('options'), subject, nodes);
-    const { founders, spares, groups, network, hasAddresses } = this.options;
+    const { founders, spares, network, hasAddresses } = this.options;
     this.network = new SimulatedNetwork(world, random.fork('network'), network);
     this.addresses = hasAddresses ? new SimulatedAddresses(this.network) : undefined;
-    this.groups = Array.from({ length: groups }, (_, group) => ({
-      workload: subject.createWorkload((rule, message) => world.fail(rule, `group ${group}: ${message}`)),
-      commands: new AppliedCommands(),
-    }));
+    this.workload = subject.createWorkload((rule, message) => world.fail(rule, message));
     this.nodes = [...founders, ...spares].map((id) => new RuntimeNode(id, random.fork(id), this));
     this.founders = this.nodes.slice(0, founders.length);
     this.members = this.founders;
@@ -61,7 +64,7 @@ export class RuntimeCluster implements Surroundings {
 
   /** The members, including those whose removal is not committed yet. */
   get contacts(): readonly RuntimeNode[] {
-    const committed = this.committedMembership(0)?.members ?? this.founders;
+    const committed = this.committedMembership()?.members ?? this.founders;
     return this.nodes.filter(
       (node) => this.members.includes(node) || committed.some(({ id }) => id === node.id),
     );
@@ -92,41 +95,33 @@ export class RuntimeCluster implements Surroundings {
   }
 
   /** Records the membership of a replica, if it is committed. */
-  noticeCommit({ group, membership, membershipIndex: index = 0, commitIndex }: MembershipStatus): void {
-    if (index <= commitIndex && index > (this.#committed.get(group)?.index ?? 0))
-      this.#committed.set(group, { index, membership });
+  noticeCommit({ membership, membershipIndex: index = 0, commitIndex }: MembershipStatus): void {
+    if (index <= commitIndex && index > (this.#committed?.index ?? 0))
+      this.#committed = { index, membership };
   }
 
   /** Returns the latest membership that any node has committed; `undefined` before the first change. */
-  committedMembership(group: GroupId): Membership | undefined {
-    return this.#committed.get(group)?.membership;
+  committedMembership(): Membership | undefined {
+    return this.#committed?.membership;
   }
 
-  /** Returns the members of a group. Those of the groups from 1 are some of the founding members. */
-  membersOf(group: GroupId): readonly RuntimeNode[] {
-    if (group === 0) return this.members;
-    const members = this.committedMembership(group)?.members;
-    return this.founders.filter((node) => members?.some(({ id }) => id === node.id) ?? true);
-  }
-
-  /** Returns the replica that leads a group; the one with the highest term if there are several. */
-  leaderOf(group: GroupId): OpenReplica | undefined {
+  /** Returns the replica that leads; the one with the highest term if there are several. */
+  leader(): OpenReplica | undefined {
     const termOf = ({ replica }: OpenReplica) => replica.status().engine.term;
     return this.nodes
-      .flatMap(({ groups }) => groups.get(group) ?? [])
+      .flatMap(({ open }) => open ?? [])
       .filter(({ replica }) => replica.isLeader)
       .sort((left, right) => termOf(right) - termOf(left))[0];
   }
 
-  /** Creates a client of a group. */
-  client(number: number, group: GroupId, random: Random): RuntimeClient {
+  /** Creates a client. */
+  client(number: number, random: Random): RuntimeClient {
     const cluster = this;
     return {
       number,
-      group,
       random,
       get nodes() {
-        return cluster.membersOf(group).map(({ id }) => id);
+        return cluster.members.map(({ id }) => id);
       },
       get phase() {
         return cluster.phase;
@@ -137,11 +132,7 @@ export class RuntimeCluster implements Surroundings {
         const target = this.node(id);
         if (target === undefined) return Promise.reject(new NoAnswerError(id, 'none'));
         const timeoutMs = this.options.isTuned ? pick(random, timeoutChoicesMs) : undefined;
-        const outcome = target.call(
-          group,
-          ({ replica, machine, node }) => run(replica, machine, node),
-          timeoutMs,
-        );
+        const outcome = target.call(({ replica, machine, node }) => run(replica, machine, node), timeoutMs);
         if (this.phase === 'healthy')
           outcome.catch((error: unknown) => {
             if (target.state === 'up' && !(error instanceof NoAnswerError))

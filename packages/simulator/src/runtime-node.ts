@@ -4,7 +4,6 @@
  */
 import {
   type EngineStatus,
-  type GroupId,
   isSynodError,
   type LogPosition,
   type NodeId,
@@ -27,8 +26,8 @@ import { describeError, type World } from './world.js';
 /** What a node uses of its cluster. */
 export interface Surroundings {
   readonly subject: RuntimeSubject;
-  /** For each group, its workload and the commands that were applied in it. */
-  readonly groups: readonly { readonly workload: RuntimeWorkload; readonly commands: AppliedCommands }[];
+  readonly workload: RuntimeWorkload;
+  readonly commands: AppliedCommands;
   readonly throwing: ThrowingCommands;
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
@@ -41,7 +40,7 @@ export interface Surroundings {
 }
 
 /** The latest membership of a replica, and how far its log is committed. */
-export type MembershipStatus = Pick<EngineStatus, 'group' | 'membership' | 'membershipIndex' | 'commitIndex'>;
+export type MembershipStatus = Pick<EngineStatus, 'membership' | 'membershipIndex' | 'commitIndex'>;
 
 /** An open replica with its state machine. */
 export interface OpenReplica {
@@ -73,8 +72,8 @@ const drainMs = 1000;
 export class RuntimeNode {
   readonly id: NodeId;
   readonly machine: Machine;
-  /** The open replicas. Group 0 is that of the node itself; the others share its host. */
-  readonly groups = new Map<GroupId, OpenReplica>();
+  /** The replica while the node is up or closing. */
+  open: OpenReplica | undefined;
   state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   /** The node while it is up or closing. */
   running: ClusterNode<unknown> | undefined;
@@ -93,12 +92,12 @@ export class RuntimeNode {
   /** Functions that run when the process ends. */
   readonly #atEnd = new Set<() => void>();
   readonly #transferListeners: ((sender: NodeId) => void)[] = [];
-  /** The latest membership of group 0 that this process has reported. */
+  /** The latest membership that this process has reported. */
   #announced: Omit<MembershipStatus, 'commitIndex'> | undefined;
   /** Command that an operator has mistakenly told this node to skip. */
-  #wrongSkip: { readonly group: GroupId; readonly at: LogPosition } | undefined;
+  #wrongSkip: LogPosition | undefined;
   /** Commands that the operator does not list for this node, because its snapshot covered them first. */
-  readonly #unlisted = new Set<string>();
+  readonly #unlisted = new Set<unknown>();
   #timing: ClusterOptions['timing'] | undefined;
   /** Whether the node's disk will be briefly full when the next snapshot arrives. */
   #isFullAtSnapshot = false;
@@ -127,7 +126,7 @@ export class RuntimeNode {
     this.state = 'starting';
     const process = this.machine.begin();
     this.#cluster.world.log(this.id, () => `starts at ${this.address} ${JSON.stringify(wrong)}`);
-    await this.#unlessEnded(this.#open(wrong).catch((error: unknown) => this.#stopped(process, 0, error)));
+    await this.#unlessEnded(this.#open(wrong).catch((error: unknown) => this.#stopped(process, error)));
   }
 
   /** Ends the process without notice. */
@@ -138,7 +137,7 @@ export class RuntimeNode {
     this.machine.end(how);
     this.state = 'down';
     this.running = undefined;
-    this.groups.clear();
+    this.open = undefined;
     this.#announced = undefined;
     for (const run of this.#atEnd) this.#cluster.world.after(100, run);
     this.#atEnd.clear();
@@ -150,55 +149,21 @@ export class RuntimeNode {
    * @param isGraceful - Whether it first transfers its leadership and waits for its calls.
    */
   async close(isGraceful = this.#random.chance(0.5)): Promise<void> {
-    const { running, machine } = this;
-    if (this.state !== 'up' || running === undefined) return;
+    const { running, open, machine } = this;
+    if (this.state !== 'up' || running === undefined || open === undefined) return;
     this.state = 'closing';
     this.#cluster.world.log(this.id, () => (isGraceful ? 'drains and closes' : 'closes'));
-    const groups = [...this.groups.values()];
     const { process } = machine;
     const drain = async () => {
-      if (isGraceful) await this.#callsEnd(groups);
+      if (isGraceful) await this.#callsEnd(open);
       if (process === machine.process) this.#service?.close();
     };
     const closed = isGraceful ? running.close({ drain }) : Promise.all([running.stop(), drain()]);
     await this.#unlessEnded(closed).catch((error: unknown) => {
       if (!machine.disk.mayFail) throw error;
     });
-    if (process === machine.process) await this.#checkAnswered(groups);
+    if (process === machine.process) await this.#checkAnswered(open);
     if (process === machine.process) this.crash();
-  }
-
-  /** Opens one of the groups from 1, unless it is open. Only founding members have them. */
-  openGroup(group: GroupId): void {
-    const { running: node } = this;
-    const { subject, options } = this.#cluster;
-    const { engine } = subject;
-    if (this.state !== 'up' || node === undefined || this.groups.has(group)) return;
-    if (typeof engine === 'string' || !options.founders.includes(this.id)) return;
-    const random = this.#random.fork(`group ${group} ${this.#random.uint32()}`);
-    const { limits, snapshotEveryEntries, snapshotEveryBytes } = drawReplicaOptions(random, options);
-    const { stateMachine, skipCommands, opened } = this.#createMachine(group);
-    const replica = node.host.openGroup({
-      group,
-      stateMachine,
-      skipCommands,
-      limits,
-      snapshotEveryEntries,
-      snapshotEveryBytes,
-      createEngine: (start) => engine.create(start, options.timing, random),
-      codec: engine.codec,
-    });
-    opened(node, replica);
-  }
-
-  /** Closes one of the groups from 1. */
-  async closeGroup(group: GroupId): Promise<void> {
-    const open = this.groups.get(group);
-    if (open === undefined) return;
-    this.groups.delete(group);
-    const { process } = this.machine;
-    await this.#unlessEnded(open.replica.close());
-    if (process === this.machine.process) await this.#checkAnswered([open]);
   }
 
   /** Replaces the disk permanently by an empty one. The node must be down. */
@@ -233,11 +198,7 @@ export class RuntimeNode {
    *
    * @param timeoutMs - Time after which the caller gives up, in case the node is paused. Default: none.
    */
-  call<Value>(
-    group: GroupId,
-    run: (open: OpenReplica) => Promise<Value>,
-    timeoutMs?: number,
-  ): Promise<Value> {
+  call<Value>(run: (open: OpenReplica) => Promise<Value>, timeoutMs?: number): Promise<Value> {
     const { world } = this.#cluster;
     const delayUs = this.#random.integer(20, 400);
     return new Promise((resolve, reject) => {
@@ -251,7 +212,7 @@ export class RuntimeNode {
       if (timeoutMs !== undefined)
         world.after(timeoutMs * 1000, () => (this.#atEnd.delete(unanswered) ? unanswered() : world.pass()));
       this.machine.later(delayUs, () => {
-        const open = this.groups.get(group);
+        const { open } = this;
         if (open === undefined) return answer(refused);
         open.calls++;
         const outcome = run(open);
@@ -273,26 +234,25 @@ export class RuntimeNode {
     return Promise.race([outcome, new Promise<void>((resolve) => this.#atEnd.add(resolve))]);
   }
 
-  /** Waits for a limited time until the replicas have no pending calls. */
-  async #callsEnd(groups: readonly OpenReplica[]): Promise<void> {
+  /** Waits for a limited time until the replica has no pending calls. */
+  async #callsEnd(open: OpenReplica): Promise<void> {
     const { clock } = this.machine;
     const endMs = clock.now() + drainMs;
-    while (groups.some(({ calls }) => calls > 0) && clock.now() < endMs) await sleep(clock, 10);
+    while (open.calls > 0 && clock.now() < endMs) await sleep(clock, 10);
   }
 
-  /** Checks that closed replicas settle every call. */
-  async #checkAnswered(closed: readonly OpenReplica[]): Promise<void> {
+  /** Checks that a closed replica settles every call. */
+  async #checkAnswered(open: OpenReplica): Promise<void> {
     const { process } = this.machine;
-    await this.#unlessEnded(this.#callsEnd(closed));
-    const open = closed.find(({ calls }) => calls > 0);
-    if (open === undefined || process !== this.machine.process) return;
-    const message = `close() left ${open.calls} calls pending in group ${open.replica.group} on ${this.id}`;
+    await this.#unlessEnded(this.#callsEnd(open));
+    if (open.calls === 0 || process !== this.machine.process) return;
+    const message = `close() left ${open.calls} calls pending on ${this.id}`;
     this.#cluster.world.fail('calls settle', message);
   }
 
   async #open(wrong: WrongStart): Promise<void> {
     const { id, machine } = this;
-    const { subject, options, world, contacts, addresses, groups } = this.#cluster;
+    const { subject, options, world, contacts, addresses, workload } = this.#cluster;
     const { process } = machine;
     const random = this.#random.fork(`process ${process}`);
     const engine = (wrong.hasOtherEngine ? subject.otherEngine : undefined) ?? subject.engine;
@@ -304,7 +264,7 @@ export class RuntimeNode {
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
     const { limits, snapshotEveryEntries, ...tuning } = drawReplicaOptions(random, options);
-    const { stateMachine, skipCommands, opened } = this.#createMachine(0);
+    const { stateMachine, skipCommands, opened } = this.#createMachine();
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
     const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
     const node = await (subject.openNode ?? openNode)({
@@ -340,13 +300,9 @@ export class RuntimeNode {
       world.fail('identities checked', `${id} starts on the disk of ${machine.disk.owner}`);
     this.running = node;
     this.state = 'up';
-    node.failed.catch((error: unknown) => {
-      // Otherwise only one replica has failed, and reports this itself.
-      if (node.host.status().state === 'failed') this.#stopped(process, 0, error);
-    });
-    const own = opened(node, node.replica);
-    this.#service = this.isAlone ? undefined : groups[0]?.workload.serve?.(node, own);
-    for (let group = 1; group < options.groups; group++) this.openGroup(group);
+    node.failed.catch((error: unknown) => this.#stopped(process, error));
+    const own = opened(node);
+    this.#service = this.isAlone ? undefined : workload.serve?.(node, own);
   }
 
   async #openPlatform(random: Random): Promise<Platform> {
@@ -379,55 +335,45 @@ export class RuntimeNode {
     };
   }
 
-  /** Creates the checked state machine of a group. `opened` registers the replica, and returns the workload's machine. */
-  #createMachine(group: GroupId) {
-    const { groups, throwing, world } = this.#cluster;
-    const { workload, commands } = groups[group] ?? {};
-    if (workload === undefined || commands === undefined) throw new RangeError(`there is no group ${group}`);
-    const { process } = this.machine;
+  /** Creates the checked state machine. `opened` registers the replica, and returns the workload's machine. */
+  #createMachine() {
+    const { workload, commands, throwing, world } = this.#cluster;
     const machine = workload.createMachine();
     let own: Replica<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
       // As the only member of its own cluster, the node applies different commands from those of the main cluster.
       commands: this.isAlone ? new AppliedCommands() : commands,
-      isClosed: () =>
-        (this.state !== 'up' || this.groups.get(group)?.replica !== own) && own?.status().state === 'closed',
-      throwsAt: (index) => throwing.throwsAt(group, index, this.id),
-      fail: (rule, message) => world.fail(rule, `group ${group}: ${message}`),
+      isClosed: () => (this.state !== 'up' || this.open?.replica !== own) && own?.status().state === 'closed',
+      throwsAt: (index) => throwing.throwsAt(index, this.id),
+      fail: (rule, message) => world.fail(rule, message),
     });
-    const skipCommands = throwing
-      .skipsOf(group)
-      .filter(({ index }) => !this.#unlisted.has(`${group}/${index}`));
-    if (this.#wrongSkip?.group === group) skipCommands.push(this.#wrongSkip.at);
-    const opened = (node: ClusterNode<unknown>, replica: Replica<unknown>) => {
-      own = replica;
-      this.groups.set(group, { node, replica, machine, calls: 0 });
-      replica.failed.catch((error: unknown) => {
-        if (node.host.status().state !== 'failed') this.#stopped(process, group, error);
-      });
+    const skipCommands = throwing.skips.filter(({ index }) => !this.#unlisted.has(index));
+    if (this.#wrongSkip !== undefined) skipCommands.push(this.#wrongSkip);
+    const opened = (node: ClusterNode<unknown>) => {
+      own = node.replica;
+      this.open = { node, replica: own, machine, calls: 0 };
       return machine;
     };
     return { stateMachine, skipCommands, opened };
   }
 
   /**
-   * Handles a start that was refused, or a node or replica that has failed. If an injected fault explains it, a
+   * Handles a start that was refused, or a node that has failed. If an injected fault explains it, a
    * supervisor starts a new process.
    */
-  #stopped(process: number, group: GroupId, error: unknown): void {
+  #stopped(process: number, error: unknown): void {
     if (process !== this.machine.process) return;
     const { world } = this.#cluster;
     const rule = this.state === 'starting' ? 'nodes start' : 'hosts keep running';
     const code = isSynodError(error) ? error.code : undefined;
     world.log(this.id, () => `stops: ${String(error)}`);
-    const isExplained = this.#handleThrow(group, error) || this.machine.disk.mayFail;
+    const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail;
     this.crash();
     // Only these errors tell the operator which option is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     if (this.isMisconfigured && code === 'INCARNATION_LOST') return world.reach('empty disk refused');
-    if (code === 'SKIP_TOO_LATE' && isSynodError(error) && 'group' in error && 'index' in error)
-      this.#unlisted.add(`${error.group}/${error.index}`);
+    if (code === 'SKIP_TOO_LATE' && isSynodError(error) && 'index' in error) this.#unlisted.add(error.index);
     else if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
     else if (rule === 'nodes start' && (code === 'STORAGE_FULL' || code === 'JOIN_FAILED'))
       world.reach(code === 'JOIN_FAILED' ? 'join repeated' : 'start prevented by the disk');
@@ -439,18 +385,17 @@ export class RuntimeNode {
    * Reacts as an operator if a state machine has thrown, or the node refuses to skip a command. If every node throws on
    * the same command, all nodes then skip that command. Returns whether an injected fault explains the error.
    */
-  #handleThrow(group: GroupId, error: unknown): boolean {
+  #handleThrow(error: unknown): boolean {
     const { world, throwing } = this.#cluster;
     const at = thrownAt(error);
-    const reason = at === undefined ? undefined : throwing.reasonOf(group, at.index);
+    const reason = at === undefined ? undefined : throwing.reasonOf(at.index);
     if (at !== undefined && reason !== undefined) {
       world.reach(`state machine threw ${reason}`);
-      if (reason === 'everywhere') throwing.skip(group, at);
-      else if (reason === 'once, skipped by mistake' && !throwing.haveMembersChanged)
-        this.#wrongSkip = { group, at };
+      if (reason === 'everywhere') throwing.skip(at);
+      else if (reason === 'once, skipped by mistake' && !throwing.haveMembersChanged) this.#wrongSkip = at;
       return true;
     }
-    if (this.#wrongSkip?.group === group && isSynodError(error) && error.code === 'REPLICA_FAILED') {
+    if (this.#wrongSkip !== undefined && isSynodError(error) && error.code === 'REPLICA_FAILED') {
       world.reach('wrong skip refused');
       this.#wrongSkip = undefined;
       return true;
@@ -460,16 +405,16 @@ export class RuntimeNode {
     return false;
   }
 
-  #onEvent({ group, event }: NodeEvent): void {
-    const { world, groups, throwing } = this.#cluster;
+  #onEvent({ event }: NodeEvent): void {
+    const { world, commands, throwing } = this.#cluster;
     world.reach(event.type);
-    const open = this.groups.get(group ?? -1);
+    const { open } = this;
     if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
-    if (event.type === 'membershipChanged' && group === 0)
-      this.#announced = { group, membership: event.membership, membershipIndex: event.index };
+    if (event.type === 'membershipChanged')
+      this.#announced = { membership: event.membership, membershipIndex: event.index };
     if (event.type === 'commitAdvanced' && throwing.haveMembersChanged) {
       // A node that announces a new address can lead and commit before `openNode` has returned.
-      const announced = group === 0 ? this.#announced : undefined;
+      const announced = this.#announced;
       const status = open?.replica.status().engine ?? (announced && { commitIndex: event.to, ...announced });
       if (status !== undefined) this.#cluster.noticeCommit(status);
     }
@@ -477,7 +422,7 @@ export class RuntimeNode {
       if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);
     }
-    if (event.type === 'commandSkipped' && groups[group ?? -1]?.commands.skipped(event.at.index) === false)
+    if (event.type === 'commandSkipped' && !commands.skipped(event.at.index))
       world.fail(
         'equal commands',
         `${this.id} skips the command at ${event.at.index}, which another replica has applied`,
@@ -485,7 +430,7 @@ export class RuntimeNode {
     if (event.type === 'snapshotFailed' && isMachineFailure(event.cause))
       world.fail('state machine contract', `${this.id}: ${event.reason}`);
     if (!world.isLogged || quietEvents.includes(event.type)) return;
-    world.log(this.id, () => `${group === undefined ? '' : `group ${group}: `}${eventText(event)}`);
+    world.log(this.id, () => eventText(event));
   }
 
   /** Makes the disk full while a snapshot arrives. The node must then receive the snapshot again without a long delay. */

@@ -38,11 +38,9 @@ export const runtimeFaultKinds = [
   'campaign',
   /** A replica requests a snapshot from the leader. */
   'snapshot',
-  /** A replica of a further group is closed and opened again. For the node's own group, this is a restart. */
-  'closeGroup',
   /** A node is started with an empty disk, so its peers must refuse it. It is then restarted with its original disk. */
   'emptyDisk',
-  /** Clients send no requests, so that groups are idle. */
+  /** Clients send no requests, so that the cluster is idle. */
   'silence',
   /** The state machine throws on a command: on all nodes, or once on one node. */
   'throwingCommand',
@@ -90,10 +88,7 @@ export interface RuntimeScript {
    * decides whether this affects one node or all nodes.
    */
   readonly startsAlone: boolean;
-  /**
-   * Number of founding members. If set, the cluster has a single group. By default, the numbers of members and groups
-   * are drawn from the seed.
-   */
+  /** Number of founding members. By default, it is drawn from the seed. */
   readonly nodes?: number;
   /** The faults, in order of time. */
   readonly faults: readonly RuntimeFault[];
@@ -103,7 +98,7 @@ export interface RuntimeScript {
 export interface RuntimeScriptOptions {
   /** Duration of the fault injection phase, in virtual milliseconds. Default: 5000 to 30 000, drawn from the seed. */
   readonly durationMs?: number | undefined;
-  /** Number of founding members. If set, the cluster has a single group. Default: 1 to 5 members with 1 to 3 groups. */
+  /** Number of founding members. Default: 1 to 5. */
   readonly nodes?: number | undefined;
   /** Faults that may be drawn. Default: all of {@link runtimeFaultKinds}. */
   readonly faults?: readonly RuntimeFaultKind[] | undefined;

@@ -8,7 +8,6 @@ import {
   type EngineMessage,
   type EngineStart,
   type FileSystem,
-  type GroupId,
   type MessageCodec,
   type NodeId,
   type NodeStorage,
@@ -74,8 +73,6 @@ export interface RuntimeClient<
 > {
   /** Number of the client, from 0. */
   readonly number: number;
-  /** Number of its group. */
-  readonly group: GroupId;
   /** Random generator. */
   readonly random: Random;
   /** The current members. */
@@ -89,7 +86,7 @@ export interface RuntimeClient<
   /**
    * Calls a node.
    *
-   * @param run - Function that runs on the node. It may use only its arguments. `node` belongs to group 0.
+   * @param run - Function that runs on the node. It may use only its arguments.
    * @returns The result of `run`. Rejects with the error that `run` throws, or with {@link NoAnswerError} when the node
    * is down or its process ended before it answered.
    */
@@ -99,7 +96,7 @@ export interface RuntimeClient<
   ) => Promise<Value>;
 }
 
-/** State machine and client operations of one group in one run. */
+/** State machine and client operations of one run. */
 export interface RuntimeWorkload<
   Machine extends StateMachine<unknown> = StateMachine<unknown>,
   Result = unknown,
@@ -190,8 +187,8 @@ export interface RuntimeSubject<
   Result = unknown,
 > {
   /**
-   * The engine of all groups, which then run with random limits and timing. With the name of a protocol, there is one
-   * group with the node's defaults, and the run also checks that clients do not notice a failover.
+   * The engine, which then runs with random limits and timing. With the name of a protocol, the nodes run
+   * with their defaults, and the run also checks that clients do not notice a failover.
    */
   readonly engine: RuntimeEngine<Message> | EngineKind;
   /** A second engine, for the fault that starts a node with the wrong engine. Default: none. */
@@ -199,7 +196,7 @@ export interface RuntimeSubject<
   /** Opens a node's storage. Default: the write-ahead log of `@synod/storage-wal`, with small limits. */
   readonly storage?: OpenStorage;
   /**
-   * Creates the workload of one group.
+   * Creates the workload of one run.
    *
    * @param report - Reports failures that clients or state machines detect.
    */

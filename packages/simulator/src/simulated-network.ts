@@ -4,7 +4,6 @@
  * are lost, and the connection breaks only after the heartbeat timeout, as with TCP.
  */
 import {
-  type GroupId,
   type HelloRefusal,
   type Incarnation,
   InvalidArgumentError,
@@ -63,13 +62,13 @@ class End implements Transport {
     return Promise.resolve();
   }
 
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
-    checkPayload(to, group, payload, lane, this.payloadBytesMax);
+  send(to: NodeId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
+    checkPayload(to, payload, lane, this.payloadBytesMax);
     const { pace, random } = this.#network;
     const connection = this.connections.get(to);
-    const isSent = connection?.send(this, group, payload, lane) ?? false;
+    const isSent = connection?.send(this, payload, lane) ?? false;
     if (isSent && pace.duplicateRate > 0 && random.chance(pace.duplicateRate))
-      connection?.send(this, group, payload, lane);
+      connection?.send(this, payload, lane);
     return isSent;
   }
 
@@ -116,7 +115,7 @@ class Connection {
     return this.#isOpen && this.#outgoing(end).isUp;
   }
 
-  send(from: End, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
+  send(from: End, payload: Uint8Array, lane: Lane): boolean {
     const direction = this.#outgoing(from);
     const { pace, random } = this.#network;
     const { length } = payload;
@@ -130,7 +129,7 @@ class Connection {
     this.#carry(direction, lane, length, () => {
       direction.bytes[lane] -= length;
       if (isLost) return;
-      direction.to.handler?.onPayload(from.local, group, bytes);
+      direction.to.handler?.onPayload(from.local, bytes);
       // A payload is valid only during the call. Overwrite it, so that a use after the call is detected.
       bytes.fill(0xa5);
     });

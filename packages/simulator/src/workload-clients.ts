@@ -26,19 +26,19 @@ interface Operation<Input, Output> extends ClientOperation<Input, Output> {
   returnedAt: number;
 }
 
-/** Digests of the states of one group's replicas, by index. */
-type GroupStates = Map<LogIndex, { readonly node: NodeId; readonly digest: string }>;
+/** Digests of the states of the replicas, by index. */
+type ReplicaStates = Map<LogIndex, { readonly node: NodeId; readonly digest: string }>;
 
 /** Errors that a retry cannot resolve, because they indicate a bug in the user's code. */
 const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
 
-/** Creates the workload of one group. */
+/** Creates the workload of one run. */
 export function workloadClients<Machine extends StateMachine<Output>, Input, Output>(
   workload: Workload<Machine, Input, Output>,
   report: ReportFailure,
 ): RuntimeWorkload<Machine, Output> {
   const clients = new WorkloadClients(workload, report);
-  const states: GroupStates = new Map();
+  const states: ReplicaStates = new Map();
   return {
     createMachine: () => workload.createMachine(),
     inspect: (machine, node) =>
@@ -65,7 +65,7 @@ export function workloadClients<Machine extends StateMachine<Output>, Input, Out
  * Comparisons become less frequent as the state grows.
  */
 function compareState(
-  states: GroupStates,
+  states: ReplicaStates,
   machine: StateMachine<unknown>,
   node: NodeId,
   index: LogIndex,

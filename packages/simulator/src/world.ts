@@ -26,7 +26,7 @@ export type RuntimeRule =
   | 'nodes start'
   /** No node starts on the disk of another node, or works with a node that has other founding members. */
   | 'identities checked'
-  /** A storage confirms the saves of a group in the order of the calls. */
+  /** A storage confirms saves in the order of the calls. */
   | 'saves in order'
   /** After a bit on its disk was flipped, a storage reports the damage or returns the same data as before. */
   | 'damage detected'

@@ -1,5 +1,5 @@
 /**
- * Durable storage for a consensus node: one write-ahead log for all groups of the node, snapshots, and the incarnation
+ * Durable storage for a consensus node: a write-ahead log, snapshots, and the incarnation
  * register, which records the random ids of this node's storage and of its peers' storages. Every byte is covered by a
  * checksum, and all pending writes share one sync of the disk. When it opens, the storage distinguishes torn writes
  * from corruption. A torn write is the result of a crash and is truncated. Corruption is reported as an error.
@@ -9,9 +9,8 @@
  * import { openWalDirectory } from '@synod/storage-wal';
  *
  * const storage = await openWalDirectory('data/n1');
- * const group = storage.group(0);
- * const { entries, hardState, snapshot } = group.recover();
- * await group.save({
+ * const { entries, hardState, snapshot } = storage.recover();
+ * await storage.save({
  *   receipt: { sequence: 1, last: { index: 1, term: 1 } },
  *   entries: [{ index: 1, term: 1, kind: 'command', data: Uint8Array.of(42) }],
  * }); // durable once the promise resolves
@@ -36,13 +35,13 @@ export {
 } from './errors.js';
 export { inspectWal } from './inspect/inspect-wal.js';
 export type {
-  GroupContent,
-  InspectedGroup,
   InspectedIdentity,
+  InspectedLog,
   InspectedRecord,
   InspectedSection,
   InspectedSegment,
   InspectedSnapshot,
+  LogContent,
   WalFinding,
   WalFindingKind,
   WalInspection,

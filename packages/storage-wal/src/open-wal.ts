@@ -23,7 +23,7 @@ import { closedMarkPath } from './log/closed-mark.js';
 import { listSegments, type RecoveredLog, recoverLog } from './log/recovery.js';
 import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './log/segment.js';
 import { prepareSegment, publishSegment, SegmentChain } from './log/segment-chain.js';
-import { snapshotsDirectory } from './snapshots/snapshot-format.js';
+import { snapshotFilesDirectory, snapshotsDirectory } from './snapshots/snapshot-format.js';
 import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snapshots/snapshot-reader.js';
 import { type WalLimits, type WalOptions, walLimits, walSettingNames } from './wal-options.js';
 import { NodeWal, type WalStorage } from './wal-storage.js';
@@ -33,7 +33,7 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  *
  * @remarks Deterministic: uses no clock and no random numbers, so the same file system content and calls give the same
  * result. Does not prevent a second process from opening the same files. For that, use {@link openWalDirectory}.
- * @returns The storage. Call `recover()` of each group before its first `save()`.
+ * @returns The storage. Call `recover()` before its first `save()`.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then.
  * @throws {@link StorageVersionError} when the files have a later format.
  * @throws {@link StorageRetiredError} when acknowledged data was deleted from the storage on purpose.
@@ -43,9 +43,8 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  * @example
  * ```ts
  * const storage = await openWal({ fileSystem: nodeFileSystem('data'), incarnation });
- * const group = storage.group(0);
- * const { entries, hardState } = group.recover();
- * await group.save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: Uint8Array.of(1) });
+ * const { entries, hardState } = storage.recover();
+ * await storage.save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: Uint8Array.of(1) });
  * await storage.close();
  * ```
  */
@@ -78,9 +77,7 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   const marks = await readMarks(fileSystem, names);
   const log = await recoverLog(fileSystem, identity.own, limits.sectorBytes);
   const snapshots = await recoverSnapshots(fileSystem);
-  for (const { log: group } of log.groups.values()) {
-    checkCovered(group.group, group.discarded, snapshots.newest.get(group.group));
-  }
+  checkCovered(log.locations.discarded, snapshots.newest);
   await completeInterruptedSteps(fileSystem, log, snapshots);
   if (log.tornTail !== undefined) limits.emit({ type: 'tornTailCut', ...log.tornTail });
   const { segments, nextBatch, fileBytes } = log;
@@ -95,7 +92,7 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
     identity,
     marks,
     log,
-    snapshots: snapshots.newest,
+    snapshot: snapshots.newest,
     chain,
     reserve,
   });
@@ -174,7 +171,7 @@ async function completeInterruptedSteps(
   await fileSystem.remove(identityPath + temporarySuffix);
   // A crash may have left renamed files whose directory was not synced. They are used from now on, so make them
   // durable.
-  for (const directory of snapshots.directories) await fileSystem.syncDirectory(directory);
+  if (snapshots.newest !== undefined) await fileSystem.syncDirectory(snapshotFilesDirectory);
   await fileSystem.syncDirectory(snapshotsDirectory);
   await fileSystem.syncDirectory(rootDirectory);
 }

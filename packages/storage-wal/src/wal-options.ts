@@ -1,11 +1,5 @@
 /** Settings, limits and events of a storage. */
-import {
-  type FileSystem,
-  type GroupId,
-  type Incarnation,
-  InvalidArgumentError,
-  isIncarnation,
-} from '@synod/core';
+import { type FileSystem, type Incarnation, InvalidArgumentError, isIncarnation } from '@synod/core';
 import { describeAsyncValue, parseInteger } from '@synod/core/toolkit';
 
 /** Limits and event listener of a storage; every field has a default. */
@@ -22,7 +16,7 @@ export interface WalSettings {
   /** Maximum length of one write in bytes, as stored: 1 KiB to 1 GiB. Default 64 MiB. Longer writes are refused. */
   readonly recordBytesMax?: number;
   /**
-   * Once the log has this many segments, the live entries of idle groups are moved out of the oldest segment. Range: 1
+   * Once the log has this many segments, the live entries are moved out of the oldest segment. Range: 1
    * to 1000. Default 4. Moved entries fill at most a quarter of each new segment.
    */
   readonly segmentsBeforeMove?: number;
@@ -67,12 +61,12 @@ export type WalEvent =
   | { readonly type: 'segmentCreated'; readonly file: string }
   /** A segment was deleted, because nothing in it is needed any more. */
   | { readonly type: 'segmentRemoved'; readonly file: string }
-  /** Live entries of idle groups were copied to the end of the log, so that an old segment can be deleted. */
+  /** Live entries were copied to the end of the log, so that an old segment can be deleted. */
   | { readonly type: 'entriesMoved'; readonly file: string; readonly entries: number; readonly bytes: number }
   /** A torn write at the end of the log was cut off. Nothing in it had been acknowledged. */
   | { readonly type: 'tornTailCut'; readonly file: string; readonly offset: number; readonly bytes: number }
   /** A snapshot became durable. */
-  | { readonly type: 'snapshotSaved'; readonly group: GroupId; readonly file: string; readonly bytes: number }
+  | { readonly type: 'snapshotSaved'; readonly file: string; readonly bytes: number }
   /**
    * The disk is full. With `left: 'reserve'`, reserved space was released and saves still succeed; with `nothing`,
    * saves wait until there is space.

@@ -1,14 +1,15 @@
-/** An open storage of one node: one log for all its groups, their snapshots, and the incarnation register. */
+/** An open storage of one node: its log, its snapshots, and the incarnation register. */
 import {
+  type DurableWrite,
   type FileSystem,
-  type GroupId,
-  type GroupStorage,
   InvalidArgumentError,
   type NodeStorage,
+  type RecoveredState,
   type SnapshotMeta,
+  type SnapshotReader,
+  type SnapshotWriter,
   type StorageSpace,
 } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
 import { replaceFile } from './files/file-operations.js';
 import { IncarnationFile } from './files/identity-file.js';
@@ -16,12 +17,11 @@ import type { Reserve } from './files/reserve.js';
 import type { InspectedIdentity } from './inspect/inspection.js';
 import { closedMarkPath, encodeClosedMark } from './log/closed-mark.js';
 import { GroupCommit, type WalStats } from './log/group-commit.js';
-import { GroupLog } from './log/group-log.js';
 import type { RecoveredEntries } from './log/recovered-entries.js';
 import type { RecoveredLog, TornTail } from './log/recovery.js';
 import type { SegmentChain } from './log/segment-chain.js';
 import { SegmentCompactor } from './log/segment-compactor.js';
-import { GroupSnapshots } from './snapshots/group-snapshots.js';
+import { StoredSnapshots } from './snapshots/stored-snapshots.js';
 import type { WalLimits } from './wal-options.js';
 
 /** State of a storage when it was opened. */
@@ -34,11 +34,9 @@ export interface RecoveryReport {
   readonly segments: number;
   /** Number of batches that were read. */
   readonly batches: number;
-  /** Groups that have a log or a snapshot, ascending. */
-  readonly groups: readonly GroupId[];
 }
 
-/** Durable storage of one node: a write-ahead log shared by all groups, snapshots, and the incarnation register. */
+/** Durable storage of one node: a write-ahead log, snapshots, and the incarnation register. */
 export interface WalStorage extends NodeStorage {
   /** State of the storage when it was opened. */
   readonly recovery: RecoveryReport;
@@ -64,15 +62,13 @@ export interface NodeWalInit {
   readonly marks: Map<string, string>;
   /** The recovered log. */
   readonly log: RecoveredLog;
-  /** The newest snapshot of each group. */
-  readonly snapshots: ReadonlyMap<GroupId, SnapshotMeta>;
+  /** The newest snapshot, if there is one. */
+  readonly snapshot: SnapshotMeta | undefined;
   /** The log to append to. */
   readonly chain: SegmentChain;
   /** The reserved disk space. */
   readonly reserve: Reserve;
 }
-
-const groupMax = 0xffff_ffff;
 
 /** An open storage. */
 export class NodeWal implements WalStorage {
@@ -84,9 +80,9 @@ export class NodeWal implements WalStorage {
   readonly #limits: WalLimits;
   readonly #chain: SegmentChain;
   readonly #commit: GroupCommit;
-  readonly #logs = new Map<GroupId, GroupLog>();
-  readonly #groups = new Map<GroupId, GroupStorage>();
-  readonly #snapshots: GroupSnapshots[] = [];
+  readonly #snapshots: StoredSnapshots;
+  /** Dropped at the first use, so that only the engine keeps the entries. */
+  #unread: RecoveredEntries | undefined;
   #closing: Promise<void> | undefined;
 
   /** @param init - The recovered state. */
@@ -99,35 +95,26 @@ export class NodeWal implements WalStorage {
       fileSystem,
       incarnation: identity.own,
       chain,
-      groups: this.#logs,
+      locations: log.locations,
       limits,
     });
     this.#commit = new GroupCommit(chain, compactor, limits, init.reserve);
     this.incarnations = new IncarnationFile(fileSystem, identity, init.marks, this.#commit);
-    const groups = [...new Set([...log.groups.keys(), ...init.snapshots.keys()])].sort(
-      (left, right) => left - right,
+    this.#snapshots = new StoredSnapshots(fileSystem, limits, init.snapshot, () =>
+      this.#commit.releaseReserve('snapshot'),
     );
-    for (const group of groups) {
-      const recovered = log.groups.get(group);
-      this.#addGroup(recovered?.log ?? new GroupLog(group), recovered?.entries, init.snapshots.get(group));
-    }
+    this.#unread = log.entries;
     this.recovery = {
       closedCleanly: log.closed,
       tornTail: log.tornTail,
       segments: log.segments.length,
       batches: log.batches,
-      groups,
     };
   }
 
   /** See {@link WalStorage.space}. */
   get space(): StorageSpace {
     return this.#commit;
-  }
-
-  /** See {@link NodeStorage.group}. */
-  group(group: GroupId): GroupStorage {
-    return this.#groups.get(group) ?? this.#addGroup(new GroupLog(parseInteger(group, 'group', 0, groupMax)));
   }
 
   /** See {@link NodeStorage.writeBytesMax}. */
@@ -138,6 +125,34 @@ export class NodeWal implements WalStorage {
   /** See {@link NodeStorage.writeCount}. */
   get writeCount(): number {
     return this.#chain.nextBatch - 1;
+  }
+
+  /** See {@link NodeStorage.recover}. */
+  recover(): RecoveredState {
+    const state = this.#unread?.take();
+    if (state === undefined)
+      throw new InvalidArgumentError(
+        'the storage was already recovered or written: call recover() only once, before the first save()',
+      );
+    this.#unread = undefined;
+    const snapshot = this.#snapshots.newest;
+    return snapshot === undefined ? state : { ...state, snapshot };
+  }
+
+  /** See {@link NodeStorage.save}. */
+  save(write: DurableWrite): Promise<void> {
+    this.#unread = undefined;
+    return this.#commit.save(write);
+  }
+
+  /** See {@link NodeStorage.beginSnapshot}. */
+  beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
+    return this.#ifOpen('a snapshot', () => this.#snapshots.begin(meta));
+  }
+
+  /** See {@link NodeStorage.openSnapshot}. */
+  openSnapshot(): Promise<SnapshotReader | undefined> {
+    return this.#ifOpen('the stored snapshot', () => this.#snapshots.open());
   }
 
   /** See {@link WalStorage.stats}. */
@@ -151,37 +166,6 @@ export class NodeWal implements WalStorage {
     return this.#closing;
   }
 
-  #addGroup(log: GroupLog, recovered?: RecoveredEntries, newest?: SnapshotMeta): GroupStorage {
-    this.#logs.set(log.group, log);
-    const snapshots = new GroupSnapshots(this.#fileSystem, log.group, this.#limits, newest, () =>
-      this.#commit.releaseReserve('snapshot'),
-    );
-    this.#snapshots.push(snapshots);
-    const { group } = log;
-    // Dropped at the first use, so that only the engine keeps the entries.
-    let unread: { readonly entries: RecoveredEntries | undefined } | undefined = { entries: recovered };
-    const storage: GroupStorage = {
-      group,
-      recover: () => {
-        if (unread === undefined)
-          throw new InvalidArgumentError(
-            `group ${group} was already recovered or written: call recover() only once, before the first save()`,
-          );
-        const state = unread.entries?.take() ?? { discarded: log.discarded, entries: [] };
-        unread = undefined;
-        return snapshots.newest === undefined ? state : { ...state, snapshot: snapshots.newest };
-      },
-      save: (write) => {
-        unread = undefined;
-        return this.#commit.save(log, write);
-      },
-      beginSnapshot: (meta) => this.#ifOpen(`a snapshot of group ${group}`, () => snapshots.begin(meta)),
-      openSnapshot: () => this.#ifOpen(`the stored snapshot of group ${group}`, () => snapshots.open()),
-    };
-    this.#groups.set(group, storage);
-    return storage;
-  }
-
   async #ifOpen<Value>(what: string, work: () => Promise<Value>): Promise<Value> {
     if (this.#closing !== undefined) throw new StorageClosedError(what);
     if (this.#commit.failure !== undefined) throw this.#commit.failure;
@@ -191,7 +175,7 @@ export class NodeWal implements WalStorage {
   async #close(): Promise<void> {
     await this.#commit.close();
     await this.incarnations.close();
-    for (const snapshots of this.#snapshots) await snapshots.close();
+    await this.#snapshots.close();
     if (this.#commit.failure !== undefined) {
       await this.#chain.close().catch(() => undefined);
       return;

@@ -1,29 +1,18 @@
-import { isSynodError, type NodeStorage, Random } from '@synod/core';
+import { type DurableWrite, isSynodError, type NodeStorage, Random } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { openWal, type WalSettings, type WalStorage } from '../src/index.js';
-import {
-  applyStep,
-  groupOf,
-  modelAfter,
-  type NodeModel,
-  printed,
-  printedModel,
-  type Step,
-  StepSource,
-  snapshotMeta,
-} from './durable-model.js';
+import { applyStep, modelAfter, printed, printedModel, StepSource, snapshotMeta } from './durable-model.js';
 
-const groups = [0, 1, 7];
 /** Error codes that a running storage may report when the disk fails. All others are bugs. */
 const crashErrors = ['STORAGE_FAILED', 'SNAPSHOT_FAILED'];
 
 /** The submitted writes, and those that must survive a crash because they were acknowledged. */
 interface Expected {
-  steps: Step[];
+  steps: DurableWrite[];
   acknowledged: number;
-  readonly snapshots: Map<number, { readonly index: number; readonly content: Uint8Array }>;
+  snapshotIndex: number;
   readonly peers: Map<string, string>;
 }
 
@@ -40,23 +29,17 @@ function settingsOf(random: Random): WalSettings {
   };
 }
 
-function snapshotContent(group: number, index: number): Uint8Array {
+function snapshotContent(index: number): Uint8Array {
   const content = new Uint8Array((index * 37) % 1400);
-  return content.map((_, position) => group + index + position);
+  return content.map((_, position) => index + position);
 }
 
-async function storeSnapshot(
-  storage: NodeStorage,
-  group: number,
-  index: number,
-  term: number,
-): Promise<Uint8Array> {
-  const content = snapshotContent(group, index);
-  const writer = await storage.group(group).beginSnapshot(snapshotMeta({ index, term }));
+async function storeSnapshot(storage: NodeStorage, index: number, term: number): Promise<void> {
+  const content = snapshotContent(index);
+  const writer = await storage.beginSnapshot(snapshotMeta({ index, term }));
   await writer.write(content.subarray(0, 300));
   await writer.write(content.subarray(300));
   await writer.commit();
-  return content;
 }
 
 /** Runs a node until its disk fails: random saves, snapshots and recorded peers. */
@@ -69,16 +52,15 @@ async function runNode(
   const source = new StepSource(random.uint32(), expected.steps);
   const pending: Promise<void>[] = [];
   for (let count = 0; count < steps; count++) {
-    const group = groups[Math.min(random.integer(0, 12), 2)] ?? 0;
-    const discardable = source.discardable(group);
+    const discardable = source.discardable();
     if (discardable !== undefined) {
-      const content = await storeSnapshot(storage, group, discardable.index, discardable.term);
-      expected.snapshots.set(group, { index: discardable.index, content });
+      await storeSnapshot(storage, discardable.index, discardable.term);
+      expected.snapshotIndex = discardable.index;
     }
-    const step = source.next(group, discardable);
+    const step = source.next(discardable);
     expected.steps.push(step);
     const number = expected.steps.length;
-    const saved = storage.group(group).save(step.write);
+    const saved = storage.save(step);
     const acknowledged = saved.then(() => {
       if (expected.acknowledged !== number - 1)
         throw new Error(`save ${number} was acknowledged out of order`);
@@ -99,41 +81,24 @@ async function runNode(
 
 /** Checks that the storage contains exactly the first k steps, where these include all acknowledged ones. */
 async function checkRecovered(storage: WalStorage, expected: Expected): Promise<void> {
-  const found = new Map(groups.map((group) => [group, storage.group(group).recover()]));
-  const printedState = groups.map((group) =>
-    printed(found.get(group) ?? { discarded: { index: 0, term: 0 }, entries: [] }),
-  );
-  const model: NodeModel = modelAfter(expected.steps, expected.acknowledged);
+  const found = storage.recover();
+  const printedState = printed(found);
+  const model = modelAfter(expected.steps, expected.acknowledged);
   let kept: number | undefined;
   for (let count = expected.acknowledged; count <= expected.steps.length && kept === undefined; count++) {
-    const same = groups.every((group, position) => {
-      const state = groupOf(model, group);
-      if (state.entries.size !== found.get(group)?.entries.length) return false;
-      return printedModel(state) === printedState[position];
-    });
-    if (same) kept = count;
+    if (model.entries.size === found.entries.length && printedModel(model) === printedState) kept = count;
     const step = expected.steps[count];
     if (step !== undefined) applyStep(model, step);
   }
-  if (kept === undefined) {
-    expect(printedState).toEqual(
-      groups.map((group) => printedModel(groupOf(modelAfter(expected.steps, expected.acknowledged), group))),
-    );
-  }
+  if (kept === undefined)
+    expect(printedState).toEqual(printedModel(modelAfter(expected.steps, expected.acknowledged)));
   expected.steps = expected.steps.slice(0, kept);
   expected.acknowledged = expected.steps.length;
-  for (const [group, { index }] of expected.snapshots) {
-    const meta = found.get(group)?.snapshot;
-    expect(meta?.index).toBeGreaterThanOrEqual(index);
-  }
-  for (const group of groups) {
-    const reader = await storage.group(group).openSnapshot();
-    if (reader === undefined) continue;
-    expect(await reader.read(0, reader.bytesTotal)).toEqual(snapshotContent(group, reader.meta.index));
-    expected.snapshots.set(group, {
-      index: reader.meta.index,
-      content: snapshotContent(group, reader.meta.index),
-    });
+  expect(found.snapshot?.index ?? 0).toBeGreaterThanOrEqual(expected.snapshotIndex);
+  const reader = await storage.openSnapshot();
+  if (reader !== undefined) {
+    expect(await reader.read(0, reader.bytesTotal)).toEqual(snapshotContent(reader.meta.index));
+    expected.snapshotIndex = reader.meta.index;
     await reader.close();
   }
   for (const [peer, incarnation] of expected.peers)
@@ -178,7 +143,7 @@ async function runStarts(
   const random = new Random(seed);
   const settings: WalSettings = { ...settingsOf(random), onEvent: ({ type }) => seen.add(type) };
   const disk = new SimulatedDrive({ blockBytes: random.integer(8, 600) });
-  const expected: Expected = { steps: [], acknowledged: 0, snapshots: new Map(), peers: new Map() };
+  const expected: Expected = { steps: [], acknowledged: 0, snapshotIndex: 0, peers: new Map() };
   let own: string | undefined;
   for (let start = 0; start < starts; start++) {
     const storage = await openThroughCrashes(disk, random, settings);

@@ -26,7 +26,7 @@ async function diskWithBatches(
   const storage = await openOn(disk);
   const ends: number[] = [disk.bytesOf(segment).length];
   for (let index = 1; index <= batches; index++) {
-    await storage.group(0).save(writeOf([entryOf(index)]));
+    await storage.save(writeOf([entryOf(index)]));
     ends.push(disk.bytesOf(segment).length);
   }
   if (close) await storage.close();
@@ -52,7 +52,7 @@ describe('a torn tail', () => {
       const torn = { file: segment, offset: last, bytes: length - last };
       expect(events).toEqual(length === last ? [] : [{ type: 'tornTailCut', ...torn }]);
       expect(storage.recovery.tornTail).toEqual(length === last ? undefined : torn);
-      expect(indexesOf(storage.group(0))).toEqual([1, 2]);
+      expect(indexesOf(storage)).toEqual([1, 2]);
       expect(disk.bytesOf(segment).length).toBe(last);
       disk.crash(new Random(1));
     }
@@ -64,21 +64,16 @@ describe('a torn tail', () => {
     torn.fill(0, ends[1], (ends[1] ?? 0) + 20);
     disk.damage(segment, torn);
     const storage = await openOn(disk);
-    expect(indexesOf(storage.group(0))).toEqual([1]);
-    await storage.group(0).save(writeOf([entryOf(2, 9)]));
+    expect(indexesOf(storage)).toEqual([1]);
+    await storage.save(writeOf([entryOf(2, 9)]));
     await storage.close();
-    expect(
-      (await openOn(disk))
-        .group(0)
-        .recover()
-        .entries.map((entry) => entry.term),
-    ).toEqual([1, 9]);
+    expect((await openOn(disk)).recover().entries.map((entry) => entry.term)).toEqual([1, 9]);
   });
 
   it('is truncated even if the stored value contains valid frames, of other logs or made with the same salt', async () => {
     const foreign = newDrive();
     const otherStorage = await openWal({ fileSystem: foreign.boot(), incarnation: 'ee'.repeat(16) });
-    for (let index = 1; index <= 3; index++) await otherStorage.group(0).save(writeOf([entryOf(index)]));
+    for (let index = 1; index <= 3; index++) await otherStorage.save(writeOf([entryOf(index)]));
     const ofOthers = foreign.bytesOf(segment).slice();
     const batch = new ByteWriter();
     beginBatch(batch);
@@ -94,16 +89,16 @@ describe('a torn tail', () => {
     ] as const) {
       const disk = newDrive();
       const storage = await openOn(disk);
-      await storage.group(0).save(writeOf([entryOf(1)]));
+      await storage.save(writeOf([entryOf(1)]));
       const end = disk.bytesOf(segment).length;
-      await storage.group(0).save(writeOf([{ index: 2, term: 1, kind: 'command', data: value }, entryOf(3)]));
+      await storage.save(writeOf([{ index: 2, term: 1, kind: 'command', data: value }, entryOf(3)]));
       const bytes = disk.bytesOf(segment).slice();
       if (tear === 'header') bytes.fill(0, end, end + 16);
       if (tear === 'payload') bytes.fill(0, bytes.length - 5);
       disk.damage(segment, tear === 'length' ? bytes.subarray(0, -5) : bytes);
       const again = await openOn(disk);
       expect(again.recovery.tornTail?.offset, tear).toBe(end);
-      expect(indexesOf(again.group(0))).toEqual([1]);
+      expect(indexesOf(again)).toEqual([1]);
     }
   });
 });
@@ -120,7 +115,7 @@ describe('damage to acknowledged data', () => {
       expect(error).toMatchObject({ code: 'STORAGE_CORRUPT', file: segment, offset: start });
     }
     disk.damage(segment, whole);
-    expect(indexesOf((await openOn(disk)).group(0))).toEqual([1, 2, 3]);
+    expect(indexesOf(await openOn(disk))).toEqual([1, 2, 3]);
   });
 
   it('is described with what was expected and found, and what to do', async () => {
@@ -176,8 +171,8 @@ describe('after a clean close', () => {
     const disk = newDrive();
     const storage = await openOn(disk);
     await storage.incarnations.record('n2', 'cd'.repeat(16));
-    for (let index = 1; index <= 3; index++) await storage.group(0).save(writeOf([entryOf(index)]));
-    await storeSnapshot(storage.group(0), 2, Uint8Array.of(1, 2, 3));
+    for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
+    await storeSnapshot(storage, 2, Uint8Array.of(1, 2, 3));
     await storage.close();
     expect(disk.files()).toEqual(['identity', 'snapshots/0/2-1.snapshot', segment, 'wal/closed']);
     for (const file of disk.files()) {
@@ -264,7 +259,7 @@ describe('files of another storage or release', () => {
 
 async function openAndReadAll(disk: SimulatedDrive): Promise<void> {
   const storage = await openOn(disk);
-  const reader = await storage.group(0).openSnapshot();
+  const reader = await storage.openSnapshot();
   await reader?.read(0, reader.bytesTotal);
   await storage.close();
 }

@@ -15,7 +15,7 @@ const storage = await openWalDirectory(directory, {
 function save(index) {
   const receipt = { sequence: index, last: { index, term: 1 } };
   const entry = { index, term: 1, kind: 'command', data: new Uint8Array(3000) };
-  return storage.group(0).save({ receipt, entries: [entry] });
+  return storage.save({ receipt, entries: [entry] });
 }
 
 await save(1);

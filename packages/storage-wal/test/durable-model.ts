@@ -1,9 +1,8 @@
-/** A simple reference model of the durable state of groups, and a generator of random writes. */
+/** A simple reference model of the durable state, and a generator of random writes. */
 import {
   type DurableWrite,
   type Entry,
-  type GroupId,
-  type GroupIdentity,
+  type LogIdentity,
   type LogPosition,
   logStart,
   Random,
@@ -16,31 +15,14 @@ export const membership = {
   outgoingVoters: [],
 };
 
-export interface GroupModel {
+export interface LogModel {
   readonly entries: Map<number, Entry>;
   discarded: LogPosition;
   hardState: string | undefined;
-  identity: GroupIdentity | undefined;
+  identity: LogIdentity | undefined;
 }
 
-export type NodeModel = Map<GroupId, GroupModel>;
-
-export interface Step {
-  readonly group: GroupId;
-  readonly write: DurableWrite;
-}
-
-export function groupOf(model: NodeModel, group: GroupId): GroupModel {
-  let state = model.get(group);
-  if (state === undefined) {
-    state = { entries: new Map(), discarded: logStart, hardState: undefined, identity: undefined };
-    model.set(group, state);
-  }
-  return state;
-}
-
-export function applyStep(model: NodeModel, { group, write }: Step): void {
-  const state = groupOf(model, group);
+export function applyStep(state: LogModel, write: DurableWrite): void {
   const { discardThrough, truncateFrom, entries, hardState, identity } = write;
   if (discardThrough !== undefined && discardThrough.index >= state.discarded.index) {
     state.discarded = discardThrough;
@@ -55,13 +37,18 @@ export function applyStep(model: NodeModel, { group, write }: Step): void {
   if (identity !== undefined) state.identity = identity;
 }
 
-export function modelAfter(steps: readonly Step[], count: number): NodeModel {
-  const model: NodeModel = new Map();
+export function modelAfter(steps: readonly DurableWrite[], count: number): LogModel {
+  const model: LogModel = {
+    entries: new Map(),
+    discarded: logStart,
+    hardState: undefined,
+    identity: undefined,
+  };
   for (const step of steps.slice(0, count)) applyStep(model, step);
   return model;
 }
 
-/** Converts the state of a group to a value that can be compared for equality. */
+/** Converts a state to a value that can be compared for equality. */
 export function printed(
   state: Pick<RecoveredState, 'discarded' | 'entries' | 'hardState' | 'identity'>,
 ): string {
@@ -78,7 +65,7 @@ export function printed(
   });
 }
 
-export function printedModel(state: GroupModel): string {
+export function printedModel(state: LogModel): string {
   return printed({
     discarded: state.discarded,
     entries: [...state.entries.values()].sort((left, right) => left.index - right.index),
@@ -90,30 +77,30 @@ export function printedModel(state: GroupModel): string {
 /** Generates random valid writes: appends, conflicts, rewritten slots, gaps and discards. */
 export class StepSource {
   readonly #random: Random;
-  readonly #model: NodeModel = new Map();
+  readonly #model: LogModel;
   #sequence = 0;
 
   /** `before`: the steps that were already applied. */
-  constructor(seed: number | string, before: readonly Step[] = []) {
+  constructor(seed: number | string, before: readonly DurableWrite[] = []) {
     this.#random = new Random(seed);
-    for (const step of before) applyStep(this.#model, step);
+    this.#model = modelAfter(before, before.length);
   }
 
   /**
    * Returns the position through which the next step may discard entries, if any. It must be covered by a snapshot
    * first.
    */
-  discardable(group: GroupId): LogPosition | undefined {
-    const state = groupOf(this.#model, group);
+  discardable(): LogPosition | undefined {
+    const state = this.#model;
     const last = Math.max(state.discarded.index, ...state.entries.keys());
     if (last === state.discarded.index || !this.#random.chance(0.15)) return undefined;
     const index = this.#random.integer(state.discarded.index + 1, last + 1);
     return { index, term: state.entries.get(index)?.term ?? state.discarded.term + 1 };
   }
 
-  next(group: GroupId, discardThrough: LogPosition | undefined, dataBytesMax = 60): Step {
+  next(discardThrough: LogPosition | undefined, dataBytesMax = 60): DurableWrite {
     const random = this.#random;
-    const state = groupOf(this.#model, group);
+    const state = this.#model;
     const discarded = Math.max(state.discarded.index, discardThrough?.index ?? 0);
     const last = Math.max(discarded, ...state.entries.keys());
     const truncateFrom = random.chance(0.15) ? random.integer(discarded + 1, last + 2) : undefined;
@@ -142,9 +129,8 @@ export class StepSource {
         ? { identity: { engine: 'raft', promisedMs: random.integer(0, 100_000) } as const }
         : {}),
     };
-    const step = { group, write };
-    applyStep(this.#model, step);
-    return step;
+    applyStep(this.#model, write);
+    return write;
   }
 }
 

@@ -27,8 +27,8 @@ async function writtenLog(settings: WalSettings): Promise<WrittenLog> {
   const ends = [measured.bytesOf(segment).length];
   for (let index = 1; index <= entries; index++) {
     const write = writeOf([entryOf(index, 1, 600)], { hardState: Uint8Array.of(index) });
-    await storage.group(0).save(write);
-    await plain.group(0).save(write);
+    await storage.save(write);
+    await plain.save(write);
     ends.push(measured.bytesOf(segment).length);
   }
   disk.kill();
@@ -47,7 +47,7 @@ async function found(
   const damaged = disk.copy();
   damaged.damage(segment, bytes);
   try {
-    const state = (await openOn(damaged, settings)).group(0).recover();
+    const state = (await openOn(damaged, settings)).recover();
     const isRight = state.entries.every(({ index, term, data }, at) => {
       const written = entryOf(at + 1, 1, 600);
       return index === written.index && term === written.term && compareBytes(data, written.data) === 0;

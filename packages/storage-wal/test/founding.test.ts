@@ -11,8 +11,8 @@ const identity = { engine: 'raft', promisedMs: 500, settings: 'limit=5' } as con
 async function startFirstTime(storage: WalStorage): Promise<void> {
   await storage.incarnations.record('n2', 'ab'.repeat(16));
   await storage.incarnations.admit(node);
-  await storage.group(0).save(writeOf([], { identity, hardState: Uint8Array.of(1) }));
-  await storage.group(0).save(writeOf([entryOf(1)]));
+  await storage.save(writeOf([], { identity, hardState: Uint8Array.of(1) }));
+  await storage.save(writeOf([entryOf(1)]));
 }
 
 describe('the first start of a node', () => {
@@ -27,7 +27,7 @@ describe('the first start of a node', () => {
       disk.crash(new Random(operations));
       const storage = await openOn(disk);
       const { admitted, identity: recorded } = storage.incarnations;
-      const state = storage.group(0).recover();
+      const state = storage.recover();
       // Until a node is admitted, it may start again with other members.
       expect(recorded).toEqual(admitted ? node : undefined);
       const hasWritten = state.hardState !== undefined || state.entries.length > 0;
@@ -45,17 +45,17 @@ describe('the first start of a node', () => {
     await startFirstTime(storage);
     for (let index = 2; index < 60; index++) {
       const discardThrough = { index: index - 1, term: 1 };
-      const writer = await storage.group(0).beginSnapshot({
+      const writer = await storage.beginSnapshot({
         ...discardThrough,
         membership: { members: [{ id: 'n1', ordinal: 1, role: 'voter' }], outgoingVoters: [] },
       });
       await writer.commit();
-      await storage.group(0).save(writeOf([entryOf(index, 1, 300)], { discardThrough }));
+      await storage.save(writeOf([entryOf(index, 1, 300)], { discardThrough }));
     }
     expect(disk.files().some((file) => file.includes('00000001.log'))).toBe(false);
     disk.crash(new Random(1));
     const again = await openOn(disk);
-    expect(again.group(0).recover().identity).toEqual(identity);
+    expect(again.recover().identity).toEqual(identity);
     await again.close();
   });
 });

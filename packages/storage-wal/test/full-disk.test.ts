@@ -44,14 +44,11 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
   it('delays saves in order, and all of them succeed when there is space', async () => {
     const disk = newDrive();
     const { storage, events } = await openListened(disk, { batchBytesMax: 1024 });
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     fill(disk);
     const order: number[] = [];
     const saves = [2, 3, 4, 5].map((index) =>
-      storage
-        .group(0)
-        .save(writeOf([entryOf(index, 1, 900)]))
-        .then(() => order.push(index)),
+      storage.save(writeOf([entryOf(index, 1, 900)])).then(() => order.push(index)),
     );
     expect(await isSettled(Promise.race(saves))).toBe(false);
     expect(storage.space.isFull).toBe(true);
@@ -64,14 +61,14 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     expect(storage.space.isFull).toBe(false);
     expect(events).toEqual(['full, nothing left', 'spaceAvailable']);
     await storage.close();
-    expect(indexesOf((await openOn(disk)).group(0))).toEqual([1, 2, 3, 4, 5]);
+    expect(indexesOf(await openOn(disk))).toEqual([1, 2, 3, 4, 5]);
   });
 
   it('rejects retry() when the disk fails', async () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, {});
     fill(disk);
-    expect(await isSettled(storage.group(0).save(writeOf([entryOf(1, 1, 900)])))).toBe(false);
+    expect(await isSettled(storage.save(writeOf([entryOf(1, 1, 900)])))).toBe(false);
     empty(disk);
     disk.failFrom('dataSync', 1, 'EIO');
     await expect(storage.space.retry()).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
@@ -81,10 +78,10 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     const disk = newDrive();
     const { storage, events } = await openListened(disk, {});
     fill(disk);
-    const waiting = storage.group(0).save(writeOf([entryOf(1, 1, 900)]));
+    const waiting = storage.save(writeOf([entryOf(1, 1, 900)]));
     expect(await isSettled(waiting)).toBe(false);
     empty(disk);
-    await storage.group(1).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     await waiting;
     expect(events).toEqual(['full, nothing left', 'spaceAvailable']);
   });
@@ -100,17 +97,17 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     expect(storage.incarnations.known('n2')).toBeUndefined();
     empty(disk);
     await storage.incarnations.record('n2', peer);
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     expect(storage.incarnations.known('n2')).toBe(peer);
   });
 
   it('can still be read', async () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, {});
-    await storeSnapshot(storage.group(0), 1, Uint8Array.of(1, 2, 3));
+    await storeSnapshot(storage, 1, Uint8Array.of(1, 2, 3));
     fill(disk);
-    expect(await isSettled(storage.group(0).save(writeOf([entryOf(2, 1, 900)])))).toBe(false);
-    const reader = await storage.group(0).openSnapshot();
+    expect(await isSettled(storage.save(writeOf([entryOf(2, 1, 900)])))).toBe(false);
+    const reader = await storage.openSnapshot();
     expect(await reader?.read(0, 3)).toEqual(Uint8Array.of(1, 2, 3));
     await reader?.close();
   });
@@ -119,16 +116,16 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     for (const end of ['close', 'crash'] as const) {
       const disk = newDrive();
       const { storage } = await openListened(disk, {});
-      await storage.group(0).save(writeOf([entryOf(1)]));
+      await storage.save(writeOf([entryOf(1)]));
       fill(disk);
-      const refused = rejectionOf(storage.group(0).save(writeOf([entryOf(2, 1, 900)])));
+      const refused = rejectionOf(storage.save(writeOf([entryOf(2, 1, 900)])));
       await isSettled(refused);
       await storage.close();
       expect(await refused).toBeInstanceOf(StorageFullError);
       expect(await refused).toMatchObject({ code: 'STORAGE_FULL', effect: 'none', retryable: true });
       if (end === 'crash') disk.crash(new Random(3));
       empty(disk);
-      expect(indexesOf((await openOn(disk)).group(0))).toEqual([1]);
+      expect(indexesOf(await openOn(disk))).toEqual([1]);
     }
   });
 
@@ -136,7 +133,7 @@ describe.each(['no space to grow', 'no space to write'] as const)('a disk with %
     const disk = newDrive();
     const { storage } = await openListened(disk, {});
     fill(disk);
-    const big = () => storage.group(0).save(writeOf([entryOf(1, 1, 1 << 24)]));
+    const big = () => storage.save(writeOf([entryOf(1, 1, 1 << 24)]));
     const waiting = [big(), big(), big()];
     await isSettled(Promise.race(waiting));
     for (const save of waiting) save.catch(() => undefined);
@@ -153,10 +150,10 @@ describe('the reserve', () => {
     const { storage, events } = await openListened(disk, settings);
     expect(disk.bytesOf('reserve').length).toBe(4000);
     disk.limitFreeSpace(0);
-    await storage.group(0).save(writeOf([entryOf(1, 1, 900)], { hardState: Uint8Array.of(1) }));
+    await storage.save(writeOf([entryOf(1, 1, 900)], { hardState: Uint8Array.of(1) }));
     expect(storage.space.isFull).toBe(true);
     expect(disk.files()).not.toContain('reserve');
-    await storage.group(0).save(writeOf([], { hardState: Uint8Array.of(2) }));
+    await storage.save(writeOf([], { hardState: Uint8Array.of(2) }));
     await storage.space.retry();
     expect(storage.space.isFull).toBe(true);
     disk.limitFreeSpace(10_000);
@@ -171,12 +168,12 @@ describe('the reserve', () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, { reserveBytes: 1 << 20 });
     disk.limitFreeSpace(0);
-    await storage.group(0).save(writeOf([entryOf(1, 1, 1000)]));
+    await storage.save(writeOf([entryOf(1, 1, 1000)]));
     expect(storage.space.reserveLeft).toBe(3 / 4);
-    const tooLarge = storeSnapshot(storage.group(0), 1, new Uint8Array(900_000));
+    const tooLarge = storeSnapshot(storage, 1, new Uint8Array(900_000));
     expect(await rejectionOf(tooLarge)).toMatchObject({ code: 'SNAPSHOT_FAILED' });
     expect(storage.space.reserveLeft).toBe(1 / 2);
-    await storage.group(0).save(writeOf([entryOf(2, 1, 1000)]));
+    await storage.save(writeOf([entryOf(2, 1, 1000)]));
     // The space of the snapshot is free and reserved again.
     await storage.space.retry();
     expect(storage.space.reserveLeft).toBeGreaterThan(3 / 4);
@@ -199,7 +196,7 @@ describe('the reserve', () => {
       onEvent,
     });
     disk.limitFreeSpace(0);
-    await storage.group(0).save(writeOf([entryOf(1, 1, 1000)]));
+    await storage.save(writeOf([entryOf(1, 1, 1000)]));
     disk.limitFreeSpace(300_000);
     // A snapshot runs out of space while the first write to the reserve is pending.
     let snapshot: Promise<unknown> | undefined;
@@ -209,7 +206,7 @@ describe('the reserve', () => {
       if (path !== 'reserve') return file;
       const write = file.write.bind(file);
       file.write = async (bytes, position) => {
-        snapshot ??= storeSnapshot(storage.group(0), 1, new Uint8Array(400_000));
+        snapshot ??= storeSnapshot(storage, 1, new Uint8Array(400_000));
         await isSettled(snapshot);
         disk.limitFreeSpace(Number.POSITIVE_INFINITY);
         await write(bytes, position);
@@ -232,7 +229,7 @@ describe('the reserve', () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, settings);
     disk.limitFreeSpace(0);
-    await storeSnapshot(storage.group(0), 5, new Uint8Array(900).fill(7));
+    await storeSnapshot(storage, 5, new Uint8Array(900).fill(7));
     expect(storage.space.isFull).toBe(true);
     const other = newDrive();
     const { storage: second } = await openListened(other, settings);
@@ -244,7 +241,7 @@ describe('the reserve', () => {
   it('is released at the start if even overwriting needs space (copy-on-write file systems)', async () => {
     const disk = newDrive();
     const { storage } = await openListened(disk, settings);
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     disk.crash();
     disk.failFrom('write', 1, 'ENOSPC');
     const refused = await rejectionOf(openOn(disk, settings));
@@ -266,24 +263,23 @@ describe('the reserve', () => {
       preallocateBytes: 0,
       sectorBytes: 1,
     });
-    expect(indexesOf(reopened.group(0))).toEqual([1]);
+    expect(indexesOf(reopened)).toEqual([1]);
   });
 
   it('of a log that is mostly covered by a snapshot is restored by compacting the log', async () => {
     const disk = newDrive();
     const { storage, events } = await openListened(disk, { ...settings, segmentBytesMax: 1 << 20 });
-    for (let index = 1; index <= 100; index++)
-      await storage.group(0).save(writeOf([entryOf(index, 1, 1000)]));
+    for (let index = 1; index <= 100; index++) await storage.save(writeOf([entryOf(index, 1, 1000)]));
     disk.limitFreeSpace(0);
-    await storage.group(0).save(writeOf([entryOf(101, 1, 1000)]));
-    await storeSnapshot(storage.group(0), 100, Uint8Array.of(1));
-    await storage.group(0).save(writeOf([], { discardThrough: { index: 100, term: 1 } }));
+    await storage.save(writeOf([entryOf(101, 1, 1000)]));
+    await storeSnapshot(storage, 100, Uint8Array.of(1));
+    await storage.save(writeOf([], { discardThrough: { index: 100, term: 1 } }));
     await storage.space.retry();
     expect(storage.space.isFull).toBe(false);
     expect(events).toEqual(['full, reserve left', 'spaceAvailable']);
     expect(storage.stats().logBytes).toBeLessThan(5000);
     disk.crash(new Random(1));
-    expect(indexesOf((await openOn(disk)).group(0))).toEqual([101]);
+    expect(indexesOf(await openOn(disk))).toEqual([101]);
   });
 
   it('is reported if it does not fit at the start, and saves succeed as long as there is space', async () => {
@@ -293,12 +289,12 @@ describe('the reserve', () => {
     const { storage, events } = await openListened(disk, settings);
     expect(events).toEqual(['full, reserve left']);
     expect(storage.space.isFull).toBe(true);
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     disk.limitFreeSpace(10_000);
     await storage.space.retry();
     expect(storage.space.isFull).toBe(false);
     await storage.close();
-    expect(indexesOf((await openOn(disk)).group(0))).toEqual([1]);
+    expect(indexesOf(await openOn(disk))).toEqual([1]);
     expect(disk.files()).not.toContain('reserve');
   });
 });

@@ -3,13 +3,11 @@ import { StorageFailedError, type WalEvent } from '../src/index.js';
 import { entryOf, indexesOf, newDrive, openOn, rejectionOf, writeOf } from './test-storage.js';
 
 describe('group commit', () => {
-  it('combines all saves of one turn, across groups, into one write and one sync', async () => {
+  it('combines all saves of one turn into one write and one sync', async () => {
     const disk = newDrive();
     const storage = await openOn(disk);
     const before = new Map(disk.calls);
-    const saves = Array.from({ length: 100 }, (_, index) =>
-      storage.group(index % 3).save(writeOf([entryOf(index + 1)])),
-    );
+    const saves = Array.from({ length: 100 }, (_, index) => storage.save(writeOf([entryOf(index + 1)])));
     await Promise.all(saves);
     expect((disk.calls.get('dataSync') ?? 0) - (before.get('dataSync') ?? 0)).toBe(1);
     expect((disk.calls.get('write') ?? 0) - (before.get('write') ?? 0)).toBe(1);
@@ -20,12 +18,10 @@ describe('group commit', () => {
   it('collects saves during a sync in the next batch', async () => {
     const disk = newDrive();
     const storage = await openOn(disk);
-    const first = storage.group(0).save(writeOf([entryOf(1)]));
+    const first = storage.save(writeOf([entryOf(1)]));
     await Promise.resolve();
     await Promise.resolve();
-    const later = Array.from({ length: 50 }, (_, index) =>
-      storage.group(0).save(writeOf([entryOf(index + 2)])),
-    );
+    const later = Array.from({ length: 50 }, (_, index) => storage.save(writeOf([entryOf(index + 2)])));
     await Promise.all([first, ...later]);
     expect(storage.stats()).toMatchObject({ batches: 2, writes: 51 });
     await storage.close();
@@ -39,7 +35,7 @@ describe('group commit', () => {
     };
     const storage = await openOn(disk, { batchBytesMax: 2000, onEvent });
     await Promise.all(
-      Array.from({ length: 20 }, (_, index) => storage.group(0).save(writeOf([entryOf(index + 1, 1, 500)]))),
+      Array.from({ length: 20 }, (_, index) => storage.save(writeOf([entryOf(index + 1, 1, 500)]))),
     );
     expect(synced.length).toBeGreaterThan(4);
     expect(Math.max(...synced)).toBeLessThan(2600);
@@ -51,7 +47,7 @@ describe('group commit', () => {
     const settled: number[] = [];
     await Promise.all(
       Array.from({ length: 40 }, async (_, index) => {
-        await storage.group(index % 2).save(writeOf([entryOf(index + 1, 1, 100)]));
+        await storage.save(writeOf([entryOf(index + 1, 1, 100)]));
         settled.push(index);
       }),
     );
@@ -63,12 +59,12 @@ describe('group commit', () => {
     const disk = newDrive();
     const storage = await openOn(disk);
     const data = Uint8Array.of(1, 2, 3);
-    const saved = storage.group(0).save(writeOf([{ index: 1, term: 1, kind: 'command', data }]));
+    const saved = storage.save(writeOf([{ index: 1, term: 1, kind: 'command', data }]));
     data.fill(9);
     await saved;
     await storage.close();
     const again = await openOn(disk);
-    expect(again.group(0).recover().entries[0]?.data).toEqual(Uint8Array.of(1, 2, 3));
+    expect(again.recover().entries[0]?.data).toEqual(Uint8Array.of(1, 2, 3));
   });
 });
 
@@ -87,15 +83,15 @@ describe('an invalid write', () => {
   ])('does not affect the storage: %s', async (_, write, message) => {
     const disk = newDrive();
     const storage = await openOn(disk, { recordBytesMax: 4096 });
-    const refused = rejectionOf(storage.group(0).save(write));
-    const saved = storage.group(0).save(writeOf([entryOf(1)]));
+    const refused = rejectionOf(storage.save(write));
+    const saved = storage.save(writeOf([entryOf(1)]));
     expect(await refused).toMatchObject({
       code: 'INVALID_ARGUMENT',
       message: expect.stringContaining(message),
     });
     await saved;
     await storage.close();
-    expect(indexesOf((await openOn(disk)).group(0))).toEqual([1]);
+    expect(indexesOf(await openOn(disk))).toEqual([1]);
   });
 });
 
@@ -109,30 +105,28 @@ describe('a disk that fails', () => {
     const disk = newDrive();
     const events: WalEvent[] = [];
     const storage = await openOn(disk, { batchBytesMax: 1024, onEvent: (event) => events.push(event) });
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     disk.failFrom(kind, 1, code);
-    const saves = [2, 3, 4].map((index) =>
-      rejectionOf(storage.group(0).save(writeOf([entryOf(index, 1, 1000)]))),
-    );
+    const saves = [2, 3, 4].map((index) => rejectionOf(storage.save(writeOf([entryOf(index, 1, 1000)]))));
     for (const error of await Promise.all(saves)) {
       expect(error).toBeInstanceOf(StorageFailedError);
       expect(error).toMatchObject({ code: 'STORAGE_FAILED', effect: 'unknown', cause: { code } });
     }
     disk.clearFailure();
     const syncs = disk.calls.get('dataSync');
-    expect(await rejectionOf(storage.group(0).save(writeOf([entryOf(5)])))).toMatchObject({
+    expect(await rejectionOf(storage.save(writeOf([entryOf(5)])))).toMatchObject({
       code: 'STORAGE_FAILED',
       message: expect.stringContaining('restart the node once the disk works again'),
     });
     expect(disk.calls.get('dataSync')).toBe(syncs);
-    expect(await rejectionOf(storage.group(0).openSnapshot())).toMatchObject({ code: 'STORAGE_FAILED' });
+    expect(await rejectionOf(storage.openSnapshot())).toMatchObject({ code: 'STORAGE_FAILED' });
     expect(await rejectionOf(storage.incarnations.admit({ id: 'n1', founders: ['n1'] }))).toMatchObject({
       code: 'STORAGE_FAILED',
     });
     expect(events.filter((event) => event.type === 'failed')).toHaveLength(1);
     await storage.close();
     expect(disk.files()).not.toContain('wal/closed');
-    expect(indexesOf((await openOn(disk)).group(0))[0]).toBe(1);
+    expect(indexesOf(await openOn(disk))[0]).toBe(1);
   });
 
   it('makes saves fail when the incarnation register cannot be written', async () => {
@@ -143,7 +137,7 @@ describe('a disk that fails', () => {
       code: 'STORAGE_FAILED',
     });
     expect(storage.incarnations.known('n2')).toBeUndefined();
-    expect(await rejectionOf(storage.group(0).save(writeOf([])))).toMatchObject({ code: 'STORAGE_FAILED' });
+    expect(await rejectionOf(storage.save(writeOf([])))).toMatchObject({ code: 'STORAGE_FAILED' });
     await storage.close();
   });
 });
@@ -152,23 +146,22 @@ describe('a closed storage', () => {
   it('completes pending writes and rejects later ones', async () => {
     const disk = newDrive();
     const storage = await openOn(disk);
-    const saved = storage.group(0).save(writeOf([entryOf(1)]));
+    const saved = storage.save(writeOf([entryOf(1)]));
     const closed = storage.close();
-    const group = storage.group(0);
-    expect(await rejectionOf(group.save(writeOf([entryOf(2)])))).toMatchObject({
+    expect(await rejectionOf(storage.save(writeOf([entryOf(2)])))).toMatchObject({
       code: 'STORAGE_CLOSED',
       effect: 'none',
     });
     await saved;
     await closed;
     await storage.close();
-    expect(await rejectionOf(group.openSnapshot())).toMatchObject({ code: 'STORAGE_CLOSED' });
+    expect(await rejectionOf(storage.openSnapshot())).toMatchObject({ code: 'STORAGE_CLOSED' });
     expect(await rejectionOf(storage.incarnations.admit({ id: 'n1', founders: ['n1'] }))).toMatchObject({
       code: 'STORAGE_CLOSED',
     });
     const again = await openOn(disk);
-    expect(again.recovery).toMatchObject({ closedCleanly: true, batches: 1, groups: [0] });
-    expect(indexesOf(again.group(0))).toEqual([1]);
+    expect(again.recovery).toMatchObject({ closedCleanly: true, batches: 1 });
+    expect(indexesOf(again)).toEqual([1]);
   });
 
   it('is closed properly although a listener throws', async () => {
@@ -177,7 +170,7 @@ describe('a closed storage', () => {
         throw new Error('listener');
       },
     });
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     expect(storage.stats().batches).toBe(1);
     await storage.close();
   });
@@ -187,8 +180,8 @@ describe('recover()', () => {
   it('returns all fields of the latest states, but no proposal number', async () => {
     const disk = newDrive();
     const storage = await openOn(disk);
-    expect(storage.group(4).recover()).toEqual({ discarded: { index: 0, term: 0 }, entries: [] });
-    await storage.group(4).save(
+    expect(storage.recover()).toEqual({ discarded: { index: 0, term: 0 }, entries: [] });
+    await storage.save(
       writeOf(
         [
           { ...entryOf(1), proposal: 7 },
@@ -197,13 +190,13 @@ describe('recover()', () => {
         { hardState: Uint8Array.of(5, 6) },
       ),
     );
-    await storage.group(4).save(
+    await storage.save(
       writeOf([{ index: 2, term: 4, kind: 'membership', data: Uint8Array.of(1) }], {
         hardState: Uint8Array.of(7),
       }),
     );
     await storage.close();
-    const recovered = (await openOn(disk)).group(4).recover();
+    const recovered = (await openOn(disk)).recover();
     expect(recovered).toEqual({
       discarded: { index: 0, term: 0 },
       entries: [entryOf(1), { index: 2, term: 4, kind: 'membership', data: Uint8Array.of(1) }],
@@ -213,11 +206,12 @@ describe('recover()', () => {
 
   it('can be called once, and only before the first save', async () => {
     const storage = await openOn(newDrive());
-    storage.group(0).recover();
-    expect(() => storage.group(0).recover()).toThrow('only once, before the first save()');
-    await storage.group(1).save(writeOf([entryOf(1)]));
-    expect(() => storage.group(1).recover()).toThrow('only once, before the first save()');
-    expect(() => storage.group(-1)).toThrow('group is -1');
+    storage.recover();
+    expect(() => storage.recover()).toThrow('only once, before the first save()');
+    const written = await openOn(newDrive());
+    await written.save(writeOf([entryOf(1)]));
+    expect(() => written.recover()).toThrow('only once, before the first save()');
+    await written.close();
     await storage.close();
   });
 });

@@ -31,8 +31,8 @@ async function filledDrive(close: boolean): Promise<SimulatedDrive> {
   const storage = await openOn(drive);
   await storage.incarnations.record('n2', 'cd'.repeat(16));
   for (let index = 1; index <= 5; index++)
-    await storage.group(0).save(writeOf([entryOf(index)], index === 2 ? { hardState } : {}));
-  await storeSnapshot(storage.group(0), 3, Uint8Array.of(1, 2, 3));
+    await storage.save(writeOf([entryOf(index)], index === 2 ? { hardState } : {}));
+  await storeSnapshot(storage, 3, Uint8Array.of(1, 2, 3));
   if (close) await storage.close();
   else drive.crash(new Random(1));
   return drive;
@@ -62,31 +62,27 @@ async function batchOffsets(drive: SimulatedDrive): Promise<readonly number[]> {
 /** Opens the storage like a node, and reads the whole snapshot. */
 async function openAndReadAll(drive: SimulatedDrive): Promise<void> {
   const storage = await openWal({ fileSystem: drive.boot(), incarnation });
-  const reader = await storage.group(0).openSnapshot();
+  const reader = await storage.openSnapshot();
   await reader?.read(0, reader.bytesTotal);
   await storage.close();
 }
 
 describe('inspectWal', () => {
-  it('returns all batches with their records, the groups, snapshots and identity of an intact storage', async () => {
+  it('returns all batches with their records, the log, snapshots and identity of an intact storage', async () => {
     const drive = await filledDrive(true);
     const sections: InspectedSection[] = [];
     const inspection = await inspectWal(drive.boot(), (section) => sections.push(section));
     expect(inspection).toMatchObject({ verdict: 'whole', findings: [], closedMark: true });
     expect(inspection.identity).toMatchObject({ own: incarnation, admitted: false });
     expect(inspection.identity?.peers.get('n2')).toBe('cd'.repeat(16));
-    expect(inspection.groups).toEqual([
-      {
-        group: 0,
-        discarded: { index: 0, term: 0 },
-        entries: { first: { index: 1, term: 1 }, last: { index: 5, term: 1 }, count: 5 },
-        hardState,
-      },
-    ]);
+    expect(inspection.log).toEqual({
+      discarded: { index: 0, term: 0 },
+      entries: { first: { index: 1, term: 1 }, last: { index: 5, term: 1 }, count: 5 },
+      hardState,
+    });
     expect(inspection.snapshots).toMatchObject([
       {
         file: 'snapshots/0/3-1.snapshot',
-        group: 0,
         position: { index: 3, term: 1 },
         checksumGood: true,
         newest: true,
@@ -110,7 +106,7 @@ describe('inspectWal', () => {
       if (section.type !== 'batch') continue;
       for (const { offset, bytes, record } of section.records) {
         expect(offset + bytes).toBe(end);
-        expect(record).toMatchObject({ type: 'write', group: 0 });
+        expect(record).toMatchObject({ type: 'write' });
       }
     }
     expect(end).toBe(drive.bytesOf(segment).length);
@@ -119,7 +115,7 @@ describe('inspectWal', () => {
   it('does not report preallocated zeros as damage', async () => {
     const drive = newDrive();
     const storage = await openOn(drive, { preallocateBytes: 4_096 });
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     drive.crash(new Random(1));
     expect(drive.bytesOf(segment).length).toBeGreaterThan(4_096);
     const sections: string[] = [];
@@ -187,7 +183,7 @@ describe('inspectWal', () => {
     const [, second = 0, , fourth = 0] = await batchOffsets(drive);
     drive.damage(segment, flipped(flipped(drive.bytesOf(segment), second + 20), fourth + 20));
     const numbers: number[] = [];
-    const { findings, groups } = await inspectWal(drive.boot(), (section) => {
+    const { findings, log } = await inspectWal(drive.boot(), (section) => {
       if (section.type === 'batch') numbers.push(section.number);
     });
     expect(numbers).toEqual([1, 3, 5]);
@@ -196,8 +192,8 @@ describe('inspectWal', () => {
       { kind: 'corruption', file: segment, offset: fourth },
     ]);
     expect(findings[0]?.advice).toContain('add a new one with a new id and an empty directory');
-    // The group is reported in its state before the damage.
-    expect(groups[0]?.entries?.last.index).toBe(1);
+    // The log is reported in its state before the damage.
+    expect(log.entries?.last.index).toBe(1);
   });
 
   it('rejects a directory that contains no storage, and creates nothing in it', async () => {
@@ -210,16 +206,13 @@ describe('inspectWal', () => {
     for (let seed = 1; seed <= 40; seed++) {
       const drive = newDrive();
       const storage = await openOn(drive);
-      for (let index = 1; index <= 3; index++) await storage.group(0).save(writeOf([entryOf(index)]));
-      void storage
-        .group(0)
-        .save(writeOf([entryOf(4, 1, 100)]))
-        .catch(() => undefined);
+      for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
+      void storage.save(writeOf([entryOf(4, 1, 100)])).catch(() => undefined);
       await Promise.resolve();
       drive.crash(new Random(seed));
-      const { verdict, groups } = await inspectOn(drive);
+      const { verdict, log } = await inspectOn(drive);
       expect(['whole', 'torn']).toContain(verdict);
-      expect(groups[0]?.entries?.last.index).toBeGreaterThanOrEqual(3);
+      expect(log.entries?.last.index).toBeGreaterThanOrEqual(3);
     }
   });
 });
@@ -229,13 +222,13 @@ describe('readWal', () => {
     const drive = await filledDrive(false);
     drive.damage(segment, drive.bytesOf(segment).subarray(0, -3));
     const before = contentsOf(drive);
-    const { groups, identity, openSnapshot } = await readWal(drive.boot());
-    const reader = await openSnapshot(0);
+    const { state, identity, openSnapshot } = await readWal(drive.boot());
+    const reader = await openSnapshot();
     expect(await reader?.read(0, 10)).toEqual(Uint8Array.of(1, 2, 3));
     await reader?.close();
     expect(contentsOf(drive)).toEqual(before);
     expect(identity.own).toBe(incarnation);
-    expect(groups.get(0)).toEqual((await openOn(drive)).group(0).recover());
+    expect(state).toEqual((await openOn(drive)).recover());
   });
 });
 
@@ -244,15 +237,19 @@ describe('repairWal', () => {
     const drive = await filledDrive(false);
     const whole = drive.bytesOf(segment);
     drive.damage(segment, whole.subarray(0, -3));
-    const expected = (await openOn(drive.copy())).group(0).recover();
+    const expected = (await openOn(drive.copy())).recover();
     const start = (await inspectOn(drive)).findings[0]?.offset ?? 0;
     const { plan, kept, after } = await repairWal(drive.boot());
-    expect(plan).toMatchObject({ discardsAcknowledged: false, lost: [], unrepaired: [] });
+    expect(plan).toMatchObject({
+      discardsAcknowledged: false,
+      lost: { entries: 0, hardStates: 0 },
+      unrepaired: [],
+    });
     expect(plan.steps).toMatchObject([{ type: 'cut', file: segment, offset: start }]);
     expect(after.verdict).toBe('whole');
     expect(kept).toEqual([`set-aside/wal-00000001.log.from-${start}`]);
     expect(drive.bytesOf(kept[0] ?? '')).toEqual(whole.slice(start, -3));
-    expect((await openOn(drive)).group(0).recover()).toEqual(expected);
+    expect((await openOn(drive)).recover()).toEqual(expected);
   });
 
   it('removes a damaged mark of a clean close without data loss if the log is intact', async () => {
@@ -261,7 +258,7 @@ describe('repairWal', () => {
     const { plan, after } = await repairWal(drive.boot());
     expect(plan.steps).toMatchObject([{ type: 'setAside', file: 'wal/closed' }]);
     expect(after.verdict).toBe('whole');
-    expect((await openOn(drive)).group(0).recover().entries).toHaveLength(5);
+    expect((await openOn(drive)).recover().entries).toHaveLength(5);
   });
 
   it('removes a damaged snapshot only if the log still contains all entries', async () => {
@@ -272,10 +269,10 @@ describe('repairWal', () => {
     const { plan, after } = await repairWal(damaged.boot());
     expect(plan).toMatchObject({ steps: [{ type: 'setAside', file }], discardsAcknowledged: false });
     expect(after.verdict).toBe('whole');
-    expect((await openOn(damaged)).group(0).recover().entries).toHaveLength(5);
+    expect((await openOn(damaged)).recover().entries).toHaveLength(5);
 
     const storage = await openOn(drive);
-    await storage.group(0).save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
+    await storage.save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
     await storage.close();
     drive.damage(file, flipped(drive.bytesOf(file), 60));
     const before = contentsOf(drive);
@@ -298,7 +295,7 @@ describe('repairWal', () => {
 
     const plan = await planWalRepair(drive.boot(), { discardAcknowledged: true });
     // Entry 3 itself is unreadable; the readable ones are reported.
-    expect(plan.lost).toEqual([{ group: 0, entries: 2, firstIndex: 4, lastIndex: 5, hardStates: 0 }]);
+    expect(plan.lost).toEqual({ entries: 2, firstIndex: 4, lastIndex: 5, hardStates: 0 });
     expect(plan.lostBytesUnreadable).toBe(fourth - third);
     const { kept } = await repairWal(drive.boot(), { discardAcknowledged: true });
     expect(kept).toContain(`set-aside/wal-00000001.log.from-${third}`);
@@ -309,8 +306,8 @@ describe('repairWal', () => {
     expect(refusal).toBeInstanceOf(StorageRetiredError);
     expect(String(refusal)).toContain(`${segment} at offset ${third}`);
     // The remaining data can be read for a backup.
-    const { groups } = await readWal(drive.boot());
-    expect(groups.get(0)?.entries.map(({ index }) => index)).toEqual([1, 2]);
+    const { state } = await readWal(drive.boot());
+    expect(state.entries.map(({ index }) => index)).toEqual([1, 2]);
     expect(await inspectOn(drive)).toMatchObject({ verdict: 'corrupt', findings: [{ kind: 'retired' }] });
     expect((await planWalRepair(drive.boot(), { discardAcknowledged: true })).steps).toEqual([]);
   });
@@ -330,8 +327,8 @@ describe('repairWal', () => {
           file === segment && position < segmentHeaderBytes,
         );
         if (repaired === undefined) continue;
-        const { groups } = await readWal(damaged.boot());
-        expect(groups.get(0)?.snapshot?.index).toBe(3);
+        const { state } = await readWal(damaged.boot());
+        expect(state.snapshot?.index).toBe(3);
         const refusal = await rejectionOf(openOn(damaged));
         if (file === 'wal/closed') expect(refusal).toBeUndefined();
         else expect(refusal).toBeInstanceOf(StorageRetiredError);
@@ -342,7 +339,7 @@ describe('repairWal', () => {
   it('truncates a log before the record that refers to a missing segment', async () => {
     const drive = newDrive();
     const storage = await openOn(drive, { segmentBytesMax: 4096 });
-    for (let index = 1; index <= 40; index++) await storage.group(0).save(writeOf([entryOf(index, 1, 500)]));
+    for (let index = 1; index <= 40; index++) await storage.save(writeOf([entryOf(index, 1, 500)]));
     await storage.close();
     const files = drive.files().filter((file) => file.endsWith('.log'));
     expect(files.length).toBeGreaterThan(3);
@@ -353,8 +350,8 @@ describe('repairWal', () => {
       expect(verdict).toBe('corrupt');
       expect(findings.some(({ file }) => file === lost || lost === files.at(-1))).toBe(true);
       const report = await repairWal(damaged.boot(), { discardAcknowledged: true });
-      expect(report.plan.lost[0]?.lastIndex ?? 40).toBe(40);
-      const indexes = (await readWal(damaged.boot())).groups.get(0)?.entries.map(({ index }) => index) ?? [];
+      expect(report.plan.lost.lastIndex || 40).toBe(40);
+      const indexes = (await readWal(damaged.boot())).state.entries.map(({ index }) => index);
       expect(indexes).toEqual(indexes.map((_, position) => position + 1));
       expect(indexes.length).toBeGreaterThan(0);
       expect(indexes.length).toBeLessThan(40);
@@ -378,8 +375,8 @@ describe('repairWal', () => {
         expect(again).toBeUndefined();
       }
       expect(await rejectionOf(openOn(drive))).toBeInstanceOf(StorageRetiredError);
-      const { groups } = await readWal(drive.boot());
-      expect(groups.get(0)?.entries.map(({ index }) => index)).toEqual([1, 2]);
+      const { state } = await readWal(drive.boot());
+      expect(state.entries.map(({ index }) => index)).toEqual([1, 2]);
     }
   });
 });

@@ -34,23 +34,22 @@ async function runWriter(forMs: number): Promise<readonly string[]> {
 
 it(`${kills} kills lose no acknowledged write and produce none that was not submitted`, async () => {
   const random = new Random(seed);
-  const acknowledged = [0, 0, 0];
+  let acknowledged = 0;
   let writes = 0;
   for (let start = 1; start <= kills; start++) {
     const forMs = random.integer(0, 60);
     for (const line of await runWriter(forMs)) {
       const [word = '', ...numbers] = line.split(' ');
       if (word === 'found') {
-        const [group = 0, discarded = 0, last = 0] = numbers.map(Number);
-        const least = acknowledged[group] ?? 0;
+        const [discarded = 0, last = 0] = numbers.map(Number);
         expect(line, `start ${start}`).toContain('right');
         expect(discarded).toBeLessThanOrEqual(last);
-        // Each group has at most one write in progress.
-        expect(last, `start ${start}: ${line}`).toBeGreaterThanOrEqual(least);
-        expect(last, `start ${start}: ${line}`).toBeLessThanOrEqual(least + 1);
-        acknowledged[group] = last;
+        // At most one write is in progress.
+        expect(last, `start ${start}: ${line}`).toBeGreaterThanOrEqual(acknowledged);
+        expect(last, `start ${start}: ${line}`).toBeLessThanOrEqual(acknowledged + 1);
+        acknowledged = last;
       } else if (word !== 'ready') {
-        acknowledged[Number(word)] = Number(numbers[0]);
+        acknowledged = Number(word);
         writes++;
       }
     }

@@ -25,18 +25,18 @@ describe('a storage on the real disk', () => {
       onEvent: (): unknown => Promise.reject(new Error('late')),
     });
     for (const wrong of [{ data: 'text' }, { kind: 'put' }]) {
-      const saved = storage.group(0).save(writeOf([Object.assign(entryOf(1), wrong)]));
+      const saved = storage.save(writeOf([Object.assign(entryOf(1), wrong)]));
       await expect(saved).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
     }
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     await storage.close();
   });
 
   it('recovers everything after a restart', async () => {
     const storage = await openWalDirectory(directory);
-    await storage.group(0).save(writeOf([entryOf(1), entryOf(2)], { hardState: Uint8Array.of(9) }));
-    await storeSnapshot(storage.group(0), 1, Uint8Array.of(1, 2, 3));
-    await storeSnapshot(storage.group(0), 2, Uint8Array.of(4, 5));
+    await storage.save(writeOf([entryOf(1), entryOf(2)], { hardState: Uint8Array.of(9) }));
+    await storeSnapshot(storage, 1, Uint8Array.of(1, 2, 3));
+    await storeSnapshot(storage, 2, Uint8Array.of(4, 5));
     await storage.incarnations.record('n2', 'ab'.repeat(16));
     await storage.close();
     expect(await readdir(join(directory, 'snapshots', '0'))).toEqual(['2-1.snapshot']);
@@ -44,12 +44,12 @@ describe('a storage on the real disk', () => {
     expect(again.recovery.closedCleanly).toBe(true);
     expect(again.incarnations.own).toBe(storage.incarnations.own);
     expect(again.incarnations.known('n2')).toBe('ab'.repeat(16));
-    expect(again.group(0).recover()).toMatchObject({
+    expect(again.recover()).toMatchObject({
       entries: [entryOf(1), entryOf(2)],
       hardState: Uint8Array.of(9),
       snapshot: { index: 2 },
     });
-    const reader = await again.group(0).openSnapshot();
+    const reader = await again.openSnapshot();
     expect(await reader?.read(0, 10)).toEqual(Uint8Array.of(4, 5));
     await reader?.close();
     await again.close();
@@ -63,14 +63,12 @@ describe('a storage on the real disk', () => {
 
   it('syncs once for a hundred simultaneous saves, and rarely for saves that arrive during a sync', async () => {
     const storage = await openWalDirectory(directory);
-    await Promise.all(
-      Array.from({ length: 100 }, (_, index) => storage.group(0).save(writeOf([entryOf(index + 1)]))),
-    );
+    await Promise.all(Array.from({ length: 100 }, (_, index) => storage.save(writeOf([entryOf(index + 1)]))));
     expect(storage.stats().syncs).toBe(1);
     await Promise.all(
       Array.from({ length: 100 }, async (_, index) => {
         for (let turn = index % 3; turn > 0; turn--) await new Promise((resolve) => setImmediate(resolve));
-        await storage.group(1).save(writeOf([entryOf(index + 1)]));
+        await storage.save(writeOf([entryOf(index + 1)]));
       }),
     );
     expect(storage.stats().syncs).toBeLessThanOrEqual(4);
@@ -79,30 +77,25 @@ describe('a storage on the real disk', () => {
 
   it('truncates a torn tail and continues', async () => {
     const storage = await openWalDirectory(directory, { preallocateBytes: 0 });
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     const before = (await readFile(segment())).length;
-    await storage.group(0).save(writeOf([entryOf(2)]));
+    await storage.save(writeOf([entryOf(2)]));
     await storage.close();
     await rm(join(directory, 'wal', 'closed'));
     await truncate(segment(), before + 11);
     const again = await openWalDirectory(directory);
     expect(again.recovery.tornTail).toEqual({ file: 'wal/00000001.log', offset: before, bytes: 11 });
-    expect(indexesOf(again.group(0))).toEqual([1]);
-    await again.group(0).save(writeOf([entryOf(2, 5)]));
+    expect(indexesOf(again)).toEqual([1]);
+    await again.save(writeOf([entryOf(2, 5)]));
     await again.close();
     const third = await openWalDirectory(directory);
-    expect(
-      third
-        .group(0)
-        .recover()
-        .entries.map((entry) => entry.term),
-    ).toEqual([1, 5]);
+    expect(third.recover().entries.map((entry) => entry.term)).toEqual([1, 5]);
     await third.close();
   });
 
   it('preallocates zeros, ignores them after a crash, and truncates them at a clean close', async () => {
     const storage = await openWalDirectory(directory);
-    for (let index = 1; index <= 3; index++) await storage.group(0).save(writeOf([entryOf(index)]));
+    for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
     const crashed = await mkdtemp(join(tmpdir(), 'synod-wal-crashed-'));
     await cp(directory, crashed, { recursive: true });
     await rm(join(crashed, 'lock'));
@@ -112,7 +105,7 @@ describe('a storage on the real disk', () => {
     expect((await stat(join(crashed, 'reserve'))).size).toBe(4 << 20);
     const again = await openWalDirectory(crashed);
     expect(again.recovery).toMatchObject({ closedCleanly: false, tornTail: undefined, batches: 3 });
-    expect(indexesOf(again.group(0))).toEqual([1, 2, 3]);
+    expect(indexesOf(again)).toEqual([1, 2, 3]);
     await again.close();
     await rm(crashed, { recursive: true });
   });
@@ -120,7 +113,7 @@ describe('a storage on the real disk', () => {
   it('reports a flipped byte with file and offset, and releases the lock of the directory', async () => {
     const storage = await openWalDirectory(directory, { preallocateBytes: 0 });
     const offset = (await readFile(segment())).length;
-    for (let index = 1; index <= 3; index++) await storage.group(0).save(writeOf([entryOf(index)]));
+    for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
     await storage.close();
     await rm(join(directory, 'wal', 'closed'));
     const bytes = await readFile(segment());
@@ -283,10 +276,10 @@ describe('an open storage whose files are changed by another program', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const storage = await openWalDirectory(inside(), { reserveBytes: 1000, preallocateBytes: 10_000 });
-    await storage.group(0).save(writeOf([entryOf(1)]));
-    await storeSnapshot(storage.group(0), 1, Uint8Array.of(1));
+    await storage.save(writeOf([entryOf(1)]));
+    await storeSnapshot(storage, 1, Uint8Array.of(1));
     await cp(inside(), older(), { recursive: true });
-    await storage.group(0).save(writeOf([entryOf(2)]));
+    await storage.save(writeOf([entryOf(2)]));
     return storage;
   }
 
@@ -295,7 +288,7 @@ describe('an open storage whose files are changed by another program', () => {
     await changes[change]?.();
     vi.advanceTimersByTime(1000);
     await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
-    await expect(storage.group(0).save(writeOf([entryOf(3)]))).rejects.toMatchObject({
+    await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({
       code: 'STORAGE_LOST',
     });
     await storage.close();
@@ -306,9 +299,9 @@ describe('an open storage whose files are changed by another program', () => {
     const storage = await openWithOlderCopy();
     await rm(inside('reserve'));
     vi.advanceTimersByTime(1000);
-    await storage.group(0).save(writeOf([entryOf(3)]));
+    await storage.save(writeOf([entryOf(3)]));
     await rm(log());
-    await expect(storage.group(0).save(writeOf([entryOf(4)]))).rejects.toMatchObject({
+    await expect(storage.save(writeOf([entryOf(4)]))).rejects.toMatchObject({
       code: 'STORAGE_LOST',
     });
     await storage.close();

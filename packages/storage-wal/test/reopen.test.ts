@@ -11,13 +11,11 @@ const settings = { segmentBytesMax: 4096, batchBytesMax: 1024, segmentsBeforeMov
 async function visibleState(storage: WalStorage): Promise<string> {
   const { incarnations } = storage;
   const visible: unknown[] = [incarnations.own, incarnations.admitted, incarnations.known('n2')];
-  for (const group of [0, 1]) {
-    const state = storage.group(group).recover();
-    visible.push(printed(state), state.snapshot ?? 'no snapshot');
-    const reader = await storage.group(group).openSnapshot();
-    visible.push(reader === undefined ? 'none' : Buffer.from(await reader.read(0, 10_000)).toString('hex'));
-    await reader?.close();
-  }
+  const state = storage.recover();
+  visible.push(printed(state), state.snapshot ?? 'no snapshot');
+  const reader = await storage.openSnapshot();
+  visible.push(reader === undefined ? 'none' : Buffer.from(await reader.read(0, 10_000)).toString('hex'));
+  await reader?.close();
   return JSON.stringify(visible);
 }
 
@@ -26,11 +24,11 @@ async function work(disk: SimulatedDrive): Promise<void> {
   await storage.incarnations.admit({ id: 'n1', founders: ['n1'] });
   await storage.incarnations.record('n2', 'cd'.repeat(16));
   for (let index = 1; index <= 12; index++) {
-    await storage.group(0).save(writeOf([entryOf(index, 1, 600)], { hardState: Uint8Array.of(index) }));
-    await storage.group(1).save(writeOf([entryOf(index, 2, 40)]));
+    await storage.save(writeOf([entryOf(index, 1, 600)], { hardState: Uint8Array.of(index) }));
+    await storage.save(writeOf([entryOf(100 + index, 2, 40)]));
     if (index % 5 !== 0) continue;
-    await storeSnapshot(storage.group(0), index, new Uint8Array(1500).fill(index));
-    await storage.group(0).save(writeOf([], { discardThrough: { index, term: 1 } }));
+    await storeSnapshot(storage, index, new Uint8Array(1500).fill(index));
+    await storage.save(writeOf([], { discardThrough: { index, term: 1 } }));
   }
   await storage.close();
 }

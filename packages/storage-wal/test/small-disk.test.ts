@@ -34,12 +34,12 @@ describe('a disk of 12 MiB', () => {
   it('is filled by another process: saves use the reserve, then wait, and continue when there is space', async () => {
     const directory = await mkdtemp(join(folder, 'node-'));
     const storage = await openWalDirectory(directory);
-    await storage.group(0).save(writeOf([entryOf(1)], { hardState: Uint8Array.of(1) }));
+    await storage.save(writeOf([entryOf(1)], { hardState: Uint8Array.of(1) }));
     const file = await fill(folder);
     let last = 1;
     let held: Promise<void> | undefined;
     while (held === undefined) {
-      const save = storage.group(0).save(writeOf([entryOf(++last, 1, 300_000)]));
+      const save = storage.save(writeOf([entryOf(++last, 1, 300_000)]));
       const waited = new Promise<'waits'>((resolve) => setTimeout(resolve, 300, 'waits'));
       if ((await Promise.race([save, waited])) === 'waits') held = save;
     }
@@ -53,7 +53,7 @@ describe('a disk of 12 MiB', () => {
     await storage.close();
     const again = await openWalDirectory(directory);
     expect(again.recovery.closedCleanly).toBe(true);
-    expect(indexesOf(again.group(0))).toEqual(Array.from({ length: last }, (_, at) => at + 1));
+    expect(indexesOf(again)).toEqual(Array.from({ length: last }, (_, at) => at + 1));
     await again.close();
     await rm(directory, { recursive: true });
   });
@@ -62,15 +62,15 @@ describe('a disk of 12 MiB', () => {
     const directory = await mkdtemp(join(folder, 'node-'));
     const storage = await openWalDirectory(directory, { segmentBytesMax: 64 * mebibyte });
     let last = 0;
-    while (!storage.space.isFull) await storage.group(0).save(writeOf([entryOf(++last, 1, 100_000)]));
-    await storeSnapshot(storage.group(0), last, new Uint8Array(500_000).fill(1));
-    await storage.group(0).save(writeOf([], { discardThrough: { index: last, term: 1 } }));
+    while (!storage.space.isFull) await storage.save(writeOf([entryOf(++last, 1, 100_000)]));
+    await storeSnapshot(storage, last, new Uint8Array(500_000).fill(1));
+    await storage.save(writeOf([], { discardThrough: { index: last, term: 1 } }));
     await storage.space.retry();
     expect(storage.space.isFull).toBe(false);
     expect(storage.stats().logBytes).toBeLessThan(mebibyte);
     await storage.close();
     const again = await openWalDirectory(directory);
-    expect(again.group(0).recover()).toMatchObject({ discarded: { index: last }, snapshot: { index: last } });
+    expect(again.recover()).toMatchObject({ discarded: { index: last }, snapshot: { index: last } });
     await again.close();
     await rm(directory, { recursive: true });
   });
@@ -78,16 +78,16 @@ describe('a disk of 12 MiB', () => {
   it('is full when a killed node restarts: the storage still opens', async () => {
     const directory = await mkdtemp(join(folder, 'node-'));
     const storage = await openWalDirectory(directory);
-    await storage.group(0).save(writeOf([entryOf(1)]));
+    await storage.save(writeOf([entryOf(1)]));
     await storage.close();
     const file = await fill(folder);
     const again = await openWalDirectory(directory);
-    expect(indexesOf(again.group(0))).toEqual([1]);
-    await again.group(0).save(writeOf([entryOf(2)], { hardState: Uint8Array.of(7) }));
+    expect(indexesOf(again)).toEqual([1]);
+    await again.save(writeOf([entryOf(2)], { hardState: Uint8Array.of(7) }));
     await again.close();
     await rm(file);
     const third = await openWalDirectory(directory);
-    expect(third.group(0).recover()).toMatchObject({ entries: [entryOf(1), entryOf(2)] });
+    expect(third.recover()).toMatchObject({ entries: [entryOf(1), entryOf(2)] });
     await third.close();
     await rm(directory, { recursive: true });
   });

@@ -17,18 +17,17 @@ describe('a snapshot', () => {
       const disk = newDrive();
       const storage = await openOn(disk, small);
       const bytes = content(length);
-      const writer = await storage.group(3).beginSnapshot({ index: 7, term: 2, membership });
+      const writer = await storage.beginSnapshot({ index: 7, term: 2, membership });
       for (let start = 0; start < length; start += 300)
         await writer.write(bytes.subarray(start, start + 300));
       await writer.commit();
       await storage.close();
       const again = await openOn(disk, { snapshotChunkBytes: 4096 });
-      expect(again.recovery.groups).toEqual([3]);
-      expect(again.group(3).recover()).toMatchObject({
+      expect(again.recover()).toMatchObject({
         entries: [],
         snapshot: { index: 7, term: 2, membership },
       });
-      const reader = await again.group(3).openSnapshot();
+      const reader = await again.openSnapshot();
       expect(reader?.bytesTotal).toBe(length);
       expect(reader?.meta).toEqual({ index: 7, term: 2, membership });
       for (const [offset, wanted] of [
@@ -49,11 +48,10 @@ describe('a snapshot', () => {
   it('is invisible before it is committed, and leaves no files if it is aborted', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    const group = storage.group(0);
-    expect(await group.openSnapshot()).toBeUndefined();
-    const writer = await group.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
+    expect(await storage.openSnapshot()).toBeUndefined();
+    const writer = await storage.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
     await writer.write(content(2000));
-    expect(await group.openSnapshot()).toBeUndefined();
+    expect(await storage.openSnapshot()).toBeUndefined();
     await writer.abort();
     await writer.abort();
     expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual([]);
@@ -66,11 +64,10 @@ describe('a snapshot', () => {
     const disk = newDrive();
     const events: WalEvent[] = [];
     const storage = await openOn(disk, { ...small, onEvent: (event) => events.push(event) });
-    const group = storage.group(0);
-    await storeSnapshot(group, 5, content(1000));
-    const reader = await group.openSnapshot();
-    const second = await group.openSnapshot();
-    await storeSnapshot(group, 9, content(10));
+    await storeSnapshot(storage, 5, content(1000));
+    const reader = await storage.openSnapshot();
+    const second = await storage.openSnapshot();
+    await storeSnapshot(storage, 9, content(10));
     expect(disk.files()).toContain('snapshots/0/5-1.snapshot');
     expect(await reader?.read(0, 1000)).toEqual(content(1000));
     await reader?.close();
@@ -78,7 +75,7 @@ describe('a snapshot', () => {
     expect(disk.files()).toContain('snapshots/0/5-1.snapshot');
     await second?.close();
     expect(disk.files()).not.toContain('snapshots/0/5-1.snapshot');
-    expect((await group.openSnapshot())?.meta.index).toBe(9);
+    expect((await storage.openSnapshot())?.meta.index).toBe(9);
     expect(events.filter((event) => event.type === 'snapshotSaved').map((event) => event.file)).toEqual([
       'snapshots/0/5-1.snapshot',
       'snapshots/0/9-1.snapshot',
@@ -89,11 +86,11 @@ describe('a snapshot', () => {
   it('that is older than the stored one is discarded at its commit', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    const late = await storage.group(0).beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
+    const late = await storage.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
     await late.write(content(10));
-    await storeSnapshot(storage.group(0), 9, content(20));
+    await storeSnapshot(storage, 9, content(20));
     await late.commit();
-    expect((await storage.group(0).openSnapshot())?.meta.index).toBe(9);
+    expect((await storage.openSnapshot())?.meta.index).toBe(9);
     await storage.close();
     expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snapshot']);
   });
@@ -105,47 +102,47 @@ describe('a snapshot', () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
     const writers = await Promise.all(
-      [first, second].map((index) => storage.group(0).beginSnapshot(snapshotMeta({ index, term: 1 }))),
+      [first, second].map((index) => storage.beginSnapshot(snapshotMeta({ index, term: 1 }))),
     );
     await Promise.all(writers.map((writer) => writer.commit()));
-    expect((await storage.group(0).openSnapshot())?.meta.index).toBe(9);
+    expect((await storage.openSnapshot())?.meta.index).toBe(9);
     await storage.close();
     expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/9-1.snapshot']);
-    expect((await openOn(disk)).group(0).recover().snapshot?.index).toBe(9);
+    expect((await openOn(disk)).recover().snapshot?.index).toBe(9);
   });
 
   it('can be written again for the same position', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 5, content(10));
-    const reader = await storage.group(0).openSnapshot();
-    await storeSnapshot(storage.group(0), 5, content(20));
+    await storeSnapshot(storage, 5, content(10));
+    const reader = await storage.openSnapshot();
+    await storeSnapshot(storage, 5, content(20));
     expect(await reader?.read(0, 100)).toEqual(content(10));
     await reader?.close();
-    expect((await storage.group(0).openSnapshot())?.bytesTotal).toBe(20);
+    expect((await storage.openSnapshot())?.bytesTotal).toBe(20);
     await storage.close();
-    expect((await openOn(disk)).group(0).recover().snapshot?.index).toBe(5);
+    expect((await openOn(disk)).recover().snapshot?.index).toBe(5);
   });
 
   it('that was interrupted by a crash is deleted at the next start', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 5, content(10));
-    const writer = await storage.group(0).beginSnapshot(snapshotMeta({ index: 9, term: 1 }));
+    await storeSnapshot(storage, 5, content(10));
+    const writer = await storage.beginSnapshot(snapshotMeta({ index: 9, term: 1 }));
     await writer.write(content(3000));
     await disk.boot().syncDirectory('snapshots/0');
     disk.crash(new Random(2));
     expect(disk.files().some((file) => file.endsWith('.tmp'))).toBe(true);
     const again = await openOn(disk, small);
     expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snapshot']);
-    expect(again.group(0).recover().snapshot?.index).toBe(5);
+    expect(again.recover().snapshot?.index).toBe(5);
   });
 
   it('that cannot be written does not affect the storage and the previous snapshot', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 5, content(10));
-    const writer = await storage.group(0).beginSnapshot(snapshotMeta({ index: 9, term: 1 }));
+    await storeSnapshot(storage, 5, content(10));
+    const writer = await storage.beginSnapshot(snapshotMeta({ index: 9, term: 1 }));
     disk.failFrom('write', 1, 'ENOSPC');
     expect(await rejectionOf(writer.write(content(3000)))).toMatchObject({
       code: 'SNAPSHOT_FAILED',
@@ -153,8 +150,8 @@ describe('a snapshot', () => {
       cause: { code: 'ENOSPC' },
     });
     disk.clearFailure();
-    expect((await storage.group(0).openSnapshot())?.meta.index).toBe(5);
-    await storage.group(0).save(writeOf([entryOf(6)]));
+    expect((await storage.openSnapshot())?.meta.index).toBe(5);
+    await storage.save(writeOf([entryOf(6)]));
     await storage.close();
     expect(disk.files().filter((file) => file.startsWith('snapshots'))).toEqual(['snapshots/0/5-1.snapshot']);
   });
@@ -162,16 +159,15 @@ describe('a snapshot', () => {
   it('rejects overlapping calls and arguments out of range', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    const group = storage.group(0);
-    expect(await rejectionOf(group.beginSnapshot(snapshotMeta({ index: 0, term: 0 })))).toMatchObject({
+    expect(await rejectionOf(storage.beginSnapshot(snapshotMeta({ index: 0, term: 0 })))).toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
-    const writer = await group.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
+    const writer = await storage.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
     const first = writer.write(content(1000));
     expect(await rejectionOf(writer.write(content(1)))).toMatchObject({ code: 'INVALID_ARGUMENT' });
     await first;
     await writer.commit();
-    const reader = await group.openSnapshot();
+    const reader = await storage.openSnapshot();
     expect(reader && (await rejectionOf(reader.read(-1, 1)))).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(reader && (await rejectionOf(reader.read(0, Number.NaN)))).toMatchObject({
       code: 'INVALID_ARGUMENT',
@@ -186,7 +182,7 @@ describe('a damaged snapshot', () => {
   it('is reported with file and offset of the chunk when the chunk is read', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 5, content(2000));
+    await storeSnapshot(storage, 5, content(2000));
     const file = 'snapshots/0/5-1.snapshot';
     const bytes = disk.bytesOf(file).slice();
     const middle = Math.floor(bytes.length / 2);
@@ -194,7 +190,7 @@ describe('a damaged snapshot', () => {
     disk.damage(file, bytes);
     await storage.close();
     const again = await openOn(disk, small);
-    const reader = await again.group(0).openSnapshot();
+    const reader = await again.openSnapshot();
     const error = reader && (await rejectionOf(reader.read(0, 2000)));
     expect(error).toMatchObject({ code: 'STORAGE_CORRUPT', file });
     expect(error).toHaveProperty('offset', bytes.length - middle > 0 ? expect.any(Number) : 0);
@@ -206,9 +202,9 @@ describe('a damaged snapshot', () => {
     for (const from of ['begin', 'end']) {
       const disk = newDrive();
       const storage = await openOn(disk, small);
-      await storage.group(0).save(writeOf([entryOf(1), entryOf(2)]));
-      await storeSnapshot(storage.group(0), 2, content(100));
-      await storage.group(0).save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
+      await storage.save(writeOf([entryOf(1), entryOf(2)]));
+      await storeSnapshot(storage, 2, content(100));
+      await storage.save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
       await storage.close();
       const file = 'snapshots/0/2-1.snapshot';
       const bytes = disk.bytesOf(file).slice();
@@ -222,8 +218,8 @@ describe('a damaged snapshot', () => {
   it('is reported if it is missing and the log before it was discarded', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 2, content(100));
-    await storage.group(0).save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
+    await storeSnapshot(storage, 2, content(100));
+    await storage.save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
     await storage.close();
     disk.lose('snapshots/0/2-1.snapshot');
     expect(await rejectionOf(openOn(disk))).toMatchObject({
@@ -236,13 +232,13 @@ describe('a damaged snapshot', () => {
   it('is detected if it contains chunks of another snapshot', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);
-    await storeSnapshot(storage.group(0), 2, content(1000));
+    await storeSnapshot(storage, 2, content(1000));
     const other = disk.bytesOf('snapshots/0/2-1.snapshot').slice();
-    await storeSnapshot(storage.group(0), 3, content(1000));
+    await storeSnapshot(storage, 3, content(1000));
     const bytes = disk.bytesOf('snapshots/0/3-1.snapshot').slice();
     bytes.set(other.subarray(100, 700), 100);
     disk.damage('snapshots/0/3-1.snapshot', bytes);
-    const reader = await storage.group(0).openSnapshot();
+    const reader = await storage.openSnapshot();
     expect(reader && (await rejectionOf(reader.read(0, 1000)))).toMatchObject({ code: 'STORAGE_CORRUPT' });
     await storage.close();
   });

@@ -1,5 +1,5 @@
 /** Test helpers for storages. */
-import type { DurableWrite, Entry, GroupStorage } from '@synod/core';
+import type { DurableWrite, Entry, NodeStorage } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
 import { openWal, type WalSettings, type WalStorage } from '../src/index.js';
 import { snapshotMeta } from './durable-model.js';
@@ -29,12 +29,12 @@ export function writeOf(entries: readonly Entry[], rest: Partial<DurableWrite> =
   return { receipt: { sequence: 1, last: undefined }, entries, ...rest };
 }
 
-export function indexesOf(group: GroupStorage): readonly number[] {
-  return group.recover().entries.map((entry) => entry.index);
+export function indexesOf(storage: NodeStorage): readonly number[] {
+  return storage.recover().entries.map((entry) => entry.index);
 }
 
-export async function storeSnapshot(group: GroupStorage, index: number, content: Uint8Array): Promise<void> {
-  const writer = await group.beginSnapshot(snapshotMeta({ index, term: 1 }));
+export async function storeSnapshot(storage: NodeStorage, index: number, content: Uint8Array): Promise<void> {
+  const writer = await storage.beginSnapshot(snapshotMeta({ index, term: 1 }));
   await writer.write(content);
   await writer.commit();
 }

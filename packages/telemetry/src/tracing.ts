@@ -62,8 +62,11 @@ const openMsMax = 10_000;
 /** Maximum number of unanswered calls per peer, so that traces do not exhaust the transport's limit on calls. */
 const callsMax = 64;
 
+/** Name of the call with which nodes pass on the context of a trace. */
+const method = 'trace.entry';
+
 /**
- * Traces the writes of one group through all replicas. Every node of the group needs its own tracer. Each node
+ * Traces writes through all replicas. Every node needs its own tracer. Each node
  * remembers when its recent entries were appended, saved, acknowledged, committed and applied. When a sampled write
  * completes, its index and trace context are sent to the peers, and each node creates its spans from these times. So
  * engine messages, log entries and recordings contain no trace data.
@@ -74,7 +77,6 @@ export class WriteTracer<Message extends EngineMessage> {
   /** Stops accepting traces from peers. */
   readonly close: () => void;
   readonly #transport: TraceTransport;
-  readonly #method: string;
   readonly #appended = new IndexTimes();
   readonly #saved = new IndexTimes();
   readonly #committed = new IndexTimes();
@@ -89,7 +91,6 @@ export class WriteTracer<Message extends EngineMessage> {
     parseObject(engine, 'engine');
     parseObject(transport, 'transport');
     this.#transport = transport;
-    this.#method = `trace.entry.${engine.group}`;
     this.engine = wrapEngine(engine, {
       step: (input) => {
         engine.step(input);
@@ -101,7 +102,7 @@ export class WriteTracer<Message extends EngineMessage> {
         return effects;
       },
     });
-    this.close = transport.handle(this.#method, ({ payload }) => {
+    this.close = transport.handle(method, ({ payload }) => {
       this.#openStages(...decodeEntry(payload));
       return new Uint8Array();
     });
@@ -134,7 +135,7 @@ export class WriteTracer<Message extends EngineMessage> {
     this.#calls.set(peer, calls() + 1);
     // The call fails if the peer is down or does not trace. The only consequence is that the trace lacks that peer's
     // spans.
-    await this.#transport.call(peer, this.#method, payload).catch(() => {});
+    await this.#transport.call(peer, method, payload).catch(() => {});
     this.#calls.set(peer, calls() - 1);
   }
 

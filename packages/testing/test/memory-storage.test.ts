@@ -3,7 +3,7 @@
  * the suite must find.
  */
 
-import type { DurableWrite, GroupStorage, NodeStorage } from '@synod/core';
+import type { DurableWrite, NodeStorage } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import { type StorageDisk, storageCases } from '../src/conformance/index.js';
@@ -28,31 +28,22 @@ describe('storage contract: memory', () => {
   for (const { name, run } of storageCases({ newDisk })) it(name, run);
 });
 
-type Mistake = (group: GroupStorage) => Partial<GroupStorage>;
+type Mistake = (inner: NodeStorage) => Partial<NodeStorage>;
 
 function withMistake(mistake: Mistake): StorageDisk {
   const disk = newDisk();
   return {
     ...disk,
     async open(): Promise<NodeStorage> {
-      const storage = await disk.open();
-      const groups = new Map<number, GroupStorage>();
+      const inner = await disk.open();
       return {
-        incarnations: storage.incarnations,
-        close: () => storage.close(),
-        group(number) {
-          const inner = storage.group(number);
-          const group = groups.get(number) ?? {
-            group: number,
-            recover: () => inner.recover(),
-            save: (write: DurableWrite) => inner.save(write),
-            beginSnapshot: (meta) => inner.beginSnapshot(meta),
-            openSnapshot: () => inner.openSnapshot(),
-            ...mistake(inner),
-          };
-          groups.set(number, group);
-          return group;
-        },
+        incarnations: inner.incarnations,
+        close: () => inner.close(),
+        recover: () => inner.recover(),
+        save: (write: DurableWrite) => inner.save(write),
+        beginSnapshot: (meta) => inner.beginSnapshot(meta),
+        openSnapshot: () => inner.openSnapshot(),
+        ...mistake(inner),
       };
     },
   };

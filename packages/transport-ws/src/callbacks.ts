@@ -30,10 +30,7 @@ import { printable } from './handshake/handshake-frames.js';
 
 /** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
 export interface TransportCallbacks extends Partial<TransportHandler> {
-  /**
-   * Called for each message, of any group, with a copy of its bytes that may be kept. `onPayload` tells the group and
-   * saves the copy.
-   */
+  /** Called for each message, with a copy of its bytes that may be kept. `onPayload` saves the copy. */
   onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
 }
 
@@ -114,9 +111,9 @@ export function completeHandler(given: TransportCallbacks, guard: CallbackGuard)
   if (given.onMessage === undefined) return guarded;
   return {
     ...guarded,
-    onPayload(from, group, payload) {
+    onPayload(from, payload) {
       guard.run('onMessage', () => given.onMessage?.(from, new Uint8Array(payload)));
-      guarded.onPayload(from, group, payload);
+      guarded.onPayload(from, payload);
     },
   };
 }

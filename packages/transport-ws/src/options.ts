@@ -28,13 +28,13 @@ import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './listener
 /** Limits on memory, rates and waiting times. The defaults suit a cluster in one data centre. */
 export interface TransportLimits extends HandshakeRateLimits {
   /**
-   * Maximum size of a frame in bytes; the largest payload is 26 bytes smaller. Between two nodes the smaller value
+   * Maximum size of a frame in bytes; the largest payload is 22 bytes smaller. Between two nodes the smaller value
    * applies: a peer that sends a single payload above it is disconnected. 1024 to 2^30. Default 4 MiB.
    */
   readonly frameBytesMax: number;
   /**
    * Maximum total size of the queued frames of the lane `protocol`, in bytes for each peer; at least `frameBytesMax`.
-   * Groups with few queued bytes may exceed this limit by up to an eighth. Default 16 MiB.
+   * Default 16 MiB.
    */
   readonly protocolLaneBytesMax: number;
   /** Like `protocolLaneBytesMax`, but for the lane `snapshot`. Default 4 MiB. */

@@ -2,7 +2,7 @@
  * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
-import type { GroupId, Incarnation, Lane, NodeId, PeerAddress, Transport } from '@synod/core';
+import type { Incarnation, Lane, NodeId, PeerAddress, Transport } from '@synod/core';
 import type { CallHandler, TransportCallbacks } from './callbacks.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -75,16 +75,15 @@ export interface WebSocketTransport extends Transport {
    */
   waitForPeer(peer: NodeId, options?: WaitOptions): Promise<void>;
   /**
-   * Sends a message to a peer, in group 0. Messages arrive in order and at most once, and can be lost when the
+   * Sends a message to a peer. The messages of a lane arrive in order and at most once, and can be lost when the
    * connection breaks.
    *
    * @param payload - At most `payloadBytesMax` bytes. Copied.
+   * @param lane - Priority class. Default `protocol`.
    * @returns `false` when it was dropped, because there is no connection or the queue is full. See {@link ready}.
    * @throws SynodError with the code `TOO_LARGE` or `INVALID_ARGUMENT`.
    */
-  send(to: NodeId, payload: Uint8Array): boolean;
-  /** Sends a message like the form above, with a group number for the peer's `onPayload`, and in a lane. */
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane?: Lane): boolean;
+  send(to: NodeId, payload: Uint8Array, lane?: Lane): boolean;
   /**
    * Calls a method of a peer. The promise always settles: when the answer arrives, the deadline passes, the signal is
    * aborted, the connection is lost, or the transport is closed.

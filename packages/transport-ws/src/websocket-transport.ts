@@ -5,7 +5,6 @@
  */
 import {
   encodeUtf8,
-  type GroupId,
   type HelloRefusal,
   type Incarnation,
   InvalidArgumentError,
@@ -133,16 +132,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     }
   }
 
-  send(to: NodeId, group: GroupId | Uint8Array, payload?: Uint8Array, lane: Lane = 'protocol'): boolean {
-    if (typeof group === 'number' || payload !== undefined)
-      return this.#send(to, group as GroupId, payload as Uint8Array, lane);
-    return this.#send(to, 0, group, lane);
-  }
-
-  #send(to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
-    checkPayload(to, group, payload, lane, this.payloadBytesMax);
+  send(to: NodeId, payload: Uint8Array, lane: Lane = 'protocol'): boolean {
+    checkPayload(to, payload, lane, this.payloadBytesMax);
     const link = this.#links.get(to);
-    const result = link?.connection?.outbox.push(group, payload, lane) ?? 'not-connected';
+    const result = link?.connection?.outbox.push(payload, lane) ?? 'not-connected';
     const reason = result === 'queued' ? undefined : result;
     if (reason !== undefined) this.#counters.dropped[lane][reason]++;
     link?.recordDrop(lane, reason);
@@ -445,8 +438,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.#running?.handler.onPeerUp(peer);
   }
 
-  onPayload(peer: NodeId, group: GroupId, payload: Uint8Array): void {
-    this.#running?.handler.onPayload(peer, group, payload);
+  onPayload(peer: NodeId, payload: Uint8Array): void {
+    this.#running?.handler.onPayload(peer, payload);
   }
 
   onRefused(

@@ -137,7 +137,7 @@ describe('byte arrays of another realm', () => {
     const { a, b } = await startPair();
     const arrived: number[][] = [];
     b.recorder.beforePayload = (payload) => arrived.push([...payload]);
-    expect(a.transport.send('b', 0, foreign)).toBe(true);
+    expect(a.transport.send('b', foreign)).toBe(true);
     await b.recorder.until(() => arrived.length === 1);
     expect(arrived).toEqual([[1, 2, 3]]);
     b.transport.handle('foreign', ({ payload }) => (payload.length === 3 ? foreign : new Uint8Array(0)));

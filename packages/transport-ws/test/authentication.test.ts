@@ -15,7 +15,7 @@ describe('nodes with a shared token', () => {
     const b = await startNode('b', { peers, token });
     const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], token });
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
-    a.transport.send('b', 0, bytesOf('proved'));
+    a.transport.send('b', bytesOf('proved'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(a.recorder.events('up')).toMatchObject([{ peer: 'b', version: 2 }]);
   });

@@ -40,7 +40,7 @@ async function startBeforeStuckReader(): Promise<{ a: TestNode; b: TestNode; pro
 async function fill(a: TestNode, lane: 'protocol' | 'snapshot', payload: Uint8Array): Promise<number> {
   let taken = 0;
   for (let refusals = 0; refusals < 100; ) {
-    if (a.transport.send('b', 0, payload, lane)) taken++;
+    if (a.transport.send('b', payload, lane)) taken++;
     else {
       refusals++;
       await nextTurn();
@@ -59,7 +59,7 @@ describe('a peer that stops reading', () => {
     for (let turn = 0; turn < 1000; turn++) {
       for (const lane of ['protocol', 'snapshot'] as const) {
         // The buffers of the operating system may still accept a little more.
-        if (a.transport.send('b', 0, payload, lane)) taken++;
+        if (a.transport.send('b', payload, lane)) taken++;
         else refused++;
       }
       if (turn % 100 === 0) await nextTurn();
@@ -77,15 +77,15 @@ describe('a peer that stops reading', () => {
     expect(a.recorder.events('dropped').length).toBeLessThan(20);
     proxy.resumeReading();
     await b.recorder.until(() => b.recorder.payloads.length === taken);
-    expect(a.transport.send('b', 0, bytesOf('room again'))).toBe(true);
+    expect(a.transport.send('b', bytesOf('room again'))).toBe(true);
   });
 
   it('does not block the protocol lane when the snapshot lane is full', async () => {
     const { a, b, proxy } = await startBeforeStuckReader();
     proxy.pauseReading({ fromClient: true });
     const bulk = await fill(a, 'snapshot', new Uint8Array(64 * kibibyte));
-    expect(a.transport.send('b', 0, bytesOf('bulk'), 'snapshot')).toBe(true);
-    expect(a.transport.send('b', 0, bytesOf('urgent'))).toBe(true);
+    expect(a.transport.send('b', bytesOf('bulk'), 'snapshot')).toBe(true);
+    expect(a.transport.send('b', bytesOf('urgent'))).toBe(true);
     // It is written to the socket although earlier snapshot frames are still queued.
     await nextTurn();
     await nextTurn();
@@ -106,7 +106,7 @@ describe('a peer that stops reading', () => {
     await untilUp(a, 'b');
     proxy.pauseReading({ fromClient: true, fromServer: true });
     while (a.transport.connected().length > 0) {
-      while (a.transport.send('b', 0, new Uint8Array(10 * kibibyte)));
+      while (a.transport.send('b', new Uint8Array(10 * kibibyte)));
       await nextTurn();
     }
     expect(a.recorder.all('peerDown')).toMatchObject([
@@ -132,7 +132,7 @@ describe('a slow peer', () => {
     await untilUp(b, 'a');
     proxy.throttle(16 * kibibyte);
     const startedAt = performance.now();
-    a.transport.send('b', 0, new Uint8Array(4 * mebibyte - 26), 'snapshot');
+    a.transport.send('b', new Uint8Array(4 * mebibyte - 26), 'snapshot');
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(performance.now() - startedAt).toBeGreaterThan(4 * 40);
     expect(a.recorder.all('peerDown')).toEqual([]);
@@ -143,9 +143,8 @@ describe('a slow peer', () => {
 describe('the lanes', () => {
   it('send protocol payloads before snapshot payloads that were queued earlier', async () => {
     const { a, b } = await startBeforeStuckReader();
-    for (let chunk = 0; chunk < 8; chunk++)
-      a.transport.send('b', 0, new Uint8Array(60 * kibibyte), 'snapshot');
-    a.transport.send('b', 0, bytesOf('overtakes'));
+    for (let chunk = 0; chunk < 8; chunk++) a.transport.send('b', new Uint8Array(60 * kibibyte), 'snapshot');
+    a.transport.send('b', bytesOf('overtakes'));
     await b.recorder.until(() => b.recorder.payloads.length === 9);
     expect(b.recorder.payloads[0]?.text).toBe('overtakes');
   });
@@ -153,13 +152,15 @@ describe('the lanes', () => {
   it('preserve the order of their payloads', async () => {
     const { a, b } = await startBeforeStuckReader();
     for (let sent = 0; sent < 200; sent++) {
-      a.transport.send('b', sent, bytesOf(`${sent}`), sent % 2 === 0 ? 'protocol' : 'snapshot');
+      a.transport.send('b', bytesOf(`${sent}`), sent % 2 === 0 ? 'protocol' : 'snapshot');
       if (sent % 7 === 0) await nextTurn();
     }
     await b.recorder.until(() => b.recorder.payloads.length === 200);
     for (const parity of [0, 1]) {
-      const groups = b.recorder.payloads.map(({ group }) => group).filter((group) => group % 2 === parity);
-      expect(groups).toEqual([...groups].sort((left, right) => left - right));
+      const numbers = b.recorder.payloads
+        .map(({ text }) => Number(text))
+        .filter((number) => number % 2 === parity);
+      expect(numbers).toEqual([...numbers].sort((left, right) => left - right));
     }
   });
 });
@@ -180,7 +181,7 @@ describe('ready()', () => {
     proxy.pauseReading({ fromClient: true });
     const payload = new Uint8Array(mebibyte);
     let sent = 0;
-    while (a.transport.send('b', 0, payload)) sent++;
+    while (a.transport.send('b', payload)) sent++;
     let hasRoom: boolean | undefined;
     const ready = a.transport.ready('b').then((room) => {
       hasRoom = room;
@@ -190,11 +191,10 @@ describe('ready()', () => {
     proxy.resumeReading();
     await ready;
     expect(hasRoom).toBe(true);
-    expect(a.transport.send('b', 0, payload)).toBe(true);
+    expect(a.transport.send('b', payload)).toBe(true);
     await b.recorder.until(() => b.recorder.payloads.length === sent + 1);
     proxy.pauseReading({ fromClient: true });
-    for (let refusals = 0; refusals < 50; await nextTurn())
-      if (!a.transport.send('b', 0, payload)) refusals++;
+    for (let refusals = 0; refusals < 50; await nextTurn()) if (!a.transport.send('b', payload)) refusals++;
     const lost = a.transport.ready('b');
     proxy.resetConnections();
     expect(await lost).toBe(false);

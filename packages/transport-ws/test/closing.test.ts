@@ -61,7 +61,7 @@ describe('close', () => {
     const before = await openSockets();
     const clock = new CountingClock();
     const { a, b } = await startPair({ clock });
-    a.transport.send('b', 0, bytesOf('last words'));
+    a.transport.send('b', bytesOf('last words'));
     const closed = a.transport.close();
     await Promise.all([closed, a.transport.close()]);
     expect(a.recorder.all('peerDown')).toEqual([{ type: 'peerDown', peer: 'b', reason: 'a was closed' }]);
@@ -69,7 +69,7 @@ describe('close', () => {
     expect(b.recorder.payloads.map(({ text }) => text)).toEqual(['last words']);
     expect(a.transport.address).toBeUndefined();
     expect(a.transport.connected()).toEqual([]);
-    expect(a.transport.send('b', 0, bytesOf('x'))).toBe(false);
+    expect(a.transport.send('b', bytesOf('x'))).toBe(false);
     await b.transport.close();
     expect(clock.running).toBe(0);
     expect(await openSockets()).toEqual(before);
@@ -123,8 +123,8 @@ describe('close', () => {
     b.recorder.beforePayload = () => {
       closed = b.transport.close();
     };
-    a.transport.send('b', 0, bytesOf('one'));
-    a.transport.send('b', 0, bytesOf('two'));
+    a.transport.send('b', bytesOf('one'));
+    a.transport.send('b', bytesOf('two'));
     await a.recorder.until(() => a.recorder.all('peerDown').length === 1);
     await closed;
     expect(b.recorder.all('peerDown')).toHaveLength(1);

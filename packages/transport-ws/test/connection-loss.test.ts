@@ -47,7 +47,7 @@ describe('a listener that restarts on the same port', () => {
       await untilDown(a, 'b');
       const restarted = await startNode('b', { listen: { port }, peers: [{ id: 'a', address: urlOf(a) }] });
       await untilUp(a, 'b');
-      a.transport.send('b', restart, bytesOf('hello again'));
+      a.transport.send('b', bytesOf('hello again'));
       await restarted.recorder.until(() => restarted.recorder.payloads.length === 1);
       expect(a.recorder.all('peerUp')).toHaveLength(restart + 1);
       expect(a.recorder.all('peerDown')).toHaveLength(restart);
@@ -146,7 +146,7 @@ describe('a connection that breaks', () => {
       );
     }
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
-    a.transport.send('b', 0, bytesOf('after the restart'));
+    a.transport.send('b', bytesOf('after the restart'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
   });
 
@@ -174,14 +174,14 @@ describe('a damaged frame', () => {
   it('is not delivered and closes its connection; the next connection works', async () => {
     const { a, b, proxy } = await startPairOverProxy(1000);
     proxy.flipBit(100);
-    a.transport.send('b', 0, bytesOf('x'.repeat(500)));
+    a.transport.send('b', bytesOf('x'.repeat(500)));
     await b.recorder.until(() => b.recorder.all('peerDown').length > 0);
     expect(b.recorder.events('damaged')).toMatchObject([{ peer: 'a' }]);
     expect(b.transport.stats().framesDamaged).toBe(1);
     expect(b.recorder.payloads).toEqual([]);
     await b.recorder.until(() => b.recorder.all('peerUp').length === 2);
     await a.recorder.until(() => a.recorder.all('peerUp').length === 2);
-    a.transport.send('b', 0, bytesOf('sound'));
+    a.transport.send('b', bytesOf('sound'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.recorder.payloads[0]?.text).toBe('sound');
   });
@@ -216,7 +216,7 @@ describe('updatePeers', () => {
     await untilUp(a, 'b');
     expect(a.recorder.all('peerDown').map(({ peer }) => peer)).toEqual(['b']);
     expect(c.recorder.all('peerDown')).toEqual([]);
-    a.transport.send('b', 0, bytesOf('moved'));
+    a.transport.send('b', bytesOf('moved'));
     await moved.recorder.until(() => moved.recorder.payloads.length === 1);
   });
 

@@ -5,28 +5,28 @@ import { bytesOf, closeNodes, nextTurn, portOf, startNode, startPair, untilUp } 
 afterEach(closeNodes);
 
 describe('payloads', () => {
-  it('arrive as sent, in order, with their group, in both directions', async () => {
+  it('arrive as sent, in order, in both directions', async () => {
     const { a, b } = await startPair();
     for (let sent = 0; sent < 100; sent++) {
-      expect(a.transport.send('b', sent, bytesOf(`to b ${sent}`))).toBe(true);
-      expect(b.transport.send('a', 2 ** 32 - 1 - sent, bytesOf(`to a ${sent}`))).toBe(true);
+      expect(a.transport.send('b', bytesOf(`to b ${sent}`))).toBe(true);
+      expect(b.transport.send('a', bytesOf(`to a ${sent}`))).toBe(true);
     }
     await b.recorder.until(() => b.recorder.payloads.length === 100);
     await a.recorder.until(() => a.recorder.payloads.length === 100);
-    expect(b.recorder.payloads.map(({ group, text }) => [group, text])).toEqual(
-      Array.from({ length: 100 }, (_, sent) => [sent, `to b ${sent}`]),
+    expect(b.recorder.payloads.map(({ text }) => text)).toEqual(
+      Array.from({ length: 100 }, (_, sent) => `to b ${sent}`),
     );
-    expect(a.recorder.payloads[99]).toEqual({ from: 'b', group: 2 ** 32 - 100, text: 'to a 99', length: 7 });
+    expect(a.recorder.payloads[99]).toEqual({ from: 'b', text: 'to a 99', length: 7 });
   });
 
   it('sent in one turn of the event loop share a frame', async () => {
     const { a, b } = await startPair();
-    for (let sent = 0; sent < 1000; sent++) a.transport.send('b', 1, bytesOf('x'.repeat(100)));
+    for (let sent = 0; sent < 1000; sent++) a.transport.send('b', bytesOf('x'.repeat(100)));
     await b.recorder.until(() => b.recorder.payloads.length === 1000);
     expect(a.transport.stats()).toMatchObject({ framesSent: 1, payloadsSent: 1000 });
     expect(b.transport.stats()).toMatchObject({ framesReceived: 1, payloadsReceived: 1000 });
     expect(b.transport.stats().bytesReceived).toBe(a.transport.stats().bytesSent);
-    a.transport.send('b', 1, bytesOf('next turn'));
+    a.transport.send('b', bytesOf('next turn'));
     await b.recorder.until(() => b.recorder.payloads.length === 1001);
     expect(a.transport.stats().framesSent).toBe(2);
   });
@@ -35,7 +35,7 @@ describe('payloads', () => {
     const { a, b } = await startPair();
     const sends = Array.from({ length: 50 }, async () => {
       await Promise.resolve();
-      a.transport.send('b', 1, bytesOf('x'));
+      a.transport.send('b', bytesOf('x'));
     });
     await Promise.all(sends);
     await b.recorder.until(() => b.recorder.payloads.length === 50);
@@ -45,7 +45,7 @@ describe('payloads', () => {
   it('can be modified by the sender after send returns', async () => {
     const { a, b } = await startPair();
     const payload = bytesOf('first');
-    a.transport.send('b', 0, payload);
+    a.transport.send('b', payload);
     payload.set(bytesOf('xxxxx'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.recorder.payloads[0]?.text).toBe('first');
@@ -56,10 +56,10 @@ describe('payloads', () => {
     const { a, b } = await startPair({ limits: { frameBytesMax } });
     const largest = a.transport.payloadBytesMax;
     expect(largest).toBe(frameBytesMax - 16 - 1 - 5 - 2);
-    expect(a.transport.send('b', 0, new Uint8Array(0))).toBe(true);
-    expect(a.transport.send('b', 0, new Uint8Array(largest))).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(0))).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(largest))).toBe(true);
     for (const peer of ['b', 'nobody'])
-      expect(() => a.transport.send(peer, 0, new Uint8Array(largest + 1))).toThrow(
+      expect(() => a.transport.send(peer, new Uint8Array(largest + 1))).toThrow(
         expect.objectContaining({ code: 'TOO_LARGE', effect: 'none', retryable: false }),
       );
     await b.recorder.until(() => b.recorder.payloads.length === 2);
@@ -74,7 +74,7 @@ describe('payloads', () => {
     b.recorder.beforePayload = (payload) => {
       intact = Buffer.from(payload).equals(large);
     };
-    expect(a.transport.send('b', 2 ** 32 - 1, large, 'snapshot')).toBe(true);
+    expect(a.transport.send('b', large, 'snapshot')).toBe(true);
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(intact).toBe(true);
   });
@@ -87,7 +87,7 @@ describe('masking', () => {
     const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }] });
     await untilUp(a, 'b');
     const wire = proxy.recordClientData();
-    a.transport.send('b', 0, bytesOf('GET /like-http'));
+    a.transport.send('b', bytesOf('GET /like-http'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.recorder.payloads[0]?.text).toBe('GET /like-http');
     expect(Buffer.concat(wire).includes('GET /like-http')).toBe(false);
@@ -99,33 +99,26 @@ describe('masking', () => {
 describe('send', () => {
   it('drops payloads for nodes that are not connected, for unknown nodes and for this node itself', async () => {
     const a = await startNode('a', { peers: [{ id: 'b', address: 'ws://127.0.0.1:1' }] });
-    expect(a.transport.send('b', 0, bytesOf('x'))).toBe(false);
-    expect(a.transport.send('b', 0, bytesOf('x'))).toBe(false);
-    expect(a.transport.send('nobody', 0, bytesOf('x'))).toBe(false);
-    expect(a.transport.send('a', 0, bytesOf('x'))).toBe(false);
+    expect(a.transport.send('b', bytesOf('x'))).toBe(false);
+    expect(a.transport.send('b', bytesOf('x'))).toBe(false);
+    expect(a.transport.send('nobody', bytesOf('x'))).toBe(false);
+    expect(a.transport.send('a', bytesOf('x'))).toBe(false);
     expect(a.transport.stats().dropped.protocol['not-connected']).toBe(4);
     expect(a.recorder.events('dropped')).toEqual([
       { type: 'dropped', peer: 'b', lane: 'protocol', reason: 'not-connected' },
     ]);
   });
 
-  it('rejects invalid groups', async () => {
-    const { a } = await startPair();
-    for (const group of [-1, 0.5, 2 ** 32, Number.NaN]) {
-      expect(() => a.transport.send('b', group, bytesOf('x'))).toThrow('group is');
-    }
-  });
-
   it('can be called from onPeerUp and onPayload', async () => {
     const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
     b.recorder.beforePayload = (payload) => {
-      b.transport.send('a', 0, Buffer.concat([Buffer.from('echo '), payload]));
+      b.transport.send('a', Buffer.concat([Buffer.from('echo '), payload]));
     };
     const a = await startNode('a');
     const greeted = a.recorder.until(() => a.transport.connected().length === 1).then(nextTurn);
     a.transport.updatePeers([{ id: 'b', address: b.transport.address?.url ?? '' }]);
     await greeted;
-    a.transport.send('b', 0, bytesOf('hi'));
+    a.transport.send('b', bytesOf('hi'));
     await a.recorder.until(() => a.recorder.payloads.length === 1);
     expect(a.recorder.payloads[0]?.text).toBe('echo hi');
   });

@@ -31,7 +31,7 @@ function fillLanes({ transport }: TestNode, peer: string): number {
   const payload = new Uint8Array(200_000);
   let accepted = 0;
   for (const lane of ['snapshot', 'protocol'] as const)
-    while (transport.send(peer, 0, payload, lane)) accepted++;
+    while (transport.send(peer, payload, lane)) accepted++;
   return accepted;
 }
 

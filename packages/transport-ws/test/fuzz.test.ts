@@ -79,7 +79,7 @@ function read(bytes: Uint8Array): boolean {
     for (let items = 0; ; items++) {
       const body = batch.next();
       if (body === undefined) return false;
-      if (batch.kind === 16) readItem(batch.group, body);
+      if (batch.kind === 16) readItem(batch.tag, body);
       expect(items).toBeLessThan(bytes.length);
     }
   } catch (error) {

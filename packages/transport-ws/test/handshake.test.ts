@@ -53,12 +53,12 @@ describe('two nodes of one cluster', () => {
     for (let turn = 0; turn < 20; turn++) await nextTurn();
     expect(a.transport.connected()).toEqual([]);
     expect(b.transport.connected()).toEqual([]);
-    expect(a.transport.send('b', 0, bytesOf('early'))).toBe(false);
+    expect(a.transport.send('b', bytesOf('early'))).toBe(false);
     admit();
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
-    expect(a.transport.send('b', 0, bytesOf('now'))).toBe(true);
+    expect(a.transport.send('b', bytesOf('now'))).toBe(true);
     await b.recorder.until(() => b.recorder.payloads.length === 1);
-    expect(b.recorder.payloads).toMatchObject([{ from: 'a', group: 0, text: 'now' }]);
+    expect(b.recorder.payloads).toMatchObject([{ from: 'a', text: 'now' }]);
   });
 
   it('connect although the admission handler of one of them fails at first', async () => {

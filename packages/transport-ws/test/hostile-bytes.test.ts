@@ -28,7 +28,7 @@ async function expectStillWorks(b: TestNode): Promise<void> {
   const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
   await untilUp(a, 'b');
   const before = b.recorder.payloads.length;
-  a.transport.send('b', 0, bytesOf('alive?'));
+  a.transport.send('b', bytesOf('alive?'));
   await b.recorder.until(() => b.recorder.payloads.length > before);
   await a.transport.close();
 }
@@ -177,7 +177,7 @@ describe('a flood of a thousand unauthenticated clients', () => {
     most = Math.max(most, b.transport.stats().pendingHandshakes);
     expect(most).toBeLessThanOrEqual(16);
     expect(b.transport.stats().refusals.CROWDED_OUT).toBeGreaterThanOrEqual(1000 - 16);
-    a.transport.send('b', 0, bytesOf('through the crowd'));
+    a.transport.send('b', bytesOf('through the crowd'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.transport.connected()).toContain('0');
     expect(b.recorder.all('peerDown')).toEqual([]);
@@ -196,11 +196,11 @@ describe('a peer that violates the protocol after its hello', () => {
     ['a second welcome', (rawPeer) => rawPeer.socket.send(sealWelcome())],
     [
       'a batch that ends within an item',
-      (rawPeer) => rawPeer.socket.send(sealFrame(Uint8Array.of(4, 1, 200, 1, 9))),
+      (rawPeer) => rawPeer.socket.send(sealFrame(Uint8Array.of(4, 0, 200, 1, 9))),
     ],
     [
-      'a batch of a group above 2^32',
-      (rawPeer) => rawPeer.socket.send(sealFrame(Uint8Array.of(4, 255, 255, 255, 255, 31, 0))),
+      'a payload with a tag other than 0',
+      (rawPeer) => rawPeer.socket.send(sealFrame(Uint8Array.of(4, 1, 0))),
     ],
     [
       'two frames in one message',
@@ -238,7 +238,7 @@ describe('a peer that violates the protocol after its hello', () => {
     for (let ping = 0; ping < 1000; ping++) rawPeer.socket.ping();
     rawPeer.socket.send(sealFrame(Uint8Array.of(4, 0, 0)));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
-    b.transport.send('a', 0, bytesOf('after the pings'));
+    b.transport.send('a', bytesOf('after the pings'));
     await once(rawPeer.socket, 'message');
     expect(pongs).toBe(0);
   });

@@ -35,9 +35,9 @@ describe('two nodes that open at the same time', () => {
       expectOne(a, 'b');
       expectOne(b, 'a');
       const before = [a, b].map(({ recorder }) => recorder.payloads.length);
-      expect(
-        a.transport.send('b', 0, bytesOf(`${round}`)) && b.transport.send('a', 0, bytesOf(`${round}`)),
-      ).toBe(true);
+      expect(a.transport.send('b', bytesOf(`${round}`)) && b.transport.send('a', bytesOf(`${round}`))).toBe(
+        true,
+      );
       await a.recorder.until(() => a.recorder.payloads.length > (before[0] ?? 0));
       await b.recorder.until(() => b.recorder.payloads.length > (before[1] ?? 0));
       expect(b.recorder.events('up').length).toBe(opened);

@@ -9,7 +9,6 @@ import {
 
 export interface ReceivedPayload {
   readonly from: NodeId;
-  readonly group: number;
   readonly text: string;
   readonly length: number;
 }
@@ -48,10 +47,10 @@ export class CallRecorder implements TransportHandler {
     this.#record({ type: 'refusedByPeer', peer, refusal });
   }
 
-  onPayload(from: NodeId, group: number, payload: Uint8Array): void {
+  onPayload(from: NodeId, payload: Uint8Array): void {
     this.beforePayload?.(payload);
     const text = payload.length <= 64 ? Buffer.from(payload).toString() : '';
-    this.payloads.push({ from, group, text, length: payload.length });
+    this.payloads.push({ from, text, length: payload.length });
     this.#wakeAll();
   }
 

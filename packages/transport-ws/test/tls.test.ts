@@ -37,7 +37,7 @@ function toB(b: TestNode): { id: string; address: string }[] {
 async function expectTalk(a: TestNode, b: TestNode): Promise<void> {
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
   const before = b.recorder.payloads.length;
-  a.transport.send('b', 0, bytesOf('under seal'));
+  a.transport.send('b', bytesOf('under seal'));
   await b.recorder.until(() => b.recorder.payloads.length > before);
 }
 

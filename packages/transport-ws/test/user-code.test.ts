@@ -96,7 +96,7 @@ function handlerOf(recorder: CallRecorder): TransportHandler {
     onPeerUp: (peer) => recorder.onPeerUp(peer),
     onPeerDown: (peer, reason) => recorder.onPeerDown(peer, reason),
     onRefused: (peer, refusal) => recorder.onRefused(peer, refusal),
-    onPayload: (from, group, payload) => recorder.onPayload(from, group, payload),
+    onPayload: (from, payload) => recorder.onPayload(from, payload),
   };
 }
 
@@ -118,7 +118,7 @@ async function runScenario(options: Partial<WebSocketTransportOptions>, handler:
     await vi.waitFor(() => expect(a.transport.connected()).toEqual(['b']), polling);
     expect(await a.transport.call('b', 'echo', bytesOf('hello'))).toEqual(bytesOf('hello'));
     const received = a.transport.stats().payloadsReceived;
-    for (let sent = 0; sent < failingCalls; sent++) b.transport.send('a', sent, bytesOf('payload'));
+    for (let sent = 0; sent < failingCalls; sent++) b.transport.send('a', bytesOf('payload'));
     await vi.waitFor(
       () => expect(a.transport.stats().payloadsReceived).toBe(received + failingCalls),
       polling,

@@ -16,9 +16,6 @@ interface RecoverFlags {
   readonly yes?: boolean;
 }
 
-/** Each node of this program runs exactly one group, which has this number. */
-const group = 0;
-
 /** Adds the command. */
 export function addRecoverQuorumCommand(program: Command): void {
   program
@@ -73,24 +70,17 @@ async function run(flags: RecoverFlags): Promise<void> {
       throw new InvalidArgumentError(
         `--data: the node in ${directory} was never admitted to the cluster, so it has no state to recover. Use the directory of another node`,
       );
-    const log = storage.group(group);
-    const recovered = log.recover();
+    const recovered = storage.recover();
     if (recovered.identity?.engine === 'paxos')
       throw new InvalidArgumentError(
         '--data has a log of Multi-Paxos, but this command supports only Raft: use "synod backup --data" and "synod restore"',
       );
     const { id, founders } = identity;
-    const recovery = recoverQuorum({
-      id,
-      group,
-      membership: createMembership(founders),
-      recovered,
-      survivors,
-    });
+    const recovery = recoverQuorum({ id, membership: createMembership(founders), recovered, survivors });
     const { before, after, logEnd, commitIndex, entry } = recovery;
     printRecovery(names.inText(id), { ...names.inDocument({ before, after }), logEnd, commitIndex, entry });
     if (flags.yes !== true) return printLine('\nNothing was changed. Use --yes to apply the change.');
-    await log.save(recovery.write);
+    await storage.save(recovery.write);
     const started = names.inText(survivors.join(', '));
     printLine(`\nDone. Start ${started}. Never start the other nodes with their old data again.`);
   } catch (error) {

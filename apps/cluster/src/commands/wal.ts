@@ -25,7 +25,6 @@ interface VerifyFlags {
 }
 
 interface DumpFlags extends VerifyFlags {
-  readonly group?: string;
   readonly from?: string;
 }
 
@@ -71,13 +70,12 @@ function addDump(wal: Command): void {
   wal
     .command('dump <dir>')
     .description("print a node's log, record by record; changes nothing")
-    .option('--group <n>', 'print only records of this group')
     .option('--from <index>', 'print only entries from this index on')
     .option('--json', 'print one JSON document per record, with the data of entries in base64')
     .addHelpText(
       'after',
       `
-Prints for each batch: file, offset, length and whether its checksum is valid; and for each record: offset, group, what it
+Prints for each batch: file, offset, length and whether its checksum is valid; and for each record: offset, what it
 discards or truncates, the hard state (term and vote, or promises), and the entries with a summary of their commands.
 Continues after damage. Also prints entries that were overwritten or discarded later.
 
@@ -140,20 +138,17 @@ function failUnlessIntact(directory: string, { verdict, findings }: WalInspectio
 }
 
 /** Converts byte arrays and maps, which JSON cannot represent. */
-function documentOf({ identity, groups, ...rest }: WalInspection): object {
+function documentOf({ identity, log, ...rest }: WalInspection): object {
+  const { hardState, ...state } = log;
   return {
     ...rest,
     identity: identity && { ...identity, peers: Object.fromEntries(identity.peers) },
-    groups: groups.map(({ hardState, ...group }) => ({
-      ...group,
-      hardStateBase64: hardState && base64Of(hardState),
-    })),
+    log: { ...state, hardStateBase64: hardState && base64Of(hardState) },
   };
 }
 
 async function dump(directory: string, flags: DumpFlags): Promise<void> {
   const filter = {
-    group: flags.group === undefined ? undefined : parseInteger(Number(flags.group), '--group', 0),
     from: flags.from === undefined ? undefined : parseInteger(Number(flags.from), '--from', 0),
     isForeign: ((await readMachineKind(directory)) ?? storeKind) !== storeKind,
   };
@@ -191,12 +186,10 @@ function printPlan(plan: RepairPlan): void {
   for (const step of steps) printLine(`step: ${describeStep(step)}`);
   if (!discardsAcknowledged) return;
   printLine('This discards acknowledged data, and no node can use this directory again.');
-  for (const { group, entries, firstIndex, lastIndex, hardStates } of lost) {
-    const range = entries === 0 ? '' : `, index ${firstIndex} to ${lastIndex}`;
-    printLine(
-      `lost in group ${group}, as far as readable: ${entries} entries${range}, ${hardStates} votes or promises`,
-    );
-  }
+  const range = lost.entries === 0 ? '' : `, index ${lost.firstIndex} to ${lost.lastIndex}`;
+  printLine(
+    `lost, as far as readable: ${lost.entries} entries${range}, ${lost.hardStates} votes or promises`,
+  );
   if (lostBytesUnreadable > 0) printLine(`also lost: the content of ${lostBytesUnreadable} unreadable bytes`);
 }
 

@@ -17,7 +17,6 @@ function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<Eng
   return {
     kind: 'raft',
     id: 'n1',
-    group: 0,
     step: unused,
     status: unused,
     clone: unused,

@@ -17,7 +17,6 @@ import { appliedFiles } from './applied-files.js';
 
 const start: EngineStart = {
   id: 'n1',
-  group: 0,
   seed: 1,
   membership: createMembership(['n1']),
   recovered: { discarded: logStart, entries: [] },

@@ -20,16 +20,14 @@ function raftDisk(commitIndex: number, term: number, entries: readonly Entry[]):
 
 function raftElection(disks: Readonly<Record<string, RecoveredState>>) {
   return new InMemoryElection(
-    Object.entries(disks).map(([id, recovered]) =>
-      createRaftEngine({ id, group: 0, membership, recovered, seed: id }),
-    ),
+    Object.entries(disks).map(([id, recovered]) => createRaftEngine({ id, membership, recovered, seed: id })),
   );
 }
 
 function paxosElection(disks: Readonly<Record<string, RecoveredState>>) {
   return new InMemoryElection(
     Object.entries(disks).map(([id, recovered]) =>
-      createMultiPaxosEngine({ id, group: 0, membership, recovered, seed: id }),
+      createMultiPaxosEngine({ id, membership, recovered, seed: id }),
     ),
   );
 }

@@ -6,10 +6,8 @@ import {
   createMembership,
   type EngineKind,
   InvalidArgumentError,
-  logStart,
   type Membership,
   type NodeId,
-  type RecoveredState,
   SynodError,
 } from '@synod/core';
 import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
@@ -49,8 +47,6 @@ export interface OfflineBackup extends BackupSummary {
   readonly unreadable: ReadonlyMap<NodeId, string>;
 }
 
-/** Each node of this program runs exactly one group, which has this number. */
-const group = 0;
 /** Number of snapshot bytes per read. */
 const restoreBytes = 1 << 18;
 
@@ -91,7 +87,7 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       throw new SynodError({ code: 'STORAGE_CORRUPT', message });
     }
     const owner = disks.map(({ contents }) => contents.identity.node).find(Boolean);
-    const kind = disks.map((disk) => recoveredOf(disk).identity?.engine).find(Boolean);
+    const kind = disks.map((disk) => disk.contents.state.identity?.engine).find(Boolean);
     if (owner === undefined || kind === undefined)
       throw new InvalidArgumentError(
         'these disks were never used by an engine, so there is nothing to back up',
@@ -130,7 +126,7 @@ function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, st
   if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
   else if (marks.has('lost') || marks.has('wiped'))
     reason = 'the node has found that its disk lacks acknowledged data';
-  else if (marks.has(`diverged-${group}`)) reason = 'the state of the node has diverged';
+  else if (marks.has('diverged-0')) reason = 'the state of the node has diverged';
   else if (!identity.admitted) reason = 'the node was never admitted';
   else if (witness !== undefined)
     reason = `${witness.id} has recorded a different incarnation of this node, so the disk was wiped or replaced`;
@@ -176,7 +172,7 @@ async function backupOf(
 ): Promise<Omit<OfflineBackup, 'unreadable'>> {
   const disk = disks.find(({ id }) => id === log.id);
   if (disk === undefined) throw new InvalidArgumentError(`the disk of ${log.id} is not available`);
-  if (disk.contents.marks.has(`diverged-${group}`)) {
+  if (disk.contents.marks.has('diverged-0')) {
     const message = `the state of ${names.inText(disk.id)} differs from that of the other nodes: back up the directory of another node`;
     throw new SynodError({ code: 'STATE_DIVERGED', message });
   }
@@ -190,7 +186,7 @@ async function backupOf(
   const members = names.inDocument({ node: disk.id, membership: log.membership });
   const header = { ...source, ...members, ...state, index: last.index, term: last.term };
   const summary = await writeBackupFile(file, backupBytes(header, content));
-  const stored = recoveredOf(disk).entries.filter(({ index }) => index > last.index).length;
+  const stored = disk.contents.state.entries.filter(({ index }) => index > last.index).length;
   return { ...summary, confirmed: log.confirmed, entriesAfter: log.confirmed ? 0 : stored };
 }
 
@@ -202,17 +198,13 @@ function committedLog(
   return withEngine(kind, ({ create }) => {
     const voters = disks.filter(({ mayVote }) => mayVote);
     const engines = (voters.length > 0 ? voters : disks).map((disk) =>
-      create({ id: disk.id, group, membership, recovered: recoveredOf(disk), seed: disk.id }),
+      create({ id: disk.id, membership, recovered: disk.contents.state, seed: disk.id }),
     );
     const election = new InMemoryElection(engines);
     const log = voters.length > 0 ? election.run() : election.known();
     const status = engines.find(({ id }) => id === log.id)?.status();
     return { ...log, membership: status?.membership ?? membership };
   });
-}
-
-function recoveredOf({ contents }: Disk): RecoveredState {
-  return contents.groups.get(group) ?? { discarded: logStart, entries: [] };
 }
 
 /** Returns the state after the committed log. Only the commands of the key-value store can be applied here. */
@@ -241,7 +233,7 @@ async function stateOf(disk: Disk, log: CommittedLog) {
 }
 
 async function readSnapshot({ contents }: Disk, write: (bytes: Uint8Array) => void): Promise<void> {
-  const reader = await contents.openSnapshot(group);
+  const reader = await contents.openSnapshot();
   for (let offset = 0; reader !== undefined && offset < reader.bytesTotal; offset += restoreBytes)
     write(await reader.read(offset, restoreBytes));
   await reader?.close();

@@ -7,7 +7,7 @@ import { describeCommand } from '@synod/etcd-server/internal';
 import { decodeHardState as decodePaxosState, formatBallot } from '@synod/paxos';
 import { decodeHardState as decodeRaftState } from '@synod/raft';
 import type {
-  InspectedGroup,
+  InspectedLog,
   InspectedRecord,
   InspectedSection,
   WalFinding,
@@ -18,8 +18,6 @@ import { base64Of } from '../api/key-encoding.js';
 
 /** Selects the records to show. */
 export interface DumpFilter {
-  /** Group whose records are shown. Default: all groups. */
-  readonly group: number | undefined;
   /** Index of the first entry to show. Default: all entries. */
   readonly from: number | undefined;
   /** Whether the log belongs to another state machine than the key-value store, so that its commands cannot be described. */
@@ -35,7 +33,7 @@ const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
 
 /** Formats an inspection as lines of text. */
 export function inspectionLines(inspection: WalInspection): readonly string[] {
-  const { identity, segments, snapshots, groups, findings, closedMark, verdict } = inspection;
+  const { identity, segments, snapshots, log, findings, closedMark, verdict } = inspection;
   return [
     ...(identity === undefined
       ? []
@@ -51,7 +49,7 @@ export function inspectionLines(inspection: WalInspection): readonly string[] {
       ({ file, bytes, position, checksumGood, newest }) =>
         `${file}  ${bytes} bytes, through index ${position.index}, checksum ${checksumGood ? 'valid' : 'INVALID'}${newest ? '' : ', superseded'}`,
     ),
-    ...groups.map(groupLine),
+    logLine(log),
     closedMark ? 'closed cleanly' : 'not closed cleanly: the process was killed or crashed',
     ...findings.flatMap(findingLines),
     verdicts[verdict],
@@ -67,13 +65,13 @@ export function findingLines({ kind, file, offset, expected, found, meaning, adv
   return [`${name}: ${file} at offset ${offset}: ${what}`, `  meaning: ${meaning}`, `  to do: ${advice}`];
 }
 
-function groupLine({ group, discarded, entries, hardState }: InspectedGroup): string {
+function logLine({ discarded, entries, hardState }: InspectedLog): string {
   const stored =
     entries === undefined
       ? 'no entries'
       : `${entries.count} entries, ${entries.first.index} (term ${entries.first.term}) to ${entries.last.index} (term ${entries.last.term})`;
   const begin = discarded.index === 0 ? '' : `, discarded through ${discarded.index}`;
-  return `group ${group}: ${stored}${begin}${hardState === undefined ? '' : `; ${formatHardState(hardState)}`}`;
+  return `log: ${stored}${begin}${hardState === undefined ? '' : `; ${formatHardState(hardState)}`}`;
 }
 
 /**
@@ -117,7 +115,7 @@ export function dumpDocuments(section: InspectedSection, filter: DumpFilter): re
       dataBase64: base64Of(data),
     }));
     const change = { discardThrough, truncateFrom, ...states, entries };
-    return [{ ...batch, offset, bytes, type: 'write', group: record.group, ...change }];
+    return [{ ...batch, offset, bytes, type: 'write', ...change }];
   });
 }
 
@@ -136,7 +134,7 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
   if (record.type === 'segmentEnd')
     return [`  ${offset}: continued in segment ${record.next}, ${bytes} bytes`];
   const { discardThrough, truncateFrom, hardState } = record.change;
-  const lines = [`  ${offset}: write of group ${record.group}, ${bytes} bytes`];
+  const lines = [`  ${offset}: write, ${bytes} bytes`];
   if (discardThrough !== undefined)
     lines.push(`    discard through index ${discardThrough.index}, term ${discardThrough.term}`);
   if (truncateFrom !== undefined) lines.push(`    truncate from index ${truncateFrom}`);
@@ -150,8 +148,7 @@ function recordLines({ offset, bytes, record }: InspectedRecord, filter: DumpFil
 
 /** If `filter.from` is set, a write is shown only if it contains an entry at or after that index. */
 function isShown(record: InspectedRecord['record'], filter: DumpFilter): boolean {
-  if (record.type !== 'write') return filter.group === undefined && filter.from === undefined;
-  if (filter.group !== undefined && record.group !== filter.group) return false;
+  if (record.type !== 'write') return filter.from === undefined;
   return filter.from === undefined || shownEntries(record.change.entries, filter).length > 0;
 }
 

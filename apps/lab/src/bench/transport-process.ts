@@ -144,7 +144,7 @@ async function startNode(id: string, peer: string, peerPort: number, onMessage: 
   let refused: Uint8Array | undefined;
   const wire: Wire = {
     send(message) {
-      refused = transport.send(peer, 0, message) ? undefined : message;
+      refused = transport.send(peer, message) ? undefined : message;
       return refused === undefined;
     },
     async room() {
@@ -152,7 +152,7 @@ async function startNode(id: string, peer: string, peerPort: number, onMessage: 
       while (refused !== undefined && !wire.send(refused));
     },
   };
-  await transport.start({ onPayload: (_from, _group, payload) => onMessage(payload, wire) });
+  await transport.start({ onPayload: (_from, payload) => onMessage(payload, wire) });
   return {
     port: transport.address?.port ?? 0,
     connected: () => transport.waitForPeer(peer).then(() => wire),

@@ -5,7 +5,7 @@
 
 import type { HelloRefusal, HelloRefusalCode, Lane, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
-import { type GroupId, groupIdMax, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { type NodeId, parseNodeId } from '../ids.js';
 import { parseBytes, parseFunctions } from './arguments.js';
 import type { CallbackGuard } from './callback-guard.js';
 import { describeThrown, describeValue } from './describe-value.js';
@@ -30,15 +30,8 @@ export const helloRefusalCodes: readonly HelloRefusalCode[] = [
  * @throws InvalidArgumentError when an argument is of the wrong type or out of range.
  * @throws SynodError with the code `TOO_LARGE` when the payload is too long.
  */
-export function checkPayload(
-  to: NodeId,
-  group: GroupId,
-  payload: Uint8Array,
-  lane: Lane,
-  payloadBytesMax: number,
-): void {
+export function checkPayload(to: NodeId, payload: Uint8Array, lane: Lane, payloadBytesMax: number): void {
   if (typeof to !== 'string') parseNodeId(to, 'the peer');
-  parseInteger(group, 'group', 0, groupIdMax);
   if (!(payload instanceof Uint8Array)) parseBytes(payload, 'payload');
   checkLane(lane);
   if (payload.length > payloadBytesMax)
@@ -86,8 +79,7 @@ export function guardHandler(
     onPeerUp: (peer) => void guard.run('onPeerUp', () => handler.onPeerUp?.(peer)),
     onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown?.(peer, reason)),
     onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused?.(peer, refusal)),
-    onPayload: (from, group, payload) =>
-      void guard.run('onPayload', () => handler.onPayload?.(from, group, payload)),
+    onPayload: (from, payload) => void guard.run('onPayload', () => handler.onPayload?.(from, payload)),
     incarnationOf: (peer) => guard.run('incarnationOf', () => handler.incarnationOf?.(peer)),
   };
 }

@@ -4,10 +4,10 @@ import { parseObject } from '../checks/arguments.js';
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import { type LogIndex, type LogPosition, logStart } from '../ids.js';
-import type { DurableWrite, GroupIdentity, RecoveredState, SnapshotMeta } from './durable.js';
+import type { DurableWrite, LogIdentity, RecoveredState, SnapshotMeta } from './durable.js';
 
 /**
- * The durable state of one group, in memory. A storage that appends each write to a file can recover by applying the
+ * The durable state of one node, in memory. A storage that appends each write to a file can recover by applying the
  * writes to this class in order.
  *
  * @example
@@ -23,7 +23,7 @@ export class DurableState {
   #discarded: LogPosition;
   #entries: Entry[];
   #hardState: Bytes | undefined;
-  #identity: GroupIdentity | undefined;
+  #identity: LogIdentity | undefined;
 
   /** @param from - The state to continue from. Default: that of an empty storage. */
   constructor(from: RecoveredState = { discarded: logStart, entries: [] }) {

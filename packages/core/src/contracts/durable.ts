@@ -8,7 +8,7 @@
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
-import type { EngineKind, GroupId, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
+import type { EngineKind, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
 
 /** Identifies one {@link DurableWrite}, so that an engine can match a completed write to its request. */
 export interface SaveReceipt {
@@ -22,10 +22,10 @@ export interface SaveReceipt {
 }
 
 /**
- * Records which engine wrote a group's log, and with which settings. The record is written with the group's first save
+ * Records which engine wrote a log, and with which settings. The record is written with the first save
  * and whenever it changes. A restarted node compares the record with its configuration.
  */
-export interface GroupIdentity {
+export interface LogIdentity {
   /** Protocol that wrote the log. Never changes. */
   readonly engine: EngineKind;
   /**
@@ -39,7 +39,7 @@ export interface GroupIdentity {
 }
 
 /**
- * One atomic change of a group's durable state. The fields are applied in the order below; either all of them survive a
+ * One atomic change of a node's durable state. The fields are applied in the order below; either all of them survive a
  * crash or none does.
  */
 export interface DurableWrite {
@@ -59,7 +59,7 @@ export interface DurableWrite {
    */
   readonly hardState?: Bytes | undefined;
   /** Identity of the log; replaces the previous one. Added by the runtime, not by engines. */
-  readonly identity?: GroupIdentity | undefined;
+  readonly identity?: LogIdentity | undefined;
 }
 
 /** Describes a snapshot: the state after applying all entries up to and including one position. */
@@ -72,9 +72,9 @@ export interface SnapshotMeta {
   readonly membership: Membership;
 }
 
-/** State that a storage recovered for one group when it was opened. */
+/** State that a storage recovered when it was opened. */
 export interface RecoveredState {
-  /** The last durable hard state; absent for a group that never saved one. */
+  /** The last durable hard state; absent if none was saved. */
   readonly hardState?: Bytes;
   /** Position up to which the log was discarded; {@link logStart} when the log begins at 1. */
   readonly discarded: LogPosition;
@@ -82,10 +82,8 @@ export interface RecoveredState {
   readonly entries: readonly Entry[];
   /** The newest complete snapshot. */
   readonly snapshot?: SnapshotMeta;
-  /**
-   * Identity of the log; absent for a group that was never saved, or was last saved by a version without this record.
-   */
-  readonly identity?: GroupIdentity;
+  /** Identity of the log; absent if none was saved. */
+  readonly identity?: LogIdentity;
 }
 
 /** Writes a snapshot sequentially. The snapshot becomes visible only with {@link SnapshotWriter.commit}. */
@@ -120,27 +118,6 @@ export interface SnapshotReader {
   read(offset: number, length: number): Promise<Bytes>;
   /** Closes the file. */
   close(): Promise<void>;
-}
-
-/** Durable state of one group. */
-export interface GroupStorage {
-  /** The group. */
-  readonly group: GroupId;
-  /** Returns what was durable when the storage was opened. Call it once, before the first {@link GroupStorage.save}. */
-  recover(): RecoveredState;
-  /**
-   * Makes a write durable.
-   *
-   * @remarks Calls may overlap: writes become durable in the order of the calls. Writes that are pending at the same
-   * time share one sync of the disk, across all groups of the storage.
-   * @returns Resolves when the write is durable. If the disk is full, the write waits for free space. A rejection is
-   * final: the storage has failed and the node must stop, because the content of the disk is unknown.
-   */
-  save(write: DurableWrite): Promise<void>;
-  /** Starts storing a snapshot. */
-  beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
-  /** Opens the newest complete snapshot, or returns `undefined` when there is none. */
-  openSnapshot(): Promise<SnapshotReader | undefined>;
 }
 
 /**
@@ -228,21 +205,34 @@ export interface StorageSpace {
   keepFree?(neededBytes: () => number): void;
 }
 
-/** Durable state of one node: its incarnation register and the logs of its groups. */
+/** Durable state of one node: its incarnation register, its log and its newest snapshot. */
 export interface NodeStorage {
   /** Incarnations of this node and its peers. */
   readonly incarnations: IncarnationRegister;
-  /** Returns the storage of one group, creating it on first use. */
-  group(group: GroupId): GroupStorage;
+  /** Returns what was durable when the storage was opened. Call it once, before the first {@link NodeStorage.save}. */
+  recover(): RecoveredState;
+  /**
+   * Makes a write durable.
+   *
+   * @remarks Calls may overlap: writes become durable in the order of the calls. Writes that are pending at the same
+   * time share one sync of the disk.
+   * @returns Resolves when the write is durable. If the disk is full, the write waits for free space. A rejection is
+   * final: the storage has failed and the node must stop, because the content of the disk is unknown.
+   */
+  save(write: DurableWrite): Promise<void>;
+  /** Starts storing a snapshot. */
+  beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter>;
+  /** Opens the newest complete snapshot, or returns `undefined` when there is none. */
+  openSnapshot(): Promise<SnapshotReader | undefined>;
   /** Free space on the disk; absent in a storage that fails permanently when the disk is full. */
   readonly space?: StorageSpace;
   /**
-   * Maximum length in bytes of one write that {@link GroupStorage.save} accepts. The length of a write is the sum of
+   * Maximum length in bytes of one write that {@link NodeStorage.save} accepts. The length of a write is the sum of
    * `entryBytes` over its entries, plus its hard state, plus 64 bytes. Absent in a storage without this limit.
    */
   readonly writeBytesMax?: number;
   /**
-   * Number of durable writes to the logs since the storage was created; saves that share a sync may count as one. It
+   * Number of durable writes to the log since the storage was created; saves that share a sync may count as one. It
    * never decreases, even after a crash. Peers use it to recognize an older copy, which goes unnoticed without it.
    */
   readonly writeCount?: number;

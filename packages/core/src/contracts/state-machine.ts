@@ -91,7 +91,7 @@ export interface StateMachine<Result> {
   /**
    * Settings that influence the result of {@link StateMachine.apply}, such as limits. Nodes with different settings
    * refuse to connect, because their states would diverge. At most 64 settings with short names. Read once, when the
-   * group opens. Once a log contains commands, it cannot be opened with different settings, because the commands could
+   * node opens. Once a log contains commands, it cannot be opened with different settings, because the commands could
    * then produce results that differ from the acknowledged ones. If a value must be changeable, store it in the state
    * and change it with a command.
    */

@@ -3,7 +3,7 @@
  * delay payloads. Every payload that it delivers is intact and comes from the stated sender. The consensus protocols
  * need no further guarantees.
  */
-import type { GroupId, Incarnation, NodeId } from '../ids.js';
+import type { Incarnation, NodeId } from '../ids.js';
 
 /** A node and its network address. */
 export interface PeerAddress {
@@ -89,7 +89,7 @@ export interface TransportHandler {
    * @param from - The peer, as authenticated by its hello.
    * @param payload - The bytes: a view that is valid only during the call, so copy what you keep.
    */
-  onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void;
+  onPayload(from: NodeId, payload: Uint8Array): void;
 }
 
 /** Carries payloads between the nodes of one cluster. */
@@ -116,9 +116,9 @@ export interface Transport {
    * @param lane - Priority class. Default `protocol`.
    * @returns `false` when it was dropped immediately, because there is no connection or the lane's queue is full.
    * @throws SynodError with the code `TOO_LARGE` when the payload is longer than `payloadBytesMax`.
-   * @throws InvalidArgumentError when the payload is not a `Uint8Array`, or group or lane are out of range.
+   * @throws InvalidArgumentError when the payload is not a `Uint8Array`, or the lane is unknown.
    */
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane?: Lane): boolean;
+  send(to: NodeId, payload: Uint8Array, lane?: Lane): boolean;
   /** Returns the peers with an open connection. */
   connected(): readonly NodeId[];
   /** Stops listening and closes all connections. Resolves when no callback will be called any more. */

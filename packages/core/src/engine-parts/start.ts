@@ -4,7 +4,7 @@ import type { RecoveredState } from '../contracts/durable.js';
 import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
 import { InvalidArgumentError } from '../errors.js';
-import { logStart, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { logStart, type NodeId, parseNodeId } from '../ids.js';
 import { field } from './inputs.js';
 
 /** The founding members of a group, as a list of ids or in full. */
@@ -23,13 +23,13 @@ export type Founders =
     };
 
 /**
- * {@link EngineStart} with defaults: `group` is 0, `seed` is the id, and `recovered` is an empty storage. A node that
+ * {@link EngineStart} with defaults: `seed` is the id, and `recovered` is an empty storage. A node that
  * has run before must pass `recovered`, or it forgets its votes and the group can lose committed commands.
  */
 export type StartOptions = Pick<EngineStart, 'id'> & Partial<Omit<EngineStart, 'membership'>> & Founders;
 
 const sharedNames = [
-  ...['id', 'members', 'membership', 'group', 'recovered', 'seed', 'limits'],
+  ...['id', 'members', 'membership', 'recovered', 'seed', 'limits'],
   ...['electionTicks', 'electionSpreadTicks', 'heartbeatTicks', 'saveTicksMax', 'priority', 'lease'],
   ...['entryBytesMax', 'saveBytesMax', 'bytesInFlightMax', 'uncommittedBytesMax', 'pendingReadsMax'],
   ...['retainedEntries', 'retainedBytes', 'promotionLagEntriesMax'],
@@ -42,15 +42,9 @@ const sharedNames = [
  * @throws InvalidArgumentError when an option is unknown or invalid.
  */
 export function resolveStart(options: StartOptions, ownNames: readonly string[]): EngineStart {
-  const {
-    id,
-    group = 0,
-    seed = id,
-    recovered,
-  } = parseKnown(options, 'options', [...sharedNames, ...ownNames]);
+  const { id, seed = id, recovered } = parseKnown(options, 'options', [...sharedNames, ...ownNames]);
   return {
     id: parseNodeId(id, 'id'),
-    group: parseInteger(group, 'group', 0, 0xffffffff),
     seed,
     membership: resolveFounders(options),
     recovered: recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered),

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { wrapEngine } from './engine.js';
 
-const identity = { kind: 'raft', id: 'n1', group: 3 } as const;
+const identity = { kind: 'raft', id: 'n1' } as const;
 const required = () => ({
   step: vi.fn(),
   takeEffects: vi.fn(),

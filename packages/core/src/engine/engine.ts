@@ -13,7 +13,7 @@ import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '..
 import type { ByteReader, Bytes, ByteWriter } from '../encoding/bytes.js';
 import type { Fingerprint, FingerprintView } from '../encoding/fingerprint.js';
 import type { Effect } from '../errors.js';
-import type { EngineKind, GroupId, LogIndex, NodeId } from '../ids.js';
+import type { EngineKind, LogIndex, NodeId } from '../ids.js';
 import type { EngineLimits } from './engine-limits.js';
 import type { Entry, ProposalId } from './entry.js';
 import type { EngineEvent } from './events.js';
@@ -262,8 +262,6 @@ export interface ConsensusEngine<Message extends EngineMessage> {
   readonly kind: EngineKind;
   /** This node. */
   readonly id: NodeId;
-  /** The group that this engine replicates. */
-  readonly group: GroupId;
   /**
    * Processes one input. The engine has no other source of input. Never blocks, and never throws because of a peer's
    * message.
@@ -335,8 +333,6 @@ export interface MessageCodec<Message extends EngineMessage> {
 export interface EngineStart {
   /** This node. */
   readonly id: NodeId;
-  /** The group. */
-  readonly group: GroupId;
   /**
    * Founding members of a new group, the same on every node. Ignored once the log or a snapshot contains a membership.
    */
@@ -364,7 +360,6 @@ export function wrapEngine<Message extends EngineMessage>(
   return {
     kind: engine.kind,
     id: engine.id,
-    group: engine.group,
     step: overrides.step ?? engine.step.bind(engine),
     takeEffects: overrides.takeEffects ?? engine.takeEffects.bind(engine),
     status: engine.status.bind(engine),

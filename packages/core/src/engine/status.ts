@@ -1,6 +1,6 @@
 /** The status that an engine reports, for dashboards, metrics and people. */
 
-import type { EngineKind, GroupId, LogIndex, LogPosition, NodeId, Term } from '../ids.js';
+import type { EngineKind, LogIndex, LogPosition, NodeId, Term } from '../ids.js';
 import type { Role } from './events.js';
 import type { Membership } from './membership.js';
 
@@ -39,8 +39,6 @@ export interface EngineStatus {
   readonly kind: EngineKind;
   /** This node. */
   readonly id: NodeId;
-  /** The group. */
-  readonly group: GroupId;
   /** Current role. */
   readonly role: Role;
   /** Its term (Raft) or the highest ballot it promised (Paxos). */

@@ -25,8 +25,8 @@ class Recorder implements TransportHandler {
   onRefused(peer: NodeId, { code }: HelloRefusal): void {
     this.heard.push(`refused by ${peer}: ${code}`);
   }
-  onPayload(from: NodeId, group: number, payload: Uint8Array): void {
-    this.heard.push(`${from} to group ${group}: ${[...payload]}`);
+  onPayload(from: NodeId, payload: Uint8Array): void {
+    this.heard.push(`${from}: ${[...payload]}`);
   }
 }
 
@@ -63,30 +63,30 @@ describe('MemoryNetwork', () => {
   it('delivers payloads in order, as copies, and only after send has returned', async () => {
     const { a, b } = await startPair();
     const payload = new Uint8Array([1]);
-    expect(a.transport.send('b', 0, payload)).toBe(true);
+    expect(a.transport.send('b', payload)).toBe(true);
     payload[0] = 2;
-    expect(a.transport.send('b', 3, payload)).toBe(true);
+    expect(a.transport.send('b', payload)).toBe(true);
     payload[0] = 9;
     expect(b.recorder.heard).toEqual(['up a']);
     await resolved();
-    expect(b.recorder.heard).toEqual(['up a', 'a to group 0: 1', 'a to group 3: 2']);
+    expect(b.recorder.heard).toEqual(['up a', 'a: 1', 'a: 2']);
   });
 
   it('also copies a Buffer, whose slices share memory', async () => {
     const { a, b } = await startPair();
     const payload = Buffer.from([1]);
-    a.transport.send('b', 0, payload);
+    a.transport.send('b', payload);
     payload[0] = 9;
     await resolved();
-    expect(b.recorder.heard).toContain('a to group 0: 1');
+    expect(b.recorder.heard).toContain('a: 1');
   });
 
   it('delivers protocol payloads before waiting snapshot payloads', async () => {
     const { a, b } = await startPair();
-    a.transport.send('b', 0, new Uint8Array([1]), 'snapshot');
-    a.transport.send('b', 0, new Uint8Array([2]), 'protocol');
+    a.transport.send('b', new Uint8Array([1]), 'snapshot');
+    a.transport.send('b', new Uint8Array([2]), 'protocol');
     await resolved();
-    expect(b.recorder.heard.slice(1)).toEqual(['a to group 0: 2', 'a to group 0: 1']);
+    expect(b.recorder.heard.slice(1)).toEqual(['a: 2', 'a: 1']);
   });
 
   it('drops payloads that exceed the limit of a lane and returns false', async () => {
@@ -94,11 +94,11 @@ describe('MemoryNetwork', () => {
     const a = await start(network, 'a');
     await start(network, 'b');
     await resolved();
-    expect(a.transport.send('b', 0, new Uint8Array(8), 'snapshot')).toBe(true);
-    expect(a.transport.send('b', 0, new Uint8Array(8), 'snapshot')).toBe(false);
-    expect(a.transport.send('b', 0, new Uint8Array(8), 'protocol')).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(8), 'snapshot')).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(8), 'snapshot')).toBe(false);
+    expect(a.transport.send('b', new Uint8Array(8), 'protocol')).toBe(true);
     await resolved();
-    expect(a.transport.send('b', 0, new Uint8Array(8), 'snapshot')).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(8), 'snapshot')).toBe(true);
     await resolved();
     expect(network.stats()).toMatchObject({ sent: 3, delivered: 3, dropped: 1 });
   });
@@ -110,9 +110,9 @@ describe('MemoryNetwork', () => {
     await resolved();
     expect(a.transport.payloadBytesMax).toBe(20);
     expect(new MemoryNetwork().transport('c').payloadBytesMax).toBe(Number.POSITIVE_INFINITY);
-    expect(a.transport.send('b', 0, new Uint8Array(20))).toBe(true);
+    expect(a.transport.send('b', new Uint8Array(20))).toBe(true);
     await resolved();
-    expect(() => a.transport.send('b', 0, new Uint8Array(21))).toThrow('at most 20');
+    expect(() => a.transport.send('b', new Uint8Array(21))).toThrow('at most 20');
   });
 
   it('does not connect a refused peer, and reports the reason to it', async () => {
@@ -123,7 +123,7 @@ describe('MemoryNetwork', () => {
     await resolved();
     expect(b.recorder.heard).toEqual(['refused by a: INCARNATION_LOST']);
     expect(a.recorder.heard).toEqual([]);
-    expect(a.transport.send('b', 0, new Uint8Array(1))).toBe(false);
+    expect(a.transport.send('b', new Uint8Array(1))).toBe(false);
     a.recorder.refusal = undefined;
     network.heal();
     await resolved();
@@ -149,13 +149,13 @@ describe('MemoryNetwork', () => {
     const network = new MemoryNetwork();
     const [a, b, c] = [await start(network, 'a'), await start(network, 'b'), await start(network, 'c')];
     await resolved();
-    a.transport.send('c', 0, new Uint8Array([1]));
+    a.transport.send('c', new Uint8Array([1]));
     network.partition(['c']);
     await resolved();
     expect(a.transport.connected()).toEqual(['b']);
     expect(b.transport.connected()).toEqual(['a']);
     expect(c.recorder.heard).toEqual(['up a', 'up b', 'down a: partitioned', 'down b: partitioned']);
-    expect(a.transport.send('c', 0, new Uint8Array([2]))).toBe(false);
+    expect(a.transport.send('c', new Uint8Array([2]))).toBe(false);
     network.heal();
     await resolved();
     expect(c.transport.connected()).toEqual(['a', 'b']);
@@ -164,21 +164,21 @@ describe('MemoryNetwork', () => {
   it('silently loses payloads in one direction when it is muted', async () => {
     const { network, a, b } = await startPair();
     network.mute('a', 'b');
-    expect(a.transport.send('b', 0, new Uint8Array([1]))).toBe(true);
-    expect(b.transport.send('a', 0, new Uint8Array([2]))).toBe(true);
+    expect(a.transport.send('b', new Uint8Array([1]))).toBe(true);
+    expect(b.transport.send('a', new Uint8Array([2]))).toBe(true);
     await resolved();
     expect(b.recorder.heard).toEqual(['up a']);
-    expect(a.recorder.heard).toEqual(['up b', 'b to group 0: 2']);
+    expect(a.recorder.heard).toEqual(['up b', 'b: 2']);
   });
 
   it('notifies peers of a closed node, calls it no more, and accepts it again with a new transport', async () => {
     const { network, a, b } = await startPair();
-    b.transport.send('a', 0, new Uint8Array([1]));
+    b.transport.send('a', new Uint8Array([1]));
     await a.transport.close();
     await resolved();
     expect(a.recorder.heard).toEqual(['up b']);
     expect(b.recorder.heard).toEqual(['up a', 'down a: a closed its transport']);
-    expect(a.transport.send('b', 0, new Uint8Array([1]))).toBe(false);
+    expect(a.transport.send('b', new Uint8Array([1]))).toBe(false);
     const again = await start(network, 'a');
     await resolved();
     expect(again.recorder.heard).toEqual(['up b']);

@@ -8,7 +8,7 @@ import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
 import type { Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
-import { type GroupId, type Incarnation, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { type Incarnation, type NodeId, parseInteger, parseNodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
 
 /** Options of a {@link MemoryNetwork}. */
@@ -60,7 +60,7 @@ interface Link {
 /** One end of a link, with the payloads that are in flight to it. */
 interface LinkEnd {
   readonly node: MemoryNode;
-  readonly lanes: Readonly<Record<Lane, { bytes: number; payloads: [GroupId, Uint8Array][] }>>;
+  readonly lanes: Readonly<Record<Lane, { bytes: number; payloads: Uint8Array[] }>>;
   isScheduled: boolean;
 }
 
@@ -123,9 +123,9 @@ export class MemoryNetwork {
       payloadBytesMax: this.#payloadBytesMax,
       ...(this.#clusterId === undefined ? {} : { clusterId: this.#clusterId }),
       start: async (handler, incarnation) => this.#start(node, handler, incarnation),
-      send: (to, group, payload, lane = 'protocol') => {
-        checkPayload(to, group, payload, lane, this.#payloadBytesMax);
-        return node.open !== undefined && this.#send(id, to, group, payload, lane);
+      send: (to, payload, lane = 'protocol') => {
+        checkPayload(to, payload, lane, this.#payloadBytesMax);
+        return node.open !== undefined && this.#send(id, to, payload, lane);
       },
       connected: () =>
         [...this.#nodes.keys()]
@@ -220,7 +220,7 @@ export class MemoryNetwork {
     });
   }
 
-  #send(from: NodeId, to: NodeId, group: GroupId, payload: Uint8Array, lane: Lane): boolean {
+  #send(from: NodeId, to: NodeId, payload: Uint8Array, lane: Lane): boolean {
     const link = this.#links.get(pair(from, to));
     const end = link?.ends.find(({ node }) => node.id === to);
     const waitingBytes = end?.lanes[lane].bytes ?? 0;
@@ -234,7 +234,7 @@ export class MemoryNetwork {
       this.#stats.dropped++;
       return true;
     }
-    end.lanes[lane].payloads.push([group, new Uint8Array(payload)]);
+    end.lanes[lane].payloads.push(new Uint8Array(payload));
     end.lanes[lane].bytes += payload.length;
     if (end.isScheduled) return true;
     end.isScheduled = true;
@@ -244,11 +244,11 @@ export class MemoryNetwork {
 
   #deliver(link: Link, end: LinkEnd, from: NodeId): void {
     end.isScheduled = false;
-    for (const [group, payload] of takeInFlight(end)) {
+    for (const payload of takeInFlight(end)) {
       const handler = link.state === 'up' ? end.node.open?.handler : undefined;
       this.#stats[handler === undefined ? 'dropped' : 'delivered']++;
       if (handler !== undefined) this.#stats.bytesDelivered += payload.length;
-      handler?.onPayload(from, group, payload);
+      handler?.onPayload(from, payload);
     }
   }
 }
@@ -287,7 +287,7 @@ async function exchangeHellos(link: Link, attempt: number): Promise<void> {
 }
 
 /** Removes and returns the payloads in flight to one end, those of the lane `protocol` first. */
-function takeInFlight({ lanes: { protocol, snapshot } }: LinkEnd): [GroupId, Uint8Array][] {
+function takeInFlight({ lanes: { protocol, snapshot } }: LinkEnd): Uint8Array[] {
   protocol.bytes = 0;
   snapshot.bytes = 0;
   return [...protocol.payloads.splice(0), ...snapshot.payloads.splice(0)];

@@ -30,8 +30,8 @@ function heldStorage() {
 
 async function afterRestart(...writes: readonly DurableWrite[]): Promise<RecoveredState> {
   const storage = new MemoryNodeStorage(incarnation);
-  await Promise.all(writes.map((each) => storage.group(0).save(each)));
-  return storage.reopen().group(0).recover();
+  await Promise.all(writes.map((each) => storage.save(each)));
+  return storage.reopen().recover();
 }
 
 describe('MemoryNodeStorage', () => {
@@ -110,61 +110,60 @@ describe('MemoryNodeStorage', () => {
     );
   });
 
-  it('shares one sync among all waiting saves of all groups', async () => {
+  it('shares one sync among all waiting saves', async () => {
     const storage = new MemoryNodeStorage(incarnation);
-    const saves = Array.from({ length: 100 }, (_, number) => storage.group(number % 3).save(write({})));
+    const saves = Array.from({ length: 100 }, () => storage.save(write({})));
     await Promise.all(saves);
     expect(storage.stats()).toMatchObject({ saves: 100, syncs: 1 });
   });
 
   it('loses unsynced writes in a crash and rejects them', async () => {
     const { storage, sync } = heldStorage();
-    const early = storage.group(0).save(write({ entries: [entry(1)] }));
+    const early = storage.save(write({ entries: [entry(1)] }));
     sync();
     await early;
-    const late = storage.group(0).save(write({ entries: [entry(2)] }));
+    const late = storage.save(write({ entries: [entry(2)] }));
     const reopened = storage.reopen();
     await expect(late).rejects.toMatchObject({ code: 'STORAGE_FAILED', effect: 'unknown' });
     sync();
-    expect(reopened.group(0).recover().entries).toEqual([entry(1)]);
-    await expect(storage.group(0).save(write({}))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    expect(reopened.recover().entries).toEqual([entry(1)]);
+    await expect(storage.save(write({}))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
   });
 
   it('shows a snapshot only after it is committed, and reads any range of it', async () => {
     const storage = new MemoryNodeStorage(incarnation);
-    const group = storage.group(0);
-    const writer = await group.beginSnapshot(meta(3, 2));
+    const writer = await storage.beginSnapshot(meta(3, 2));
     const chunk = new Uint8Array([1, 2, 3]);
     await writer.write(chunk);
     chunk.fill(0);
     await writer.write(new Uint8Array([4]));
-    expect(await group.openSnapshot()).toBeUndefined();
+    expect(await storage.openSnapshot()).toBeUndefined();
     await writer.commit();
-    const reader = await group.openSnapshot();
+    const reader = await storage.openSnapshot();
     expect(reader?.meta).toEqual(meta(3, 2));
     expect(reader?.bytesTotal).toBe(4);
     expect([...((await reader?.read(1, 2)) ?? [])]).toEqual([2, 3]);
     expect([...((await reader?.read(3, 100)) ?? [])]).toEqual([4]);
-    expect(storage.reopen().group(0).recover().snapshot).toEqual(meta(3, 2));
+    expect(storage.reopen().recover().snapshot).toEqual(meta(3, 2));
   });
 
   it('reads any range of a snapshot of several megabytes', async () => {
-    const group = new MemoryNodeStorage(incarnation).group(0);
-    const writer = await group.beginSnapshot(meta(1));
+    const storage = new MemoryNodeStorage(incarnation);
+    const writer = await storage.beginSnapshot(meta(1));
     const bytes = Buffer.alloc(3_500_000, 'eleven byte');
     for (const chunk of [bytes.subarray(0, 700_000), bytes.subarray(700_000)]) await writer.write(chunk);
     await writer.commit();
-    const read = await (await group.openSnapshot())?.read(5, bytes.length);
+    const read = await (await storage.openSnapshot())?.read(5, bytes.length);
     expect(read && bytes.subarray(5).equals(read)).toBe(true);
   });
 
   it('deletes an aborted snapshot and rejects further writes to it', async () => {
-    const group = new MemoryNodeStorage(incarnation).group(0);
-    const writer = await group.beginSnapshot(meta(1));
+    const storage = new MemoryNodeStorage(incarnation);
+    const writer = await storage.beginSnapshot(meta(1));
     await writer.abort();
     await expect(writer.write(new Uint8Array([1]))).rejects.toBeInstanceOf(InvalidArgumentError);
     await expect(writer.commit()).rejects.toBeInstanceOf(InvalidArgumentError);
-    expect(await group.openSnapshot()).toBeUndefined();
+    expect(await storage.openSnapshot()).toBeUndefined();
   });
 
   it('remembers incarnations and its own admission across restarts', async () => {
@@ -181,24 +180,24 @@ describe('MemoryNodeStorage', () => {
 
   it('rejects all pending and later saves after a disk failure', async () => {
     const { storage, sync } = heldStorage();
-    const underWay = storage.group(0).save(write({}));
+    const underWay = storage.save(write({}));
     storage.fail('no space left');
     await expect(underWay).rejects.toThrow(/no space left/);
     await expect(storage.incarnations.admit({ id: 'n1', founders: ['n1'] })).rejects.toMatchObject({
       code: 'STORAGE_FAILED',
     });
-    await expect(storage.group(0).beginSnapshot(meta(1))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    await expect(storage.beginSnapshot(meta(1))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
     sync();
     expect(storage.reopen().incarnations.admitted).toBe(false);
   });
 
   it('completes pending saves when it is closed', async () => {
     const { storage, sync } = heldStorage();
-    const underWay = storage.group(0).save(write({ entries: [entry(1)] }));
+    const underWay = storage.save(write({ entries: [entry(1)] }));
     const closed = storage.close();
     sync();
     await Promise.all([underWay, closed]);
-    expect(storage.reopen().group(0).recover().entries).toEqual([entry(1)]);
+    expect(storage.reopen().recover().entries).toEqual([entry(1)]);
   });
 
   it('rejects an invalid incarnation', () => {

@@ -8,10 +8,10 @@ import { describeValue } from '../checks/describe-value.js';
 import type { Defer } from '../contracts/clock.js';
 import type {
   DurableWrite,
-  GroupStorage,
   IncarnationRegister,
   NodeIdentity,
   NodeStorage,
+  RecoveredState,
   SnapshotMeta,
   SnapshotReader,
   SnapshotWriter,
@@ -20,7 +20,7 @@ import { DurableState } from '../contracts/durable-state.js';
 import { ByteWriter } from '../encoding/bytes.js';
 import { entryBytes } from '../engine/entry.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
-import { type GroupId, type Incarnation, isIncarnation, type NodeId } from '../ids.js';
+import { type Incarnation, isIncarnation, type NodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
 
 /** Size of a write in addition to its entries and hard state. */
@@ -51,13 +51,9 @@ interface Disk {
   identity: NodeIdentity | undefined;
   readonly peers: Map<NodeId, Incarnation>;
   readonly marks: Map<string, string>;
-  readonly groups: Map<GroupId, GroupDisk>;
-  saves: number;
-}
-
-interface GroupDisk {
   readonly state: DurableState;
   snapshot: SnapshotReader | undefined;
+  saves: number;
 }
 
 interface Change {
@@ -72,9 +68,9 @@ interface Change {
  * @example A restart finds what was durable.
  * ```ts
  * const storage = new MemoryNodeStorage('00000000000000000000000000000001');
- * await storage.group(0).save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: new Uint8Array([7]) });
+ * await storage.save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: new Uint8Array([7]) });
  * const afterRestart = storage.reopen();
- * afterRestart.group(0).recover().hardState; // Uint8Array [7]
+ * afterRestart.recover().hardState; // Uint8Array [7]
  * ```
  */
 export class MemoryNodeStorage implements NodeStorage {
@@ -84,7 +80,6 @@ export class MemoryNodeStorage implements NodeStorage {
   readonly incarnations: IncarnationRegister;
   #disk: Disk;
   readonly #defer: Defer;
-  readonly #groups = new Map<GroupId, GroupStorage>();
   readonly #stats = { saves: 0, entries: 0, syncs: 0 };
   /** Changes that wait for the next sync, in the order of their submission. */
   readonly #waiting: Change[] = [];
@@ -109,7 +104,8 @@ export class MemoryNodeStorage implements NodeStorage {
       identity: undefined,
       peers: new Map(),
       marks: new Map(),
-      groups: new Map(),
+      state: new DurableState(),
+      snapshot: undefined,
       saves: 0,
     };
     this.#defer = options.defer ?? deferMicrotask;
@@ -122,19 +118,69 @@ export class MemoryNodeStorage implements NodeStorage {
     return this.#disk.saves;
   }
 
-  /** Returns the storage of one group, creating it on first use. */
-  group(group: GroupId): GroupStorage {
-    const disk = this.#disk.groups.get(group) ?? { state: new DurableState(), snapshot: undefined };
-    this.#disk.groups.set(group, disk);
-    const storage = this.#groups.get(group) ?? {
-      group,
-      recover: () => disk.state.recover(),
-      save: (write) => this.#save(disk, write),
-      beginSnapshot: async (meta) => this.#beginSnapshot(disk, meta),
-      openSnapshot: async () => disk.snapshot,
+  /** See {@link NodeStorage.recover}. */
+  recover(): RecoveredState {
+    return this.#disk.state.recover();
+  }
+
+  /** See {@link NodeStorage.save}. */
+  save(write: DurableWrite): Promise<void> {
+    let bytes = fixedBytes + (write.hardState?.length ?? 0);
+    for (const { data } of write.entries) bytes += entryBytes(data.length);
+    if (bytes > this.writeBytesMax) {
+      return Promise.reject(
+        new InvalidArgumentError(`a write has ${bytes} bytes: at most ${this.writeBytesMax} are allowed`),
+      );
+    }
+    return this.#submit(() => {
+      this.#disk.state.apply(write);
+      this.#disk.saves++;
+      this.#stats.saves++;
+      this.#stats.entries += write.entries.length;
+    });
+  }
+
+  /** See {@link NodeStorage.beginSnapshot}. */
+  async beginSnapshot(meta: SnapshotMeta): Promise<SnapshotWriter> {
+    if (this.#failure !== undefined) throw this.#failure;
+    // Pages, because copying a large snapshot into one buffer would block the thread.
+    let written: ByteWriter[] | undefined = [];
+    let bytesTotal = 0;
+    const ended = () =>
+      new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
+    return {
+      write: async (chunk) => {
+        if (written === undefined) throw ended();
+        for (const { page, start, end, done } of pagesOf(bytesTotal, chunk.length)) {
+          written[page] ??= new ByteWriter();
+          written[page].raw(chunk.subarray(done, done + end - start));
+        }
+        bytesTotal += chunk.length;
+      },
+      commit: () => {
+        const pages = written;
+        written = undefined;
+        if (pages === undefined) return Promise.reject(ended());
+        return this.#submit(() => {
+          const read = async (offset: number, length: number) => {
+            const bytes = new Uint8Array(Math.max(0, Math.min(length, bytesTotal - offset)));
+            for (const { page, start, end, done } of pagesOf(offset, bytes.length))
+              bytes.set(pages[page]?.view().subarray(start, end) ?? [], done);
+            return bytes;
+          };
+          this.#disk.snapshot = { meta, bytesTotal, read, close: async () => {} };
+          this.#disk.state.snapshot = meta;
+        });
+      },
+      abort: async () => {
+        written = undefined;
+      },
     };
-    this.#groups.set(group, storage);
-    return storage;
+  }
+
+  /** See {@link NodeStorage.openSnapshot}. */
+  async openSnapshot(): Promise<SnapshotReader | undefined> {
+    return this.#disk.snapshot;
   }
 
   /** Returns the counters since this storage was opened. */
@@ -190,59 +236,6 @@ export class MemoryNodeStorage implements NodeStorage {
       admit: (identity) => this.#submit(() => Object.assign(disk(), { identity })),
       mark: (name, text) =>
         this.#submit(() => (text === undefined ? disk().marks.delete(name) : disk().marks.set(name, text))),
-    };
-  }
-
-  #save(disk: GroupDisk, write: DurableWrite): Promise<void> {
-    let bytes = fixedBytes + (write.hardState?.length ?? 0);
-    for (const { data } of write.entries) bytes += entryBytes(data.length);
-    if (bytes > this.writeBytesMax) {
-      return Promise.reject(
-        new InvalidArgumentError(`a write has ${bytes} bytes: at most ${this.writeBytesMax} are allowed`),
-      );
-    }
-    return this.#submit(() => {
-      disk.state.apply(write);
-      this.#disk.saves++;
-      this.#stats.saves++;
-      this.#stats.entries += write.entries.length;
-    });
-  }
-
-  #beginSnapshot(disk: GroupDisk, meta: SnapshotMeta): SnapshotWriter {
-    if (this.#failure !== undefined) throw this.#failure;
-    // Pages, because copying a large snapshot into one buffer would block the thread.
-    let written: ByteWriter[] | undefined = [];
-    let bytesTotal = 0;
-    const ended = () =>
-      new InvalidArgumentError('the snapshot is already committed or aborted: begin a new snapshot');
-    return {
-      write: async (chunk) => {
-        if (written === undefined) throw ended();
-        for (const { page, start, end, done } of pagesOf(bytesTotal, chunk.length)) {
-          written[page] ??= new ByteWriter();
-          written[page].raw(chunk.subarray(done, done + end - start));
-        }
-        bytesTotal += chunk.length;
-      },
-      commit: () => {
-        const pages = written;
-        written = undefined;
-        if (pages === undefined) return Promise.reject(ended());
-        return this.#submit(() => {
-          const read = async (offset: number, length: number) => {
-            const bytes = new Uint8Array(Math.max(0, Math.min(length, bytesTotal - offset)));
-            for (const { page, start, end, done } of pagesOf(offset, bytes.length))
-              bytes.set(pages[page]?.view().subarray(start, end) ?? [], done);
-            return bytes;
-          };
-          disk.snapshot = { meta, bytesTotal, read, close: async () => {} };
-          disk.state.snapshot = meta;
-        });
-      },
-      abort: async () => {
-        written = undefined;
-      },
     };
   }
 

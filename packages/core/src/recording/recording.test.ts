@@ -33,7 +33,6 @@ function listener(initial = '', id = 'n1', fatal = 'bad'): ConsensusEngine<Word>
   return {
     kind: 'raft',
     id,
-    group: 0,
     step: (input) => {
       if (input.type === 'receive' && input.message.word === fatal) throw new Error('bad word');
       if (input.type === 'receive' && input.message.word === 'odd')

@@ -5,7 +5,6 @@
 import {
   type Effect,
   type EngineKind,
-  type GroupId,
   InvalidArgumentError,
   type LogIndex,
   type NodeId,
@@ -186,12 +185,12 @@ function replacement(id: NodeId): string {
  */
 export class SkipTooLateError extends SynodError {
   /** The group of the command. */
-  readonly group: GroupId;
+  readonly group: number;
   /** Index of the command. */
   readonly index: LogIndex;
 
   /** @param snapshotIndex - Last index that the snapshot covers. */
-  constructor(group: GroupId, index: LogIndex, snapshotIndex: LogIndex) {
+  constructor(group: number, index: LogIndex, snapshotIndex: LogIndex) {
     super({
       code: 'SKIP_TOO_LATE',
       message:

@@ -4,7 +4,7 @@
  */
 
 import { inspect } from 'node:util';
-import type { Clock, EngineEvent, GroupId, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
+import type { Clock, EngineEvent, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
 import { describeAsyncValue, parseFunction } from '@synod/core/toolkit';
 
 /** Event of the runtime. */
@@ -118,7 +118,7 @@ export interface HostEvent {
   /** The node. */
   readonly node: NodeId;
   /** The group, or `undefined` for an event of the whole node. */
-  readonly group: GroupId | undefined;
+  readonly group: number | undefined;
   /** The event. */
   readonly event: EngineEvent | RuntimeEvent;
 }
@@ -157,7 +157,7 @@ export class EventStream<Event = HostEvent['event']> {
   }
 
   /** Subscribes to all events, or to those of one group. */
-  subscribe(listener: Listener<Event>, group?: GroupId): () => void {
+  subscribe(listener: Listener<Event>, group?: number): () => void {
     parseFunction(listener, 'listener');
     // Create a new function for each subscription, so that the same listener can subscribe twice.
     const own: Listener<Event> = (event) =>
@@ -169,7 +169,7 @@ export class EventStream<Event = HostEvent['event']> {
   }
 
   /** Passes an event to all listeners. */
-  emit(group: GroupId | undefined, event: Event): void {
+  emit(group: number | undefined, event: Event): void {
     if (this.#listeners.size === 0) return;
     const stamped = { atMs: this.#clock.now(), node: this.#node, group, event };
     for (const listener of this.#listeners) {

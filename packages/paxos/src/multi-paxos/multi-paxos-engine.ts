@@ -12,7 +12,6 @@ import {
   type EngineStatus,
   type Fingerprint,
   type FingerprintView,
-  type GroupId,
   InvariantViolation,
   logStart,
   type NodeId,
@@ -81,7 +80,7 @@ import { fingerprintOf, statusOf } from './status.js';
 import { advanceTransfer, stepDownAndTransfer, tickTransfer, transferLeadership } from './transfer.js';
 
 /**
- * Creates a Multi-Paxos engine for one node of one group, either new or from recovered storage.
+ * Creates a Multi-Paxos engine for one node, either new or from recovered storage.
  *
  * @param options - The node, its recovered state, and its limits.
  * @returns The engine, as a follower.
@@ -139,10 +138,6 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
 
   get id(): NodeId {
     return this.#state.id;
-  }
-
-  get group(): GroupId {
-    return this.#state.group;
   }
 
   step(input: EngineInput<MultiPaxosMessage>): void {

@@ -19,7 +19,7 @@ import type { PaxosState } from './state.js';
 
 /** Creates the state of a node from its options and its recovered storage. */
 export function createState(options: MultiPaxosOptions): PaxosState {
-  const { id, group, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
+  const { id, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
   const settings = resolveOptions(options);
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const { snapshot } = recovered;
@@ -36,7 +36,6 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   });
   const state: PaxosState = {
     id,
-    group,
     settings,
     random: new Random(seed),
     startNumber: hardState.startNumber + 1,

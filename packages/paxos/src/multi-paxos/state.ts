@@ -3,7 +3,6 @@
  * state.
  */
 import type {
-  GroupId,
   LogIndex,
   Membership,
   NodeId,
@@ -82,7 +81,6 @@ export interface QueuedValue extends ProposedCommand {
 /** The complete state of a Multi-Paxos node. */
 export interface PaxosState {
   readonly id: NodeId;
-  readonly group: GroupId;
   settings: MultiPaxosSettings;
   readonly random: Random;
   readonly startNumber: number;

@@ -32,7 +32,6 @@ export function statusOf(state: PaxosState): EngineStatus {
   return {
     kind: 'paxos',
     id: state.id,
-    group: state.group,
     role: state.role,
     term: state.promised,
     leader: state.leader,
@@ -85,7 +84,7 @@ export function fingerprintOf(state: PaxosState, view: FingerprintView): Fingerp
   const digest = new FingerprintBuilder();
   const name = view.rename ?? ownName;
   const nameOf = (id: NodeId | undefined) => (id === undefined ? undefined : name(id));
-  digest.text(name(state.id)).number(state.group);
+  digest.text(name(state.id));
   for (const limit of Object.values(state.settings)) digest.plain(limit);
   digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
   digest.number(state.memberships.known.length);

@@ -30,7 +30,6 @@ const onHiddenLeases: typeof registersOnRaft = {
       return {
         kind: engine.kind,
         id: engine.id,
-        group: engine.group,
         step: (input) => engine.step(input),
         takeEffects: () => engine.takeEffects(),
         status: () => {

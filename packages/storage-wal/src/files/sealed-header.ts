@@ -5,6 +5,7 @@
 import {
   ByteReader,
   ByteWriter,
+  DecodeError,
   encodeUtf8,
   type Incarnation,
   InvalidArgumentError,
@@ -127,4 +128,14 @@ export function readIncarnation(reader: ByteReader): Incarnation {
   let digits = '';
   for (const byte of reader.raw(incarnationLength)) digits += byte.toString(16).padStart(2, '0');
   return digits;
+}
+
+/**
+ * Reads the number of the consensus group, which the formats of writes and snapshots reserve. It is always 0.
+ *
+ * @throws {@link DecodeError} for any other number.
+ */
+export function readGroupNumber(reader: ByteReader): void {
+  const group = reader.varint();
+  if (group !== 0) throw new DecodeError(`data of consensus group ${group}: a storage holds only group 0`);
 }

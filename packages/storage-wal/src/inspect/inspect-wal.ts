@@ -5,7 +5,6 @@
 
 import {
   type FileSystem,
-  type GroupId,
   type Incarnation,
   InvalidArgumentError,
   isSynodError,
@@ -30,8 +29,8 @@ import { readIdentity, readInterruptedCreation } from '../open-wal.js';
 import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
 import { checkCovered, listSnapshots, openSnapshotFile } from '../snapshots/snapshot-reader.js';
 import type {
-  InspectedGroup,
   InspectedIdentity,
+  InspectedLog,
   InspectedSection,
   InspectedSegment,
   InspectedSnapshot,
@@ -52,7 +51,7 @@ const noIncarnation = '0'.repeat(32);
  * ensures this. Needs as much memory as opening the storage (the live entries), plus one segment.
  * @param visit - Called for each range of the log in order: a batch with its records, or invalid bytes.
  * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and the newest
- * snapshot of every group is readable.
+ * snapshot is readable.
  * @throws InvalidArgumentError when there is no storage.
  * @throws {@link StorageVersionError} when a file has a later format.
  *
@@ -95,8 +94,8 @@ class Inspector {
     const incarnationOfLog = await this.#incarnationOfLog();
     const incarnation = identity?.own ?? incarnationOfLog;
     const log = await this.#readLog(incarnation);
-    const { segments, groups } = await this.#walkLog(incarnation, log);
-    const snapshots = await this.#readSnapshots(groups);
+    const { segments, state } = await this.#walkLog(incarnation, log);
+    const snapshots = await this.#readSnapshots(state.discarded);
     const findings = byWeight(this.#findings);
     return {
       verdict: verdictOf(findings),
@@ -106,7 +105,7 @@ class Inspector {
       ...(incarnationOfLog === undefined ? {} : { incarnationOfLog }),
       segments,
       snapshots,
-      groups,
+      log: state,
     };
   }
 
@@ -142,15 +141,15 @@ class Inspector {
   }
 
   /**
-   * Reads all segments. The state of the groups comes from the recovered log. If the log is damaged, the state comes
+   * Reads all segments. The state comes from the recovered log, or, if that is damaged,
    * from the batches before the damage.
    */
   async #walkLog(
     incarnation: Incarnation | undefined,
     log: RecoveredLog | undefined,
-  ): Promise<{ readonly segments: readonly InspectedSegment[]; readonly groups: readonly InspectedGroup[] }> {
+  ): Promise<{ readonly segments: readonly InspectedSegment[]; readonly state: InspectedLog }> {
     const damage = log === undefined ? firstDamage(this.#findings) : undefined;
-    const replayed = new Map<GroupId, RecoveredEntries>();
+    const replayed = new RecoveredEntries();
     const segments: InspectedSegment[] = [];
     for (const sequence of this.#sequences) {
       const segment = await walkSegment(
@@ -160,44 +159,36 @@ class Inspector {
         async (section) => {
           if (section.type === 'broken') this.#addBroken(sequence, section);
           else if (log === undefined && isBefore({ sequence, offset: section.offset }, damage))
-            replay(replayed, section);
+            for (const { record } of section.records)
+              if (record.type === 'write') replayed.apply(record.change);
           await this.#visit(section);
         },
       );
       if (!segment.headerGood) this.#addBrokenHeader(segment);
       segments.push(segment);
     }
-    const entries =
-      log === undefined
-        ? [...replayed]
-        : [...log.groups].map(([group, recovered]) => [group, recovered.entries] as const);
-    const groups = entries.map(([group, recovered]) => inspectedGroup(group, recovered));
-    return { segments, groups: groups.sort((left, right) => left.group - right.group) };
+    return { segments, state: inspectedLog(log?.entries ?? replayed) };
   }
 
   /** Reads and checks every stored snapshot completely. Opening a storage checks only their headers and trailers. */
-  async #readSnapshots(groups: readonly InspectedGroup[]): Promise<readonly InspectedSnapshot[]> {
+  async #readSnapshots(discarded: LogPosition): Promise<readonly InspectedSnapshot[]> {
     const snapshots: InspectedSnapshot[] = [];
-    for (const { group, newest, older, unfinished } of await listSnapshots(this.#fileSystem)) {
-      for (const position of older) snapshots.push(await this.#readSnapshot(group, position, false));
-      if (newest !== undefined) snapshots.push(await this.#readSnapshot(group, newest, true));
-      for (const file of unfinished) this.#addLeftover(file);
-    }
-    for (const { group, discarded } of groups) {
-      const newest = snapshots.find((snapshot) => snapshot.group === group && snapshot.newest);
-      if (newest?.checksumGood !== false)
-        await this.#recordCorruption(async () => checkCovered(group, discarded, newest?.position));
-    }
+    const { newest, older, unfinished } = await listSnapshots(this.#fileSystem);
+    for (const position of older) snapshots.push(await this.#readSnapshot(position, false));
+    if (newest !== undefined) snapshots.push(await this.#readSnapshot(newest, true));
+    for (const file of unfinished) this.#addLeftover(file);
+    if (snapshots.at(-1)?.checksumGood !== false)
+      await this.#recordCorruption(async () => checkCovered(discarded, newest));
     return snapshots;
   }
 
-  async #readSnapshot(group: GroupId, position: LogPosition, newest: boolean): Promise<InspectedSnapshot> {
-    const file = snapshotPath(group, position);
+  async #readSnapshot(position: LogPosition, newest: boolean): Promise<InspectedSnapshot> {
+    const file = snapshotPath(position);
     const bytes = await withFile(this.#fileSystem, file, 'existing', (handle) => handle.size());
     const damage = await readAll(this.#fileSystem, file).catch((error: unknown) => damageOf(error, file));
     if (!newest) this.#addLeftover(file);
     else if (damage !== undefined) this.#findings.push(corruptionFinding(damage));
-    return { file, group, position, newest, bytes, checksumGood: damage === undefined };
+    return { file, position, newest, bytes, checksumGood: damage === undefined };
   }
 
   #addLeftover(file: string): void {
@@ -276,24 +267,11 @@ export function isBefore(place: SegmentPosition, other: SegmentPosition | undefi
   );
 }
 
-function replay(
-  groups: Map<GroupId, RecoveredEntries>,
-  section: InspectedSection & { readonly type: 'batch' },
-): void {
-  for (const { record } of section.records) {
-    if (record.type !== 'write') continue;
-    const entries = groups.get(record.group) ?? new RecoveredEntries();
-    groups.set(record.group, entries);
-    entries.apply(record.change);
-  }
-}
-
-function inspectedGroup(group: GroupId, recovered: RecoveredEntries): InspectedGroup {
+function inspectedLog(recovered: RecoveredEntries): InspectedLog {
   const { discarded, entries, hardState, identity } = recovered.take();
   const [first] = entries;
   const last = entries.at(-1);
   return {
-    group,
     discarded,
     ...(hardState === undefined ? {} : { hardState }),
     ...(identity === undefined ? {} : { identity }),

@@ -1,13 +1,5 @@
 /** Result types of a storage inspection, for programs that print it or plan a repair. */
-import type {
-  GroupId,
-  GroupIdentity,
-  Incarnation,
-  LogIndex,
-  LogPosition,
-  NodeId,
-  NodeIdentity,
-} from '@synod/core';
+import type { Incarnation, LogIdentity, LogIndex, LogPosition, NodeId, NodeIdentity } from '@synod/core';
 import type { LogRecord } from '../log/batch.js';
 
 /**
@@ -106,30 +98,26 @@ export interface InspectedSegment {
 export interface InspectedSnapshot {
   /** Path of the file. */
   readonly file: string;
-  /** The group. */
-  readonly group: GroupId;
   /** Position of the snapshot, from its file name. */
   readonly position: LogPosition;
   /** Length of the file in bytes. */
   readonly bytes: number;
   /** Whether the checksums of header, trailer and all chunks are correct. */
   readonly checksumGood: boolean;
-  /** Whether it is the newest of its group. Only the newest is needed. */
+  /** Whether it is the newest. Only the newest is needed. */
   readonly newest: boolean;
 }
 
-/** State of one group in the log. If the log is damaged, this is the state as of the last batch before the damage. */
-export interface InspectedGroup {
-  /** The group. */
-  readonly group: GroupId;
-  /** Position up to which its log was discarded. */
+/** State of the log. If the log is damaged, this is the state as of the last batch before the damage. */
+export interface InspectedLog {
+  /** Position up to which the log was discarded. */
   readonly discarded: LogPosition;
   /** First and last of its live entries; absent when there are none. */
   readonly entries?: { readonly first: LogPosition; readonly last: LogPosition; readonly count: number };
   /** Hard state of the engine; absent when none was saved. */
   readonly hardState?: Uint8Array;
-  /** Engine that wrote the log, and the duration of the leases that it granted. Absent in logs of an older format. */
-  readonly identity?: GroupIdentity;
+  /** Engine that wrote the log, and the duration of the leases that it granted. Absent when none was saved. */
+  readonly identity?: LogIdentity;
 }
 
 /** Content of the identity file. */
@@ -158,10 +146,10 @@ export interface WalInspection {
   readonly incarnationOfLog?: Incarnation;
   /** Segments of the log, oldest first. */
   readonly segments: readonly InspectedSegment[];
-  /** Snapshots, by group and then oldest first. */
+  /** Snapshots, oldest first. */
   readonly snapshots: readonly InspectedSnapshot[];
-  /** Groups, ascending. */
-  readonly groups: readonly InspectedGroup[];
+  /** State of the log. */
+  readonly log: InspectedLog;
 }
 
 /** A position in the files of the log. */
@@ -172,10 +160,8 @@ export interface SegmentPosition {
   readonly offset: number;
 }
 
-/** Data of one group in a range of the log. */
-export interface GroupContent {
-  /** The group. */
-  readonly group: GroupId;
+/** Data in a range of the log. */
+export interface LogContent {
   /** Number of entries. */
   readonly entries: number;
   /** Lowest index among them; 0 when there are none. */

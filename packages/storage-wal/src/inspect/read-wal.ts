@@ -3,7 +3,7 @@
  * storage.
  */
 
-import type { FileSystem, GroupId, RecoveredState, SnapshotReader } from '@synod/core';
+import type { FileSystem, RecoveredState, SnapshotReader } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { StorageCorruptError } from '../errors.js';
 import { rootDirectory } from '../files/file-operations.js';
@@ -23,14 +23,14 @@ export interface WalContents {
   readonly retired: string | undefined;
   /** Marks of the runtime, such as `lost` or `diverged-0`, by name. */
   readonly marks: ReadonlyMap<string, string>;
-  /** Each group's durable state, as an engine would recover it. */
-  readonly groups: ReadonlyMap<GroupId, RecoveredState>;
+  /** The durable state, as an engine would recover it. */
+  readonly state: RecoveredState;
   /**
-   * Opens a group's newest snapshot.
+   * Opens the newest snapshot.
    *
-   * @returns A reader that the caller must close, or `undefined` when the group has no snapshot.
+   * @returns A reader that the caller must close, or `undefined` when there is no snapshot.
    */
-  openSnapshot(group: GroupId): Promise<SnapshotReader | undefined>;
+  openSnapshot(): Promise<SnapshotReader | undefined>;
 }
 
 /**
@@ -43,7 +43,7 @@ export interface WalContents {
  * @example
  * ```ts
  * const last = await useWalDirectory('data/n1', async (fileSystem) =>
- *   (await readWal(fileSystem)).groups.get(0)?.entries.at(-1)?.index);
+ *   (await readWal(fileSystem)).state.entries.at(-1)?.index);
  * ```
  */
 export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
@@ -60,19 +60,9 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
   }
   const log = await recoverLog(fileSystem, identity.own);
   const { newest } = await recoverSnapshots(fileSystem);
-  const groups = new Map<GroupId, RecoveredState>();
-  for (const [group, { log: place, entries }] of log.groups) {
-    checkCovered(group, place.discarded, newest.get(group));
-    groups.set(group, entries.take());
-  }
-  for (const [group, snapshot] of newest) {
-    const state = groups.get(group) ?? { discarded: { index: 0, term: 0 }, entries: [] };
-    groups.set(group, { ...state, snapshot });
-  }
-  const openSnapshot = async (group: GroupId): Promise<SnapshotReader | undefined> => {
-    const meta = newest.get(group);
-    return meta === undefined ? undefined : await openSnapshotFile(fileSystem, snapshotPath(group, meta));
-  };
+  checkCovered(log.locations.discarded, newest);
+  const state = { ...log.entries.take(), ...(newest && { snapshot: newest }) };
+  const openSnapshot = async () => newest && (await openSnapshotFile(fileSystem, snapshotPath(newest)));
   const marks = await readMarks(fileSystem, names);
-  return { identity, retired: await readRetired(fileSystem, names), marks, groups, openSnapshot };
+  return { identity, retired: await readRetired(fileSystem, names), marks, state, openSnapshot };
 }

@@ -4,7 +4,7 @@
  * on it: a node that has lost a vote must not vote again (Paxos Made Live §5.1).
  */
 
-import { type FileHandle, type FileSystem, type GroupId, InvalidArgumentError } from '@synod/core';
+import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
 import { directoryOf, listIfExists, replaceFile, rootDirectory, withFile } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
@@ -14,8 +14,8 @@ import { segmentHeaderBytes, segmentPath, segmentSequence, walDirectory } from '
 import { snapshotsDirectory } from '../snapshots/snapshot-format.js';
 import { firstDamage, inspectWal, isBefore } from './inspect-wal.js';
 import type {
-  GroupContent,
   InspectedSection,
+  LogContent,
   SegmentPosition,
   WalFinding,
   WalInspection,
@@ -53,8 +53,8 @@ export interface RepairPlan {
   readonly unrepaired: readonly WalFinding[];
   /** Whether the steps delete acknowledged data. */
   readonly discardsAcknowledged: boolean;
-  /** The readable log data that the repair would delete, by group. */
-  readonly lost: readonly GroupContent[];
+  /** The readable log data that the repair would delete. */
+  readonly lost: LogContent;
   /** Number of damaged log bytes that the repair would delete. Their content is unknown. */
   readonly lostBytesUnreadable: number;
 }
@@ -92,8 +92,10 @@ interface SectionSummary {
   readonly end: number;
   readonly isWhole: boolean;
   readonly endsSegment: boolean;
-  readonly contents: readonly GroupContent[];
+  readonly contents: readonly LogContent[];
 }
+
+const noContent: LogContent = { entries: 0, firstIndex: 0, lastIndex: 0, hardStates: 0 };
 
 class Planner {
   readonly #inspection: WalInspection;
@@ -117,13 +119,14 @@ class Planner {
     if (this.#discards && this.#unrepaired.length === 0) this.#retire();
     // Delete acknowledged data only if that repairs the storage completely.
     const steps = this.#discards && this.#unrepaired.length > 0 ? [] : this.#steps;
+    const lost = this.#sections.filter(({ position }) => !isBefore(position, this.#cut));
     return {
       inspection: this.#inspection,
       steps,
       unrepaired: this.#unrepaired,
       discardsAcknowledged: this.#discards && steps.length > 0,
-      lost: this.#cut === undefined ? [] : this.#lostFrom(this.#cut),
-      lostBytesUnreadable: this.#cut === undefined ? 0 : this.#unreadableFrom(this.#cut),
+      lost: lost.flatMap(({ contents }) => contents).reduce(addContents, noContent),
+      lostBytesUnreadable: lost.reduce((bytes, section) => bytes + bytesOf(section), 0),
     };
   }
 
@@ -153,16 +156,15 @@ class Planner {
    * rebuilt from the log.
    */
   #planSnapshot(finding: WalFinding): void {
-    const { groups, snapshots } = this.#inspection;
+    const { log, snapshots } = this.#inspection;
     const damaged = snapshots.find(({ file }) => file === finding.file);
-    const log = groups.find(({ group }) => group === damaged?.group);
     const logWhole = firstDamage(this.#inspection.findings) === undefined;
-    const { entries } = log ?? {};
+    const { entries } = log;
     const contiguous =
       entries !== undefined && entries.last.index - entries.first.index + 1 === entries.count;
     const covers =
       damaged !== undefined &&
-      log?.discarded.index === 0 &&
+      log.discarded.index === 0 &&
       contiguous &&
       entries.first.index === 1 &&
       entries.last.index >= damaged.position.index;
@@ -238,20 +240,6 @@ class Planner {
       .map(({ file, offset }) => `${file} at offset ${offset}`);
     this.#steps.unshift({ type: 'retire', file: 'retired', reason: `damage in ${places.join(', ')}` });
   }
-
-  #unreadableFrom(cut: SegmentPosition): number {
-    const lost = this.#sections.filter(({ position }) => !isBefore(position, cut));
-    return lost.reduce((bytes, section) => bytes + bytesOf(section), 0);
-  }
-
-  #lostFrom(cut: SegmentPosition): readonly GroupContent[] {
-    const lost = new Map<GroupId, GroupContent>();
-    for (const { position, contents } of this.#sections) {
-      if (isBefore(position, cut)) continue;
-      for (const content of contents) lost.set(content.group, addContents(lost.get(content.group), content));
-    }
-    return [...lost.values()].sort((left, right) => left.group - right.group);
-  }
 }
 
 function bytesOf({ position, end, isWhole }: SectionSummary): number {
@@ -272,16 +260,14 @@ function summaryOf(section: InspectedSection): SectionSummary {
     const firstIndex = indexes[0] ?? 0;
     const lastIndex = indexes.at(-1) ?? 0;
     const hardStates = hardState === undefined ? 0 : 1;
-    return [{ group: record.group, entries: entries.length, firstIndex, lastIndex, hardStates }];
+    return [{ entries: entries.length, firstIndex, lastIndex, hardStates }];
   });
   return { position, end, isWhole: true, endsSegment, contents };
 }
 
-function addContents(before: GroupContent | undefined, content: GroupContent): GroupContent {
-  if (before === undefined) return content;
+function addContents(before: LogContent, content: LogContent): LogContent {
   const firsts = [before.firstIndex, content.firstIndex].filter((index) => index > 0);
   return {
-    group: content.group,
     entries: before.entries + content.entries,
     firstIndex: firsts.length === 0 ? 0 : Math.min(...firsts),
     lastIndex: Math.max(before.lastIndex, content.lastIndex),

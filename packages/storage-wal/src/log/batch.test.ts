@@ -34,11 +34,11 @@ function hex(bytes: Uint8Array): string {
 describe('the bytes of the log', () => {
   it('of a write never change in format 1', () => {
     const writer = new ByteWriter();
-    encodeWrite(writer, 5, everyField);
+    encodeWrite(writer, everyField);
     expect(hex(writer.view())).toBe(
       [
         '01',
-        '05',
+        '00',
         '07',
         'ac02',
         '02',
@@ -59,6 +59,10 @@ describe('the bytes of the log', () => {
         '0109',
       ].join(''),
     );
+  });
+
+  it('of a write of another consensus group are refused', () => {
+    expect(() => decodeRecord(new ByteReader(Uint8Array.of(1, 5, 0, 0)))).toThrow('consensus group 5');
   });
 
   it('of the internal records never change', () => {
@@ -118,13 +122,13 @@ describe('a record', () => {
 
   it('is decoded to its original value, and is no longer than checkWrite returned', () => {
     fc.assert(
-      fc.property(change, fc.integer({ min: 0, max: 0xffff_ffff }), (written, group) => {
+      fc.property(change, (written) => {
         const writer = new ByteWriter();
         const most = checkWrite(written);
-        encodeWrite(writer, group, written);
+        encodeWrite(writer, written);
         expect(writer.length).toBeLessThanOrEqual(most);
         const reader = new ByteReader(writer.view());
-        expect(decodeRecord(reader)).toEqual({ type: 'write', group, change: written });
+        expect(decodeRecord(reader)).toEqual({ type: 'write', change: written });
         expect(reader.remaining).toBe(0);
       }),
     );
@@ -135,8 +139,8 @@ describe('a record', () => {
     const marked = { ...write, entries: write.entries.map((entry) => ({ ...entry, proposal: 99 })) };
     const plain = new ByteWriter();
     const withProposal = new ByteWriter();
-    encodeWrite(plain, 5, everyField);
-    encodeWrite(withProposal, 5, marked);
+    encodeWrite(plain, everyField);
+    encodeWrite(withProposal, marked);
     expect(hex(withProposal.view())).toBe(hex(plain.view()));
   });
 

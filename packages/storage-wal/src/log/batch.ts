@@ -12,12 +12,12 @@ import {
   type EngineKind,
   type Entry,
   type EntryKind,
-  type GroupId,
-  type GroupIdentity,
   InvalidArgumentError,
+  type LogIdentity,
 } from '@synod/core';
 import { entryKinds, parseBytes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
+import { readGroupNumber } from '../files/sealed-header.js';
 
 /** Number of bytes in a batch before its first record. */
 export const batchOverheadBytes = frameOverheadBytes + 8;
@@ -81,14 +81,14 @@ export function decodeBatch(payload: Uint8Array, onRecord?: (from: number, end: 
 // stated otherwise.
 //
 // ```text
-// write        u8 1 | group | u8 parts | [discard index, discard term] | [truncate from] | [hard state: bytes]
+// write        u8 1 | u8 0 | u8 parts | [discard index, discard term] | [truncate from] | [hard state: bytes]
 //                   | [engine: u8 1 raft, 2 paxos | promised ms | [settings: string]]
 //                   | entries: count, then each (index - previous index) | term | u8 kind | data: bytes
 // log begins   u8 2 | number of the first segment that is still needed
 // segment end  u8 3 | number of the segment that follows
 // ```
 //
-// `parts` is a bit mask: bit 0 for discard, bit 1 for truncate, bit 2 for hard state, bit 3 for the group's identity, bit
+// `parts` is a bit mask: bit 0 for discard, bit 1 for truncate, bit 2 for hard state, bit 3 for the log's identity, bit
 // 4 for its settings. A write is recovered completely or not at all, because its batch is one frame.
 
 /**
@@ -98,8 +98,8 @@ export type LogChange = Omit<DurableWrite, 'receipt'>;
 
 /** One record of a batch. */
 export type LogRecord =
-  /** A group's durable write, or state of a group that was copied from an old segment. */
-  | { readonly type: 'write'; readonly group: GroupId; readonly change: LogChange }
+  /** A durable write, or state that was copied from an old segment. */
+  | { readonly type: 'write'; readonly change: LogChange }
   /** The log begins with this segment; earlier ones are no longer needed. */
   | { readonly type: 'logBegins'; readonly segment: number }
   /** Last record of a segment: the log continues in the next one. */
@@ -118,7 +118,6 @@ const allParts = discardPart | truncatePart | hardStatePart | identityPart | set
 
 const engineNumbers: Readonly<Record<EngineKind, number>> = { raft: 1, paxos: 2 };
 
-const groupMax = 0xffff_ffff;
 /** Maximum encoded sizes in bytes, first for a record's fixed fields and then for an entry without its data. */
 const fixedBytesMax = 64;
 const entryFieldBytesMax = 25;
@@ -165,10 +164,10 @@ export function checkWrite(change: LogChange): number {
  * @param change - The write. The `proposal` of an entry is not stored, because it is only valid until the process
  * restarts.
  */
-export function encodeWrite(writer: ByteWriter, group: GroupId, change: LogChange): void {
+export function encodeWrite(writer: ByteWriter, change: LogChange): void {
   const { discardThrough, truncateFrom, entries, hardState, identity } = change;
   writer.u8(writeRecord);
-  writer.varint(group);
+  writer.u8(0);
   writer.u8(
     (discardThrough === undefined ? 0 : discardPart) |
       (truncateFrom === undefined ? 0 : truncatePart) |
@@ -236,15 +235,14 @@ export function decodeRecord(reader: ByteReader): LogRecord {
 }
 
 function decodeWrite(reader: ByteReader): LogRecord {
-  const group = reader.varint();
-  if (group > groupMax) throw new DecodeError(`group ${group} is above ${groupMax}`);
+  readGroupNumber(reader);
   const parts = reader.u8();
   if (parts > allParts || (parts & (identityPart | settingsPart)) === settingsPart)
     throw new DecodeError(`unknown parts ${parts}`);
   const discardThrough = parts & discardPart ? { index: reader.varint(), term: reader.varint() } : undefined;
   const truncateFrom = parts & truncatePart ? reader.varint() : undefined;
   const hardState = parts & hardStatePart ? reader.bytes() : undefined;
-  const identity = parts & identityPart ? readGroupIdentity(reader, parts) : undefined;
+  const identity = parts & identityPart ? readLogIdentity(reader, parts) : undefined;
   const count = reader.count(Number.MAX_SAFE_INTEGER, 'entries');
   const entries: Entry[] = [];
   let index = 0;
@@ -262,10 +260,10 @@ function decodeWrite(reader: ByteReader): LogRecord {
     ...(hardState === undefined ? {} : { hardState }),
     ...(identity === undefined ? {} : { identity }),
   };
-  return { type: 'write', group, change };
+  return { type: 'write', change };
 }
 
-function readGroupIdentity(reader: ByteReader, parts: number): GroupIdentity {
+function readLogIdentity(reader: ByteReader, parts: number): LogIdentity {
   const number = reader.u8();
   const engine =
     number === engineNumbers.raft ? 'raft' : number === engineNumbers.paxos ? 'paxos' : undefined;

@@ -1,7 +1,7 @@
 /**
- * Group commit: writes that arrive during a sync are combined into the next batch, even if they belong to different
- * consensus groups. Each batch needs one disk write and one sync. All writes of a batch share one promise. Batches are
- * written one after another, never in parallel: recovery relies on this to distinguish torn writes from corruption.
+ * Group commit: writes that arrive during a sync are combined into the next batch. Each batch needs one disk write and
+ * one sync. All writes of a batch share one promise. Batches are written one after another, never in parallel: recovery
+ * relies on this to distinguish torn writes from corruption.
  *
  * When the disk is full, the batch is removed from the file, the reserved space is released, and the batch is written
  * again. If there is still no space, this batch and all later ones wait, because an engine cannot withdraw a save that
@@ -19,7 +19,6 @@ import { StorageClosedError, StorageFailedError } from '../errors.js';
 import type { Reserve } from '../files/reserve.js';
 import type { WalLimits } from '../wal-options.js';
 import { batchOverheadBytes, beginBatch, checkWrite, encodeWrite } from './batch.js';
-import type { GroupLog } from './group-log.js';
 import type { SegmentChain } from './segment-chain.js';
 import type { SegmentCompactor } from './segment-compactor.js';
 
@@ -43,7 +42,6 @@ export interface WalStats {
 
 interface WaitingBatch {
   readonly writer: ByteWriter;
-  readonly groups: GroupLog[];
   readonly writes: DurableWrite[];
   readonly settled: Deferred<void>;
   entries: number;
@@ -53,7 +51,7 @@ interface WaitingBatch {
 const spareFactorMax = 2;
 const sparesMax = 2;
 /**
- * Maximum number of bytes per group that may wait for disk space. Further writes of the group are refused, so that a
+ * Maximum number of bytes that may wait for disk space. Further writes are refused, so that a
  * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops submitting
  * writes before it reaches this limit.
  */
@@ -158,32 +156,29 @@ export class GroupCommit {
    * @param write - The write. Its bytes are copied before this method returns.
    * @returns A promise that resolves when the batch is durable, and rejects if the write is refused or fails.
    */
-  save(group: GroupLog, write: DurableWrite): Promise<void> {
+  save(write: DurableWrite): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#closed) return Promise.reject(new StorageClosedError(`a write of group ${group.group}`));
+    if (this.#closed) return Promise.reject(new StorageClosedError('a write'));
     try {
       const bytes = checkWrite(write);
       if (bytes > this.#limits.recordBytesMax) {
         throw new InvalidArgumentError(
-          `a write of group ${group.group} may need ${bytes} bytes: at most ${this.#limits.recordBytesMax} are allowed, so split it into smaller writes`,
+          `a write may need ${bytes} bytes: at most ${this.#limits.recordBytesMax} are allowed, so split it into smaller writes`,
         );
       }
-      if (this.#isWaitingForSpace && this.#waitingBytes(group) >= waitingBytesMax)
-        throw new StorageFullError(
-          `a write of group ${group.group} (${waitingBytesMax} bytes are already waiting for disk space)`,
-        );
+      if (this.#isWaitingForSpace && this.#waitingBytes() >= waitingBytesMax)
+        throw new StorageFullError(`a write (${waitingBytesMax} bytes are already waiting for disk space)`);
     } catch (error) {
       return Promise.reject(error);
     }
     const batch = this.#openBatch();
     try {
-      encodeWrite(batch.writer, group.group, write);
+      encodeWrite(batch.writer, write);
     } catch (error) {
       // The batch may now contain half of the write, so it cannot be written to disk.
-      this.fail(new StorageFailedError(`encoding a write of group ${group.group}`, error));
+      this.fail(new StorageFailedError('encoding a write', error));
       return batch.settled.promise;
     }
-    batch.groups.push(group);
     batch.writes.push(write);
     batch.entries += write.entries.length;
     this.#flushing ??= this.#flush();
@@ -209,12 +204,9 @@ export class GroupCommit {
     await this.#flushing;
   }
 
-  #waitingBytes(group: GroupLog): number {
+  #waitingBytes(): number {
     let bytes = 0;
-    for (const { groups, writes } of this.#waiting) {
-      for (const [position, write] of writes.entries())
-        if (groups[position] === group) bytes += checkWrite(write);
-    }
+    for (const { writes } of this.#waiting) for (const write of writes) bytes += checkWrite(write);
     return bytes;
   }
 
@@ -223,7 +215,7 @@ export class GroupCommit {
     if (last !== undefined && last.writer.length < this.#limits.batchBytesMax) return last;
     const writer = this.#spares.pop() ?? new ByteWriter(1 << 14);
     beginBatch(writer);
-    const batch: WaitingBatch = { writer, groups: [], writes: [], settled: deferred(), entries: 0 };
+    const batch: WaitingBatch = { writer, writes: [], settled: deferred(), entries: 0 };
     this.#waiting.push(batch);
     return batch;
   }
@@ -311,11 +303,11 @@ export class GroupCommit {
   }
 
   async #commit(batch: WaitingBatch): Promise<void> {
-    const { writer, groups, writes } = batch;
+    const { writer, writes } = batch;
     await this.#append(writer);
     if (this.#reserve.isMeasuringDue(writer.length)) await this.#reserve.measure();
     const segment = this.#chain.last;
-    for (const [position, write] of writes.entries()) groups[position]?.apply(write, segment);
+    for (const write of writes) this.#compactor.locations.apply(write, segment);
     this.#batches++;
     this.#writes += writes.length;
     this.#entries += batch.entries;

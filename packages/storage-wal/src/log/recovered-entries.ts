@@ -1,12 +1,12 @@
 /**
- * The entries of one group during recovery. Once the last batch has been read, these are the entries that the engine
+ * The entries during recovery. Once the last batch has been read, these are the entries that the engine
  * recovers. Data is copied out of the read buffer, and small data is packed into shared blocks, so no entry prevents a
  * large buffer from being garbage-collected.
  */
 import {
   type Bytes,
   type Entry,
-  type GroupIdentity,
+  type LogIdentity,
   type LogIndex,
   type LogPosition,
   logStart,
@@ -18,12 +18,12 @@ const blockBytes = 1 << 16;
 /** Data above this length gets its own buffer. */
 const packedBytesMax = 1 << 12;
 
-/** Rebuilds one group's durable state by applying its changes in order. */
+/** Rebuilds the durable state by applying its changes in order. */
 export class RecoveredEntries {
   #entries: Entry[] = [];
   #discarded: LogPosition = logStart;
   #hardState: Bytes | undefined;
-  #identity: GroupIdentity | undefined;
+  #identity: LogIdentity | undefined;
   #block = new Uint8Array(0);
   #blockUsed = 0;
 

@@ -9,12 +9,12 @@
  *
  * Reading changes nothing on disk: when an error is reported, all files are as they were.
  */
-import { type FileSystem, type GroupId, type Incarnation, isSynodError } from '@synod/core';
+import { type FileSystem, type Incarnation, isSynodError } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
 import { readWhole, temporarySuffix, withFile } from '../files/file-operations.js';
 import { type Batch, decodeBatch, type LogRecord } from './batch.js';
 import { checkClosedMark, closedMarkPath, decodeClosedMark } from './closed-mark.js';
-import { GroupLog } from './group-log.js';
+import { LogLocations } from './log-locations.js';
 import { RecoveredEntries } from './recovered-entries.js';
 import {
   decodeSegmentHeader,
@@ -28,14 +28,6 @@ import {
 import { type BrokenFrame, reasonNotTorn, SegmentReader } from './segment-reader.js';
 
 const sectorBytesByDefault = 512;
-
-/** A group as recovered from the log. */
-export interface RecoveredGroup {
-  /** Locations of its state on disk. */
-  readonly log: GroupLog;
-  /** Its state. */
-  readonly entries: RecoveredEntries;
-}
 
 /** A segment of the log. */
 export interface SegmentFile {
@@ -67,8 +59,10 @@ export interface TornTail {
 
 /** Content of the log, and what must be repaired before it can be appended to. */
 export interface RecoveredLog {
-  /** Groups by id. */
-  readonly groups: Map<GroupId, RecoveredGroup>;
+  /** The durable state. */
+  readonly entries: RecoveredEntries;
+  /** Locations of that state on disk. */
+  readonly locations: LogLocations;
   /** Segments from the oldest needed one to the last. */
   readonly segments: SegmentFile[];
   /** Number of the next batch. */
@@ -153,7 +147,8 @@ class LogReader {
   readonly #incarnation: Incarnation;
   readonly #run: SegmentRun;
   readonly #sectorBytes: number;
-  readonly #groups = new Map<GroupId, RecoveredGroup>();
+  readonly #entries = new RecoveredEntries();
+  readonly #locations = new LogLocations();
   readonly #segments: SegmentFile[] = [];
   #logStart = 1;
   #nextBatch: number | undefined;
@@ -228,7 +223,8 @@ class LogReader {
     return {
       ...rest,
       leftovers: [...rest.leftovers, ...obsolete.map(({ sequence }) => segmentPath(sequence))],
-      groups: this.#groups,
+      entries: this.#entries,
+      locations: this.#locations,
       segments: this.#segments.slice(obsolete.length),
       nextBatch: this.#nextBatch ?? 1,
       batches: this.#batches,
@@ -313,13 +309,8 @@ class LogReader {
     if (record.type === 'logBegins') this.#logStart = Math.max(this.#logStart, record.segment);
     else if (record.type === 'segmentEnd') this.#successor = record.next;
     else {
-      let group = this.#groups.get(record.group);
-      if (group === undefined) {
-        group = { log: new GroupLog(record.group), entries: new RecoveredEntries() };
-        this.#groups.set(record.group, group);
-      }
-      group.log.apply(record.change, sequence);
-      group.entries.apply(record.change);
+      this.#locations.apply(record.change, sequence);
+      this.#entries.apply(record.change);
     }
   }
 }

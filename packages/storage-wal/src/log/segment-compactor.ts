@@ -1,24 +1,17 @@
 /**
  * Creates new segments and deletes old ones. An old segment is still needed if it contains live entries, or the newest
- * hard state, identity or discard position of some group. These three records are small and are simply written again.
+ * hard state, identity or discard position. These three records are small and are simply written again.
  * Entries are moved to the end of the log only when the log has several segments and at least half of the log is
- * obsolete. Moving entries ensures that an idle group cannot prevent the deletion of old segments forever (like the
+ * obsolete. Moving entries ensures that a few live entries cannot prevent the deletion of old segments forever (like the
  * cleaner of a log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
  */
 
-import {
-  ByteWriter,
-  type Entry,
-  type FileSystem,
-  type GroupId,
-  type Incarnation,
-  type LogIndex,
-} from '@synod/core';
+import { ByteWriter, type Entry, type FileSystem, type Incarnation, type LogIndex } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
 import { withFile } from '../files/file-operations.js';
 import type { WalLimits } from '../wal-options.js';
 import { beginBatch, encodeLogBegins, encodeWrite } from './batch.js';
-import type { GroupLog } from './group-log.js';
+import type { LogLocations } from './log-locations.js';
 import { decodeStored } from './recovery.js';
 import { segmentPath, segmentSalt } from './segment.js';
 import type { SegmentChain } from './segment-chain.js';
@@ -43,14 +36,16 @@ export interface SegmentCompactorInit {
   readonly incarnation: Incarnation;
   /** The open log. */
   readonly chain: SegmentChain;
-  /** All groups that were ever saved. */
-  readonly groups: ReadonlyMap<GroupId, GroupLog>;
+  /** Locations of the recovered state. */
+  readonly locations: LogLocations;
   /** Limits and event listener. */
   readonly limits: WalLimits;
 }
 
 /** Limits the length and the number of segments. */
 export class SegmentCompactor {
+  /** Locations of the live state. Whoever appends a write to the log records it here. */
+  readonly locations: LogLocations;
   readonly #init: SegmentCompactorInit;
   readonly #chain: SegmentChain;
   readonly #writer = new ByteWriter(1 << 12);
@@ -59,6 +54,7 @@ export class SegmentCompactor {
   constructor(init: SegmentCompactorInit) {
     this.#init = init;
     this.#chain = init.chain;
+    this.locations = init.locations;
   }
 
   /**
@@ -100,42 +96,36 @@ export class SegmentCompactor {
   }
 
   #isHalfObsolete(): boolean {
-    let live = 0;
-    for (const group of this.#init.groups.values()) live += group.extents.bytes;
-    return live <= this.#chain.bytes * (1 - obsoleteShareMin);
+    return this.locations.extents.bytes <= this.#chain.bytes * (1 - obsoleteShareMin);
   }
 
   /** Copies live entries of the oldest segment to the end of the log. */
   async #moveEntries(): Promise<void> {
     const oldest = this.#chain.first;
     const file = segmentPath(oldest);
-    const live = await this.#readLive(oldest);
+    const waiting = await this.#readLive(oldest);
     let budget = Math.floor(this.#init.limits.segmentBytesMax * movedShareMax);
     let moved = 0;
     let bytes = 0;
-    for (const [group, byIndex] of live) {
-      const waiting = [...byIndex.values()].sort((left, right) => left.index - right.index);
-      while (waiting.length > 0 && budget > 0) {
-        const change = { entries: takePart(waiting, Math.min(budget, partBytesMax)) };
-        beginBatch(this.#writer);
-        encodeWrite(this.#writer, group.group, change);
-        await this.#chain.append(this.#writer);
-        group.apply(change, this.#chain.last);
-        moved += change.entries.length;
-        bytes += this.#writer.length;
-        budget -= this.#writer.length;
-      }
+    while (waiting.length > 0 && budget > 0) {
+      const change = { entries: takePart(waiting, Math.min(budget, partBytesMax)) };
+      beginBatch(this.#writer);
+      encodeWrite(this.#writer, change);
+      await this.#chain.append(this.#writer);
+      this.locations.apply(change, this.#chain.last);
+      moved += change.entries.length;
+      bytes += this.#writer.length;
+      budget -= this.#writer.length;
     }
     this.#init.limits.emit({ type: 'entriesMoved', file, entries: moved, bytes });
   }
 
-  /** Returns copies of a segment's live entries. Of two entries for one index, only the later one is live. */
-  async #readLive(sequence: number): Promise<Map<GroupLog, Map<LogIndex, Entry>>> {
-    const live = new Map<GroupLog, Map<LogIndex, Entry>>();
-    const add = (group: GroupLog | undefined, entry: Entry) => {
-      if (group?.extents.segmentOf(entry.index) !== sequence) return;
-      const entries = live.get(group) ?? new Map<LogIndex, Entry>();
-      live.set(group, entries.set(entry.index, { ...entry, data: new Uint8Array(entry.data) }));
+  /** Returns copies of a segment's live entries, ascending. Of two entries for one index, only the later is live. */
+  async #readLive(sequence: number): Promise<Entry[]> {
+    const live = new Map<LogIndex, Entry>();
+    const add = (entry: Entry) => {
+      if (this.locations.extents.segmentOf(entry.index) === sequence)
+        live.set(entry.index, { ...entry, data: new Uint8Array(entry.data) });
     };
     const path = segmentPath(sequence);
     const expected = 'an acknowledged batch';
@@ -150,39 +140,34 @@ export class SegmentCompactor {
         if (frame.type === 'broken')
           throw new StorageCorruptError({ file: path, offset, expected, found: frame.found });
         for (const record of decodeStored(path, offset, frame.payload, expected).records)
-          if (record.type === 'write')
-            for (const entry of record.change.entries) add(this.#init.groups.get(record.group), entry);
+          if (record.type === 'write') for (const entry of record.change.entries) add(entry);
       }
     });
-    return live;
+    return [...live.values()].sort((left, right) => left.index - right.index);
   }
 
   /**
-   * Deletes the oldest segments if they contain no live entries. First copies their hard states, identities and discard
-   * positions to the end of the log, and records the log's new start.
+   * Deletes the oldest segments if they contain no live entries. First copies the hard state, identity and discard
+   * position to the end of the log, and records the log's new start.
    */
   async #removeOldSegments(): Promise<void> {
     const chain = this.#chain;
     const logStart = this.#oldestEntries();
     if (logStart === chain.first) return;
-    const rewritten = [...this.#init.groups.values()].filter(
-      (group) => (group.oldestStateSegment ?? logStart) < logStart,
-    );
+    const { locations } = this;
+    const state = (locations.oldestStateSegment ?? logStart) < logStart ? locations.state() : undefined;
     beginBatch(this.#writer);
-    for (const group of rewritten) encodeWrite(this.#writer, group.group, group.state());
+    if (state !== undefined) encodeWrite(this.#writer, state);
     encodeLogBegins(this.#writer, logStart);
     await chain.append(this.#writer);
-    for (const group of rewritten) group.apply(group.state(), chain.last);
+    if (state !== undefined) locations.apply(state, chain.last);
     for (const sequence of await chain.removeBefore(logStart)) {
       this.#init.limits.emit({ type: 'segmentRemoved', file: segmentPath(sequence) });
     }
   }
 
   #oldestEntries(): number {
-    let oldest = this.#chain.last;
-    for (const group of this.#init.groups.values())
-      oldest = Math.min(oldest, group.extents.oldestSegment ?? oldest);
-    return oldest;
+    return this.locations.extents.oldestSegment ?? this.#chain.last;
   }
 }
 

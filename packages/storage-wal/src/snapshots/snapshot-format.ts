@@ -1,9 +1,9 @@
 /**
- * File format of snapshots, `snapshots/GROUP/INDEX-TERM.snapshot`. A file gets this name only when it is complete and
+ * File format of snapshots, `snapshots/0/INDEX-TERM.snapshot`. A file gets this name only when it is complete and
  * durable.
  *
  * ```text
- * header    sealed header: "synod-snapshot", u8 version 1, then varints for group, index, term and chunk length,
+ * header    sealed header: "synod-snapshot", u8 version 1, u8 0, then varints for index, term and chunk length,
  *           then the membership
  * chunks    one frame each: u8 1, then the data: chunk length bytes, in the last chunk possibly fewer
  * trailer   one frame: u8 2, number of bytes in all chunks, u32 low and u32 high
@@ -17,17 +17,18 @@ import {
   ByteReader,
   ByteWriter,
   DecodeError,
-  type GroupId,
   type LogPosition,
   readMembership,
   type SnapshotMeta,
   writeMembership,
 } from '@synod/core';
 import { crc32c, frameOverheadBytes } from '@synod/integrity';
-import { type FileFormat, openHeader, sealHeader } from '../files/sealed-header.js';
+import { type FileFormat, openHeader, readGroupNumber, sealHeader } from '../files/sealed-header.js';
 
 /** Directory of the snapshots. */
 export const snapshotsDirectory = 'snapshots';
+/** Its only subdirectory, which contains the files. */
+export const snapshotFilesDirectory = `${snapshotsDirectory}/0`;
 
 const format: FileFormat = { kind: 'synod-snapshot', version: 1 };
 const wordSize = 0x1_0000_0000;
@@ -46,22 +47,15 @@ export const trailerBytes = frameOverheadBytes + 9;
 
 /** Content of a snapshot header. */
 export interface SnapshotHeader {
-  /** The group. */
-  readonly group: GroupId;
   /** Position and membership of the snapshot. */
   readonly meta: SnapshotMeta;
   /** Length of each chunk except the last, in bytes. */
   readonly chunkBytes: number;
 }
 
-/** Returns the directory of a group's snapshots. */
-export function groupDirectory(group: GroupId): string {
-  return `${snapshotsDirectory}/${group}`;
-}
-
 /** Returns the path of a snapshot. */
-export function snapshotPath(group: GroupId, meta: LogPosition): string {
-  return `${groupDirectory(group)}/${fileName(meta)}`;
+export function snapshotPath(meta: LogPosition): string {
+  return `${snapshotFilesDirectory}/${fileName(meta)}`;
 }
 
 /**
@@ -85,7 +79,7 @@ function fileName({ index, term }: LogPosition): string {
 /** Encodes a snapshot header. */
 export function encodeSnapshotHeader(header: SnapshotHeader): Uint8Array {
   return sealHeader(format, (writer) => {
-    writer.varint(header.group);
+    writer.u8(0);
     writer.varint(header.meta.index);
     writer.varint(header.meta.term);
     writer.varint(header.chunkBytes);
@@ -107,14 +101,14 @@ export function decodeSnapshotHeader(
   file: string,
 ): { readonly header: SnapshotHeader; readonly end: number } {
   return openHeader(bytes, format, file, (reader) => {
-    const group = reader.varint();
+    readGroupNumber(reader);
     const index = reader.varint();
     const term = reader.varint();
     const chunkBytes = reader.varint();
     if (chunkBytes < 1 || chunkBytes > chunkBytesMax) {
       throw new DecodeError(`chunkBytes is ${chunkBytes}: it must be from 1 to ${chunkBytesMax}`);
     }
-    return { group, meta: { index, term, membership: readMembership(reader) }, chunkBytes };
+    return { meta: { index, term, membership: readMembership(reader) }, chunkBytes };
   });
 }
 

@@ -1,12 +1,11 @@
 /**
- * Reads snapshots. The header and trailer of each group's newest snapshot are read when the storage is opened, and the
+ * Reads snapshots. The header and trailer of the newest snapshot are read when the storage is opened, and the
  * data is read on demand. Each chunk is verified by its checksum.
  */
 import {
   type Bytes,
   type FileHandle,
   type FileSystem,
-  type GroupId,
   InvalidArgumentError,
   type LogPosition,
   type SnapshotMeta,
@@ -20,13 +19,12 @@ import {
   chunkOverheadBytes,
   chunkSalt,
   decodeSnapshotHeader,
-  groupDirectory,
   readTrailer,
   type SnapshotHeader,
   snapshotFileBytes,
+  snapshotFilesDirectory,
   snapshotPath,
   snapshotPosition,
-  snapshotsDirectory,
   trailerBytes,
   trailerSalt,
 } from './snapshot-format.js';
@@ -47,7 +45,7 @@ interface SnapshotEnds {
 /**
  * Reads and checks header, trailer and length of a snapshot's file.
  *
- * @param file - Path of the file. Must match the group, index and term in the header.
+ * @param file - Path of the file. Must match the index and term in the header.
  * @throws {@link StorageCorruptError} when they are damaged or inconsistent.
  */
 async function readSnapshotEnds(handle: FileHandle, file: string): Promise<SnapshotEnds> {
@@ -57,7 +55,7 @@ async function readSnapshotEnds(handle: FileHandle, file: string): Promise<Snaps
   const headerBytes = new Uint8Array(head.subarray(0, end));
   const bytesTotal = await readTrailerAt(handle, file, Math.max(end, fileBytes - trailerBytes), headerBytes);
   const bytesExpected = snapshotFileBytes(end, header.chunkBytes, bytesTotal);
-  const fileExpected = snapshotPath(header.group, header.meta);
+  const fileExpected = snapshotPath(header.meta);
   if (bytesExpected === fileBytes && fileExpected === file) return { header, headerBytes, bytesTotal };
   throw new StorageCorruptError({
     file,
@@ -180,45 +178,30 @@ class SnapshotFileReader implements SnapshotReader {
 
 /** Content of the snapshot directory. */
 export interface RecoveredSnapshots {
-  /** The newest snapshot of each group that has one. */
-  readonly newest: ReadonlyMap<GroupId, SnapshotMeta>;
-  /** Directories of the groups. */
-  readonly directories: readonly string[];
+  /** The newest snapshot, if there is one. */
+  readonly newest: SnapshotMeta | undefined;
   /** Paths of files that are no longer needed. */
   readonly leftovers: readonly string[];
 }
 
 /**
- * Finds each group's newest snapshot and checks its header and trailer. A snapshot file gets its final name only when
+ * Finds the newest snapshot and checks its header and trailer. A snapshot file gets its final name only when
  * it is durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would
  * silently lose the changes made between the two snapshots.
  *
  * @throws {@link StorageCorruptError} when one is damaged.
  */
 export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {
-  const newest = new Map<GroupId, SnapshotMeta>();
-  const groups = await listSnapshots(fileSystem);
-  for (const { group, newest: position } of groups) {
-    if (position === undefined) continue;
-    const file = snapshotPath(group, position);
-    const { header } = await withFile(fileSystem, file, 'existing', (handle) =>
-      readSnapshotEnds(handle, file),
-    );
-    newest.set(group, header.meta);
-  }
-  return {
-    newest,
-    directories: groups.map(({ group }) => groupDirectory(group)),
-    leftovers: groups.flatMap(({ group, older, unfinished }) => [
-      ...unfinished,
-      ...older.map((at) => snapshotPath(group, at)),
-    ]),
-  };
+  const { newest, older, unfinished } = await listSnapshots(fileSystem);
+  const leftovers = [...unfinished, ...older.map(snapshotPath)];
+  if (newest === undefined) return { newest, leftovers };
+  const file = snapshotPath(newest);
+  const { header } = await withFile(fileSystem, file, 'existing', (handle) => readSnapshotEnds(handle, file));
+  return { newest: header.meta, leftovers };
 }
 
-/** The snapshot files of one group. */
+/** The snapshot files of a storage. */
 interface SnapshotFiles {
-  readonly group: GroupId;
   readonly newest: LogPosition | undefined;
   /** Oldest first. */
   readonly older: readonly LogPosition[];
@@ -226,34 +209,28 @@ interface SnapshotFiles {
   readonly unfinished: readonly string[];
 }
 
-/** Lists the snapshot files of all groups, in ascending order, without reading them. */
-export async function listSnapshots(fileSystem: FileSystem): Promise<readonly SnapshotFiles[]> {
-  const found: SnapshotFiles[] = [];
-  for (const name of await listIfExists(fileSystem, snapshotsDirectory)) {
-    if (!/^\d{1,10}$/.test(name)) continue;
-    const directory = groupDirectory(Number(name));
-    const names = await listIfExists(fileSystem, directory);
-    const unfinished = names
-      .filter((file) => file.endsWith(temporarySuffix))
-      .map((file) => `${directory}/${file}`);
-    const positions = names
-      .flatMap((file) => snapshotPosition(file) ?? [])
-      .sort((left, right) => left.index - right.index || left.term - right.term);
-    found.push({ group: Number(name), newest: positions.at(-1), older: positions.slice(0, -1), unfinished });
-  }
-  return found.sort((left, right) => left.group - right.group);
+/** Lists the snapshot files without reading them. */
+export async function listSnapshots(fileSystem: FileSystem): Promise<SnapshotFiles> {
+  const names = await listIfExists(fileSystem, snapshotFilesDirectory);
+  const unfinished = names
+    .filter((file) => file.endsWith(temporarySuffix))
+    .map((file) => `${snapshotFilesDirectory}/${file}`);
+  const positions = names
+    .flatMap((file) => snapshotPosition(file) ?? [])
+    .sort((left, right) => left.index - right.index || left.term - right.term);
+  return { newest: positions.at(-1), older: positions.slice(0, -1), unfinished };
 }
 
 /**
- * Checks that there is no gap between a group's snapshot and its log.
+ * Checks that there is no gap between the snapshot and the log.
  *
- * @param discarded - Position up to which its log was discarded.
+ * @param discarded - Position up to which the log was discarded.
  * @throws {@link StorageCorruptError} when entries in between are lost.
  */
-export function checkCovered(group: GroupId, discarded: LogPosition, newest: LogPosition | undefined): void {
+export function checkCovered(discarded: LogPosition, newest: LogPosition | undefined): void {
   if (discarded.index <= (newest?.index ?? 0)) return;
   throw new StorageCorruptError({
-    file: groupDirectory(group),
+    file: snapshotFilesDirectory,
     offset: 0,
     expected: `a snapshot through index ${discarded.index} or later, because the log before it was discarded`,
     found: newest === undefined ? 'no snapshot' : `a newest snapshot through index ${newest.index}`,

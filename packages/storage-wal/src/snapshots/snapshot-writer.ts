@@ -33,7 +33,7 @@ export interface SnapshotFileWriterInit {
   readonly header: SnapshotHeader;
   /** Releases reserved space when the disk is full; resolves to `true` if any space was released. */
   readonly releaseSpace: () => Promise<boolean>;
-  /** Serializes the final steps of all snapshots of one group, so that an older snapshot never replaces a newer one. */
+  /** Serializes the final steps of all snapshots, so that an older snapshot never replaces a newer one. */
   readonly runInOrder: (publish: () => Promise<void>) => Promise<void>;
   /** Called before the file is renamed; returns `false` if a newer snapshot exists and this one must be deleted. */
   readonly isNewest: () => boolean;

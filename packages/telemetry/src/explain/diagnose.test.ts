@@ -64,7 +64,6 @@ function statusOf(id: string, { links = {}, signals, engine, status }: Situation
     engine: {
       kind: 'raft',
       id,
-      group: 0,
       role: id === 'n1' ? 'leader' : 'follower',
       term: 1,
       leader: 'n1',

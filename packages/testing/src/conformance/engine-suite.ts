@@ -60,10 +60,7 @@ const effectCases: EngineCases = {
     const node = clusterOf(engine).node('n2').engine;
     const status = node.status();
     assert(node.kind === engine.kind && status.kind === engine.kind, `its kind is ${engine.kind}`);
-    assert(
-      node.id === 'n2' && status.id === 'n2' && status.group === node.group,
-      'it has the id that it was created with',
-    );
+    assert(node.id === 'n2' && status.id === 'n2', 'it has the id that it was created with');
     assert(
       status.role === 'follower' && status.leader === undefined,
       'it starts as a follower without a leader',

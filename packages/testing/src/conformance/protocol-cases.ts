@@ -178,7 +178,7 @@ export const logCases: EngineCases = {
       if (message === undefined) break;
       cluster.deliver(message);
       for (const { id, disk, term } of cluster.nodes.values()) {
-        const start = { id, group: 0, membership: createMembership(['n1', 'n2', 'n3']), seed: 1 };
+        const start = { id, membership: createMembership(['n1', 'n2', 'n3']), seed: 1 };
         const recovered = engine.createEngine({ ...start, recovered: disk.recover() }, {}).status().term;
         assert(recovered >= term, `${id} still has term ${term} after a crash, not ${recovered}`);
       }

@@ -6,6 +6,7 @@ import {
   createMembership,
   isIncarnation,
   type NodeIdentity,
+  type NodeStorage,
   Random,
   writeMembership,
 } from '@synod/core';
@@ -60,7 +61,7 @@ const ends = ['closed', 'crashed'] as const;
 const writeCases: StorageCases = {
   'is empty at first': async (trial) => {
     trial.assertState({ entries: [] });
-    assert((await trial.group.openSnapshot()) === undefined, 'there is no snapshot at first');
+    assert((await trial.storage.openSnapshot()) === undefined, 'there is no snapshot at first');
   },
 
   'recovers every part of a saved write': async (_, underTest) => {
@@ -85,14 +86,16 @@ const writeCases: StorageCases = {
   },
 
   'applies the parts of a write in the documented order': async (trial) => {
-    const { group } = trial;
+    const { storage } = trial;
     const entries = [1, 2, 3, 4, 5].map((index) => entryAt(index));
     await trial.save(entries, { hardState: bytesOf(1, 3) });
-    await storeSnapshot(group, metaAt({ index: 2, term: 1 }), bytesOf(2, 10));
+    await storeSnapshot(storage, metaAt({ index: 2, term: 1 }), bytesOf(2, 10));
     const discardThrough = { index: 2, term: 1 };
-    await group.save(writeOf([entryAt(4, 2)], { discardThrough, truncateFrom: 4, hardState: bytesOf(2, 5) }));
+    await storage.save(
+      writeOf([entryAt(4, 2)], { discardThrough, truncateFrom: 4, hardState: bytesOf(2, 5) }),
+    );
     // A lower position must not undo the earlier discard.
-    await group.save(writeOf([], { discardThrough: { index: 1, term: 1 } }));
+    await storage.save(writeOf([], { discardThrough: { index: 1, term: 1 } }));
     await trial.reopen();
     trial.assertState({
       discarded: discardThrough,
@@ -109,21 +112,6 @@ const writeCases: StorageCases = {
     await trial.reopen();
     const entries = [entryAt(2), entryAt(3, 2), entryAt(5, 4), entryAt(9, 3)];
     trial.assertState({ entries });
-  },
-
-  'separates groups': async (trial) => {
-    const groups = [0, 1, 4_000_000_000];
-    await Promise.all(
-      groups.map((group, at) =>
-        trial.storage.group(group).save(writeOf([entryAt(at + 1, at + 1)], { hardState: bytesOf(at, 4) })),
-      ),
-    );
-    await trial.storage.group(1).save(writeOf([], { truncateFrom: 1 }));
-    await trial.reopen();
-    trial.assertState({ entries: [entryAt(1, 1)], hardState: bytesOf(0, 4) });
-    trial.assertState({ entries: [], hardState: bytesOf(1, 4) }, 1);
-    trial.assertState({ entries: [entryAt(3, 3)], hardState: bytesOf(2, 4) }, 4_000_000_000);
-    trial.assertState({ entries: [] }, 2);
   },
 
   'saves in the order of the calls, even if they overlap': async (trial) => {
@@ -146,11 +134,11 @@ const writeCases: StorageCases = {
   'recovers a write completely or not at all after a crash': async (_, underTest) => {
     for (let waits = 0; waits < 12; waits++)
       await StorageTrial.run(underTest, async (trial) => {
-        const { group, disk } = trial;
+        const { storage, disk } = trial;
         let acknowledged = 0;
         const saves = Array.from({ length: 10 }, async (_, at) => {
           const entry = entryAt(at + 1, 1, 400 * at);
-          await group.save(writeOf([entry], { hardState: Uint8Array.of(at + 1) }));
+          await storage.save(writeOf([entry], { hardState: Uint8Array.of(at + 1) }));
           acknowledged = at + 1;
         });
         for (const save of saves) save.catch(() => undefined);
@@ -158,7 +146,7 @@ const writeCases: StorageCases = {
         await disk.crash();
         const promised = acknowledged;
         trial.storage = await disk.open();
-        const { entries, hardState } = trial.group.recover();
+        const { entries, hardState } = trial.storage.recover();
         const kept = entries.length;
         assert(
           kept >= promised,
@@ -172,11 +160,11 @@ const writeCases: StorageCases = {
   },
 
   'completes pending saves when it is closed, and rejects later ones': async (trial) => {
-    const { group } = trial;
-    const saved = group.save(writeOf([entryAt(1)]));
+    const { storage } = trial;
+    const saved = storage.save(writeOf([entryAt(1)]));
     const closed = trial.storage.close();
     await Promise.all([saved, closed]);
-    await assertRejected(group.save(writeOf([entryAt(2)])), 'a save after close()');
+    await assertRejected(storage.save(writeOf([entryAt(2)])), 'a save after close()');
     trial.storage = await trial.disk.open();
     trial.assertState({ entries: [entryAt(1)] });
   },
@@ -185,12 +173,11 @@ const writeCases: StorageCases = {
     for (let seed = 1; seed <= 3; seed++)
       await StorageTrial.run(underTest, async (trial) => {
         const random = new Random(seed);
-        const models = [new DiskModel(), new DiskModel()];
+        const model = new DiskModel();
         for (let restarts = 1; restarts <= 4; restarts++) {
-          for (let count = 0; count < 40; count++) await saveAtRandom(trial, models, random);
+          for (let count = 0; count < 40; count++) await saveAtRandom(trial.storage, model, random);
           await trial.reopen(random.chance(0.5) ? 'closed' : 'crashed');
-          for (const [group, model] of models.entries())
-            trial.assertState(model.recover(), group, `seed ${seed}, restart ${restarts}: `);
+          trial.assertState(model.recover(), `seed ${seed}, restart ${restarts}: `);
         }
       });
   },
@@ -202,26 +189,18 @@ function membershipBytes(): Bytes {
   return writer.take();
 }
 
-async function saveAtRandom(
-  trial: StorageTrial,
-  models: readonly DiskModel[],
-  random: Random,
-): Promise<void> {
-  const number = random.integer(0, models.length);
-  const model = models[number];
-  if (model === undefined) return;
-  const group = trial.storage.group(number);
+async function saveAtRandom(storage: NodeStorage, model: DiskModel, random: Random): Promise<void> {
   const last = Math.max(model.discarded.index, ...model.entries.keys());
   if (random.chance(0.1) && last > model.discarded.index) {
     const index = random.integer(model.discarded.index + 1, last + 1);
     const term = model.entries.get(index)?.term ?? 1;
     const meta = metaAt({ index, term });
     if (index > (model.snapshot?.index ?? 0)) {
-      await storeSnapshot(group, meta, bytesOf(index, random.integer(0, 2000)));
+      await storeSnapshot(storage, meta, bytesOf(index, random.integer(0, 2000)));
       model.snapshot = meta;
     }
     const discard = writeOf([], { discardThrough: { index, term } });
-    await group.save(discard);
+    await storage.save(discard);
     model.apply(discard);
     return;
   }
@@ -233,24 +212,24 @@ async function saveAtRandom(
     ...(from <= last ? { truncateFrom: from } : {}),
     ...(random.chance(0.3) ? { hardState: bytesOf(term, random.integer(0, 20)) } : {}),
   });
-  await group.save(write);
+  await storage.save(write);
   model.apply(write);
 }
 
 /** Cases about storing and reading snapshots. */
 const snapshotCases: StorageCases = {
   'shows a snapshot only after it is committed': async (trial) => {
-    const writer = await trial.group.beginSnapshot(meta);
+    const writer = await trial.storage.beginSnapshot(meta);
     await writer.write(bytesOf(1, 5000));
-    assert((await trial.group.openSnapshot()) === undefined, 'a snapshot is not visible before commit()');
+    assert((await trial.storage.openSnapshot()) === undefined, 'a snapshot is not visible before commit()');
     await trial.reopen();
-    assert(trial.group.recover().snapshot === undefined, 'a crash before commit() leaves no snapshot');
+    assert(trial.storage.recover().snapshot === undefined, 'a crash before commit() leaves no snapshot');
   },
 
   'deletes an aborted snapshot': async (trial) => {
-    const { group } = trial;
-    await storeSnapshot(group, metaAt({ index: 1, term: 1 }), bytesOf(1, 10));
-    const writer = await group.beginSnapshot(meta);
+    const { storage } = trial;
+    await storeSnapshot(storage, metaAt({ index: 1, term: 1 }), bytesOf(1, 10));
+    const writer = await storage.beginSnapshot(meta);
     await writer.write(bytesOf(2, 100));
     await writer.abort();
     await assertRejected(writer.write(bytesOf(3, 1)), 'write() after abort()');
@@ -260,9 +239,9 @@ const snapshotCases: StorageCases = {
 
   'keeps a committed snapshot after a crash': async (trial) => {
     await trial.save([1, 2, 3, 4].map((index) => entryAt(index, 2)));
-    await storeSnapshot(trial.group, meta, bytesOf(7, 70_000));
+    await storeSnapshot(trial.storage, meta, bytesOf(7, 70_000));
     await trial.reopen();
-    const { snapshot, entries } = trial.group.recover();
+    const { snapshot, entries } = trial.storage.recover();
     assert(
       snapshot?.index === 3 && snapshot.term === 2 && snapshot.membership.members.length === 3,
       'a committed snapshot is recovered with its index, term and members',
@@ -273,8 +252,8 @@ const snapshotCases: StorageCases = {
 
   'reads any range of a snapshot': async (trial) => {
     const bytes = bytesOf(4, 3000);
-    await storeSnapshot(trial.group, meta, bytes);
-    const reader = await trial.group.openSnapshot();
+    await storeSnapshot(trial.storage, meta, bytes);
+    const reader = await trial.storage.openSnapshot();
     assert(
       reader?.bytesTotal === bytes.length && reader.meta.index === 3,
       'a reader has the length and metadata of the snapshot',
@@ -300,22 +279,22 @@ const snapshotCases: StorageCases = {
 
   'replaces an older snapshot by a newer one': async (trial) => {
     for (const index of [1, 2, 5]) {
-      await storeSnapshot(trial.group, metaAt({ index, term: 1 }), bytesOf(index, 100 * index));
+      await storeSnapshot(trial.storage, metaAt({ index, term: 1 }), bytesOf(index, 100 * index));
       await trial.assertSnapshot(bytesOf(index, 100 * index), 'the newest snapshot is read');
     }
-    await storeSnapshot(trial.group, metaAt({ index: 6, term: 1 }), new Uint8Array(0));
+    await storeSnapshot(trial.storage, metaAt({ index: 6, term: 1 }), new Uint8Array(0));
     await trial.reopen();
     assert(
-      trial.group.recover().snapshot?.index === 6,
+      trial.storage.recover().snapshot?.index === 6,
       'the newest snapshot is recovered, even if it is empty',
     );
     await trial.assertSnapshot(new Uint8Array(0), 'an empty snapshot is read as empty');
   },
 
   'continues to read a snapshot after a newer one replaced it': async (trial) => {
-    await storeSnapshot(trial.group, metaAt({ index: 1, term: 1 }), bytesOf(1, 2000));
-    const reader = await trial.group.openSnapshot();
-    await storeSnapshot(trial.group, metaAt({ index: 2, term: 1 }), bytesOf(2, 2000));
+    await storeSnapshot(trial.storage, metaAt({ index: 1, term: 1 }), bytesOf(1, 2000));
+    const reader = await trial.storage.openSnapshot();
+    await storeSnapshot(trial.storage, metaAt({ index: 2, term: 1 }), bytesOf(2, 2000));
     const part = await reader?.read(1000, 1000);
     assert(
       isSameBytes(part, bytesOf(1, 2000).subarray(1000)),
@@ -326,7 +305,7 @@ const snapshotCases: StorageCases = {
   },
 
   'copies the bytes of a snapshot before write() resolves': async (trial) => {
-    const writer = await trial.group.beginSnapshot(meta);
+    const writer = await trial.storage.beginSnapshot(meta);
     const chunk = bytesOf(1, 600);
     await writer.write(chunk);
     chunk.fill(0);
@@ -428,13 +407,9 @@ const diskCases: StorageCases = {
     const first = await assertRejected(trial.save([entryAt(2)]), 'a save whose sync fails');
     assert(first.effect === 'unknown', 'the effect of a save whose sync fails is unknown');
     await assertRejected(trial.save([entryAt(3)]), 'a save after a failed one');
-    await assertRejected(
-      trial.storage.group(1).save(writeOf([entryAt(1)])),
-      'a save for another group after a failed save',
-    );
     await trial.storage.close().catch(() => undefined);
     await trial.reopen();
-    const indexes = trial.group.recover().entries.map(({ index }) => index);
+    const indexes = trial.storage.recover().entries.map(({ index }) => index);
     assert(indexes[0] === 1, 'earlier acknowledged writes are recovered');
     assert(!indexes.includes(3), 'writes that were rejected after the failure are not recovered');
   },
@@ -473,6 +448,6 @@ async function failsOnFullDisk(trial: StorageTrial): Promise<void> {
   trial.disk.empty?.();
   await assertRejected(trial.save([entryAt(3)]), 'a save after a failed one');
   await trial.reopen();
-  const indexes = trial.group.recover().entries.map(({ index }) => index);
+  const indexes = trial.storage.recover().entries.map(({ index }) => index);
   assert(indexes[0] === 1 && !indexes.includes(3), 'acknowledged writes are recovered, and no later ones');
 }

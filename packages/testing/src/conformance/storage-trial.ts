@@ -6,8 +6,6 @@ import {
   type DurableWrite,
   type Entry,
   FingerprintBuilder,
-  type GroupId,
-  type GroupStorage,
   isSynodError,
   type LogIndex,
   type LogPosition,
@@ -68,11 +66,11 @@ export function metaAt({ index, term }: LogPosition): SnapshotMeta {
 
 /** Stores a snapshot in two chunks. */
 export async function storeSnapshot(
-  group: GroupStorage,
+  storage: NodeStorage,
   meta: SnapshotMeta,
   bytes: Uint8Array,
 ): Promise<void> {
-  const writer = await group.beginSnapshot(meta);
+  const writer = await storage.beginSnapshot(meta);
   const half = bytes.length >> 1;
   await writer.write(bytes.subarray(0, half));
   await writer.write(bytes.subarray(half));
@@ -100,14 +98,9 @@ export class StorageTrial {
     await trial.storage.close();
   }
 
-  /** Group 0 of the open storage. */
-  get group(): GroupStorage {
-    return this.storage.group(0);
-  }
-
-  /** Saves a write with these entries and other fields in group 0. */
+  /** Saves a write with these entries and other fields. */
   save(entries: readonly Entry[], rest: Partial<DurableWrite> = {}): Promise<void> {
-    return this.group.save(writeOf(entries, rest));
+    return this.storage.save(writeOf(entries, rest));
   }
 
   /** Crashes or closes the storage, and opens it again. */
@@ -116,16 +109,16 @@ export class StorageTrial {
     this.storage = await this.disk.open();
   }
 
-  /** Asserts that the storage recovers the expected state of a group. Default: nothing is discarded or stored. */
-  assertState(expected: Partial<RecoveredState>, group: GroupId = 0, when = ''): void {
+  /** Asserts that the storage recovers the expected state. Default: nothing is discarded or stored. */
+  assertState(expected: Partial<RecoveredState>, when = ''): void {
     const wanted = describeState({ discarded: logStart, entries: [], ...expected });
-    const found = describeState(this.storage.group(group).recover());
-    assert(found === wanted, `${when}group ${group} recovers ${wanted}, not ${found}`);
+    const found = describeState(this.storage.recover());
+    assert(found === wanted, `${when}the storage recovers ${wanted}, not ${found}`);
   }
 
-  /** Asserts that the stored snapshot of group 0 has these bytes. */
+  /** Asserts that the stored snapshot has these bytes. */
   async assertSnapshot(expected: Uint8Array, rule: string): Promise<void> {
-    const reader = await this.group.openSnapshot();
+    const reader = await this.storage.openSnapshot();
     const found = await reader?.read(0, reader.bytesTotal);
     await reader?.close();
     assert(isSameBytes(found, expected), rule);

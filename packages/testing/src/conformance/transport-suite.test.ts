@@ -46,7 +46,7 @@ function hearing(change: (handler: TransportHandler) => Partial<TransportHandler
     onPeerUp: (peer) => handler.onPeerUp(peer),
     onPeerDown: (peer, reason) => handler.onPeerDown(peer, reason),
     onRefused: (peer, refusal) => handler.onRefused(peer, refusal),
-    onPayload: (from, group, payload) => handler.onPayload(from, group, payload),
+    onPayload: (from, payload) => handler.onPayload(from, payload),
     ...change(handler),
   });
 }
@@ -55,9 +55,9 @@ const bugs: readonly [string, TransportUnderTest][] = [
   [
     'keeps the sender’s array',
     memory((inner) => ({
-      send: (to, group, payload, lane) => {
-        if (payload.length !== 100) return inner.send(to, group, payload, lane);
-        setImmediate(() => inner.send(to, group, payload, lane));
+      send: (to, payload, lane) => {
+        if (payload.length !== 100) return inner.send(to, payload, lane);
+        setImmediate(() => inner.send(to, payload, lane));
         return true;
       },
     })),
@@ -65,8 +65,8 @@ const bugs: readonly [string, TransportUnderTest][] = [
   [
     'delivers payloads from before the admission later',
     memory((inner) => ({
-      send: (to, group, payload, lane) => {
-        if (!inner.send(to, group, payload, lane)) setTimeout(() => inner.send(to, group, payload, lane), 30);
+      send: (to, payload, lane) => {
+        if (!inner.send(to, payload, lane)) setTimeout(() => inner.send(to, payload, lane), 30);
         return true;
       },
     })),
@@ -97,8 +97,8 @@ const bugs: readonly [string, TransportUnderTest][] = [
               threw = true;
             }
           },
-          onPayload: (from, group, payload) => {
-            if (!threw) handler.onPayload(from, group, payload);
+          onPayload: (from, payload) => {
+            if (!threw) handler.onPayload(from, payload);
           },
         };
       }),
@@ -108,22 +108,14 @@ const bugs: readonly [string, TransportUnderTest][] = [
   [
     'truncates long payloads',
     memory((inner) => ({
-      send: (to, group, payload, lane) => inner.send(to, group, payload.subarray(0, 60_000), lane),
+      send: (to, payload, lane) => inner.send(to, payload.subarray(0, 60_000), lane),
     })),
   ],
-  [
-    'delivers payloads to the wrong group',
-    memory((inner) => ({ send: (to, _group, payload, lane) => inner.send(to, 0, payload, lane) })),
-  ],
-  [
-    'has one lane',
-    memory((inner) => ({ send: (to, group, payload) => inner.send(to, group, payload, 'snapshot') })),
-  ],
+  ['has one lane', memory((inner) => ({ send: (to, payload) => inner.send(to, payload, 'snapshot') }))],
   [
     'has no limit',
     memory((inner) => ({
-      send: (to, group, payload, lane) =>
-        inner.send(to, group, payload, lane) || inner.connected().includes(to),
+      send: (to, payload, lane) => inner.send(to, payload, lane) || inner.connected().includes(to),
     })),
   ],
   [
@@ -181,7 +173,7 @@ const bugs: readonly [string, TransportUnderTest][] = [
     memory(
       undefined,
       hearing((handler) => ({
-        onPayload: (from, group, payload) => handler.onPayload(from === 'a' ? 'b' : 'a', group, payload),
+        onPayload: (from, payload) => handler.onPayload(from === 'a' ? 'b' : 'a', payload),
       })),
     ),
   ],
@@ -194,9 +186,9 @@ const bugs: readonly [string, TransportUnderTest][] = [
           handler = given;
           return inner.start(given, incarnation);
         },
-        send: (to, group, payload, lane) => {
-          if (to === inner.local) handler?.onPayload(to, group, payload);
-          return inner.send(to, group, payload, lane);
+        send: (to, payload, lane) => {
+          if (to === inner.local) handler?.onPayload(to, payload);
+          return inner.send(to, payload, lane);
         },
       };
     }),

@@ -66,7 +66,7 @@ const admissionCases: TransportCases = {
     const b = await trial.start('b', { decide: () => answer.promise });
     await trial.until(() => b.hellos.length > 0, 'admit() of b is called for a');
     for (let tries = 0; tries < 5; tries++) {
-      assert(!a.send('b', 0, Uint8Array.of(1)), 'a payload before the admission is dropped');
+      assert(!a.send('b', Uint8Array.of(1)), 'a payload before the admission is dropped');
       await trial.quiet();
     }
     assert(
@@ -95,7 +95,7 @@ const admissionCases: TransportCases = {
       reported.refusal.reason.includes(refusal.reason),
       'the refusal has the reason that the handler returned',
     );
-    assert(!a.send('b', 0, Uint8Array.of(1)), 'payloads for a node that refused are dropped');
+    assert(!a.send('b', Uint8Array.of(1)), 'payloads for a node that refused are dropped');
     await trial.quiet();
     for (const node of [a, b]) {
       assert(node.transport.connected().length === 0, `${node.id} is not connected`);
@@ -111,44 +111,30 @@ const admissionCases: TransportCases = {
     const c = await trial.start('c', { decide: async ({ id }) => (id === 'a' ? refusal : undefined) });
     await trial.untilConnected(a, b);
     await trial.untilConnected(b, c);
-    await trial.deliver(b, c, 1, Uint8Array.of(1));
+    await trial.deliver(b, c, Uint8Array.of(1));
     assert(!c.transport.connected().includes('a'), 'c is not connected to a, which it refused');
   },
 };
 
-const groupIdMax = 2 ** 32 - 1;
 const kibibyte = 1024;
 
 /** Cases about payloads. */
 const payloadCases: TransportCases = {
-  'delivers payloads unchanged, with sender and group, in both directions and lanes': async (trial) => {
+  'delivers payloads unchanged, with their sender, in both directions and lanes': async (trial) => {
     const [a, b] = await trial.startPair();
     for (const [from, to] of [
       [a, b],
       [b, a],
     ] as const) {
-      for (const group of [0, 1, 127, 128, groupIdMax]) {
-        for (const lane of ['protocol', 'snapshot'] as const) {
-          const payload = pattern(group % 1000);
-          const recorded = await trial.deliver(from, to, group, payload, lane);
-          assert(
-            compareBytes(recorded.bytes, payload) === 0,
-            `the payload of ${payload.length} bytes arrives unchanged`,
-          );
-        }
-      }
+      for (const length of [0, 1, 127, 128, 295])
+        for (const lane of ['protocol', 'snapshot'] as const)
+          await trial.deliver(from, to, pattern(length), lane);
     }
   },
 
   'delivers an empty payload, and one of 64 KiB': async (trial) => {
     const [a, b] = await trial.startPair();
-    for (const [group, bytes] of [0, 64 * kibibyte].entries()) {
-      const payload = pattern(bytes);
-      assert(
-        compareBytes((await trial.deliver(a, b, group, payload)).bytes, payload) === 0,
-        `${bytes} bytes arrive unchanged`,
-      );
-    }
+    for (const bytes of [0, 64 * kibibyte]) await trial.deliver(a, b, pattern(bytes));
   },
 
   'copies a payload before send() returns, even if it is a part of a larger array': async (trial) => {
@@ -156,7 +142,7 @@ const payloadCases: TransportCases = {
     const whole = pattern(300);
     const part = whole.subarray(100, 200);
     const expected = new Uint8Array(part);
-    a.send('b', 0, part);
+    a.send('b', part);
     whole.fill(0xee);
     await trial.until(() => b.payloads.length > 0 || !a.transport.connected().includes('b'), 'it arrives');
     const [recorded] = b.payloads;
@@ -166,22 +152,20 @@ const payloadCases: TransportCases = {
 
   'delivers only payloads that were sent': async (trial) => {
     const [a, b] = await trial.startPair();
-    for (let sent = 0; sent < 1000; sent++) a.send('b', sent, pattern(sent % 257));
-    await trial.deliver(a, b, 5000, pattern(1));
+    for (let sent = 0; sent < 1000; sent++) a.send('b', pattern(sent % 257));
+    await trial.deliver(a, b, pattern(257));
     await trial.quiet();
-    for (const { group, bytes } of b.payloads) {
-      assert(group < 1000 || group === 5000, `group ${group} receives a payload only if one was sent to it`);
+    for (const { bytes } of b.payloads)
       assert(
-        compareBytes(bytes, pattern(group === 5000 ? 1 : group % 257)) === 0,
-        `group ${group} receives the payload that was sent to it`,
+        bytes.length <= 257 && compareBytes(bytes, pattern(bytes.length)) === 0,
+        'a payload arrives only if it was sent',
       );
-    }
   },
 
   'drops payloads for an empty id, its own id and unknown ids': async (trial) => {
     const a = await trial.start('a');
     for (const to of ['a', 'b', 'nobody'])
-      assert(!a.send(to, 0, Uint8Array.of(1)), `the payload for ${to} is dropped`);
+      assert(!a.send(to, Uint8Array.of(1)), `the payload for ${to} is dropped`);
     await trial.quiet();
     assert(a.payloads.length === 0, 'no payload is returned to the sender');
   },
@@ -197,29 +181,26 @@ async function hasBounds(trial: TransportTrial): Promise<void> {
   let sent = 0;
   // All sends are in one turn of the event loop, so nothing can leave the queue. A lane that accepts 4 GiB counts as
   // unlimited.
-  while (a.send('b', 7, payload, 'snapshot')) {
+  while (a.send('b', payload, 'snapshot')) {
     sent++;
     assert(sent < 16_384, 'the snapshot lane has a limit');
   }
-  assert(
-    a.send('b', 8, Uint8Array.of(1), 'protocol'),
-    'a full snapshot lane does not block the protocol lane',
-  );
-  await trial.until(() => b.payloads.some(({ group }) => group === 8), 'the protocol payload arrives');
-  await trial.deliver(a, b, 9, Uint8Array.of(1), 'snapshot');
+  assert(a.send('b', Uint8Array.of(1), 'protocol'), 'a full snapshot lane does not block the protocol lane');
+  await trial.until(() => b.payloads.some(({ bytes }) => bytes.length === 1), 'the protocol payload arrives');
+  await trial.deliver(a, b, Uint8Array.of(9), 'snapshot');
   assert(sent > 0, 'the lane accepts a payload');
 }
 
 async function allowsCallsFromCallbacks(trial: TransportTrial): Promise<void> {
   const [a, b] = await trial.startPair();
-  b.onArrival = ({ group, bytes }) => b.send('a', group + 1, bytes);
-  a.send('b', 1, Uint8Array.of(5));
+  b.onArrival = ({ bytes }) => b.send('a', bytes);
+  a.send('b', Uint8Array.of(5));
   await trial.until(() => a.payloads.length > 0, 'the answer arrives');
   let closing: Promise<void> | undefined;
   b.onArrival = () => {
     closing ??= b.close();
   };
-  a.send('b', 3, Uint8Array.of(6));
+  a.send('b', Uint8Array.of(6));
   await trial.until(() => !a.transport.connected().includes('b'), 'a is notified that b is down');
   await closing;
 }
@@ -236,7 +217,7 @@ const connectionCases: TransportCases = {
     await b.close();
     await trial.until(() => a.recorded.includes('down b'), 'a is notified that b is down');
     assert(!a.transport.connected().includes('b'), 'a closed node is not connected');
-    assert(!a.send('b', 0, Uint8Array.of(1)), 'payloads for a closed node are dropped');
+    assert(!a.send('b', Uint8Array.of(1)), 'payloads for a closed node are dropped');
     await trial.quiet();
     assert(a.recorded.filter((each) => each === 'down b').length === 1, 'a is notified once');
   },
@@ -249,8 +230,8 @@ const connectionCases: TransportCases = {
     const second = await trial.start('b');
     await trial.untilConnected(a, second);
     assert(a.hellos.length > asked, 'admit() of a is called for b again');
-    await trial.deliver(a, second, 1, Uint8Array.of(1));
-    await trial.deliver(second, a, 2, Uint8Array.of(2));
+    await trial.deliver(a, second, Uint8Array.of(1));
+    await trial.deliver(second, a, Uint8Array.of(2));
   },
 
   'connects every pair of five nodes once': async (trial) => {
@@ -270,14 +251,14 @@ const connectionCases: TransportCases = {
 
   'calls no callback after close(), which can be called twice, and sends nothing': async (trial) => {
     const [a, b] = await trial.startPair();
-    for (let sent = 0; sent < 100; sent++) b.send('a', sent, Uint8Array.of(1));
+    for (let sent = 0; sent < 100; sent++) b.send('a', Uint8Array.of(1));
     const closing = [a.close(), a.transport.close()];
     for (const each of closing) await each;
     const recorded = a.recorded.length;
-    for (let sent = 0; sent < 100; sent++) b.send('a', sent, Uint8Array.of(1));
+    for (let sent = 0; sent < 100; sent++) b.send('a', Uint8Array.of(1));
     await trial.quiet();
     assert(a.recorded.length === recorded, 'no callback is called after close()');
-    assert(!a.send('b', 0, Uint8Array.of(1)), 'a closed transport drops payloads');
+    assert(!a.send('b', Uint8Array.of(1)), 'a closed transport drops payloads');
     assert(a.transport.connected().length === 0, 'a closed transport has no connected peers');
   },
 
@@ -299,23 +280,22 @@ const connectionCases: TransportCases = {
 
 /** Cases about misuse by the caller. */
 const misuseCases: TransportCases = {
-  'throws for payloads that are not bytes and for invalid lanes and groups, before it queues anything':
-    async (trial) => {
-      const [a, b] = await trial.startPair();
-      a.send('b', 1, Uint8Array.of(1));
-      for (const payload of ['text', new ArrayBuffer(2), new DataView(new ArrayBuffer(2)), [1], 7, null])
-        assertRefusal(a, 'INVALID_ARGUMENT', { payload }, 'a payload that is not a Uint8Array is rejected');
-      for (const lane of ['calls', 7, null])
-        assertRefusal(a, 'INVALID_ARGUMENT', { lane }, 'an invalid lane is rejected');
-      for (const group of [-1, 0.5, 2 ** 32, Number.NaN, '1', undefined])
-        assertRefusal(a, 'INVALID_ARGUMENT', { group }, 'an invalid group is rejected');
-      await trial.deliver(a, b, 2, Uint8Array.of(2));
-      assert(
-        b.payloads.every(({ group, bytes }) => bytes.length === 1 && bytes[0] === group),
-        'payloads sent before and after arrive unchanged',
-      );
-      assert(!b.recorded.some((each) => each.startsWith('down')), 'the connection stays up');
-    },
+  'throws for payloads that are not bytes and for invalid lanes, before it queues anything': async (
+    trial,
+  ) => {
+    const [a, b] = await trial.startPair();
+    a.send('b', Uint8Array.of(1));
+    for (const payload of ['text', new ArrayBuffer(2), new DataView(new ArrayBuffer(2)), [1], 7, null])
+      assertRefusal(a, 'INVALID_ARGUMENT', { payload }, 'a payload that is not a Uint8Array is rejected');
+    for (const lane of ['calls', 7, null])
+      assertRefusal(a, 'INVALID_ARGUMENT', { lane }, 'an invalid lane is rejected');
+    await trial.deliver(a, b, Uint8Array.of(2));
+    assert(
+      b.payloads.every(({ bytes }) => ['1', '2'].includes(bytes.join())),
+      'payloads sent before and after arrive unchanged',
+    );
+    assert(!b.recorded.some((each) => each.startsWith('down')), 'the connection stays up');
+  },
 
   'delivers a payload of the maximum length, and throws TOO_LARGE for a longer one': async (trial) => {
     const [a, b] = await trial.startPair();
@@ -329,16 +309,15 @@ const misuseCases: TransportCases = {
       { payload: new Uint8Array(payloadBytesMax + 1) },
       'a payload above payloadBytesMax is rejected',
     );
-    const { bytes } = await trial.deliver(a, b, 2 ** 32 - 1, new Uint8Array(payloadBytesMax));
-    assert(bytes.length === payloadBytesMax, 'the longest payload arrives completely');
+    await trial.deliver(a, b, new Uint8Array(payloadBytesMax));
   },
 
   'continues if functions of its handler throw': async (trial) => {
     const a = await trial.start('a', { fails: true });
     const b = await trial.start('b', { fails: true });
     await trial.untilConnected(a, b);
-    await trial.deliver(a, b, 1, Uint8Array.of(1));
-    await trial.deliver(a, b, 2, Uint8Array.of(2));
+    await trial.deliver(a, b, Uint8Array.of(1));
+    await trial.deliver(a, b, Uint8Array.of(2));
     await b.close();
     await trial.until(
       () => a.recorded.some((each) => each.startsWith('down')),
@@ -368,15 +347,14 @@ const misuseCases: TransportCases = {
 function assertRefusal(
   from: RecordingNode,
   code: string,
-  given: { readonly payload?: unknown; readonly lane?: unknown; readonly group?: unknown },
+  given: { readonly payload?: unknown; readonly lane?: unknown },
   what: string,
 ): void {
   const { payload = Uint8Array.of(9), lane = 'protocol' } = given;
-  const group: unknown = 'group' in given ? given.group : 9;
   let thrown: unknown;
   try {
     // Call `send` without type checks, as a JavaScript caller would.
-    Reflect.apply(from.transport.send, from.transport, ['b', group, payload, lane]);
+    Reflect.apply(from.transport.send, from.transport, ['b', payload, lane]);
   } catch (error) {
     thrown = error;
   }

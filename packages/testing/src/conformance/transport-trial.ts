@@ -3,7 +3,6 @@
  * events.
  */
 import type {
-  GroupId,
   HelloRefusal,
   Incarnation,
   Lane,
@@ -12,6 +11,7 @@ import type {
   Transport,
   TransportHandler,
 } from '@synod/core';
+import { compareBytes } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
 
 /** A cluster of nodes that know each other. Each test case has its own isolated cluster. */
@@ -39,7 +39,6 @@ const quietPauses = 50;
 /** A payload that a node received. */
 export interface ReceivedPayload {
   readonly from: NodeId;
-  readonly group: GroupId;
   readonly bytes: Uint8Array;
 }
 
@@ -82,9 +81,9 @@ export class RecordingNode implements TransportHandler {
     this.#transport = transport;
   }
 
-  send(to: NodeId, group: GroupId, payload: Uint8Array, lane?: Lane): boolean {
+  send(to: NodeId, payload: Uint8Array, lane?: Lane): boolean {
     this.sending = true;
-    const taken = this.transport.send(to, group, payload, lane);
+    const taken = this.transport.send(to, payload, lane);
     this.sending = false;
     return taken;
   }
@@ -130,10 +129,10 @@ export class RecordingNode implements TransportHandler {
     this.#throwIfRequested();
   }
 
-  onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
+  onPayload(from: NodeId, payload: Uint8Array): void {
     this.#note(`payload of ${from}`);
     this.#expect(this.#up.has(from), `${this.id} gets payloads from ${from} only while it is connected`);
-    const recorded = { from, group, bytes: new Uint8Array(payload) };
+    const recorded = { from, bytes: new Uint8Array(payload) };
     this.payloads.push(recorded);
     this.onArrival(recorded);
     this.#throwIfRequested();
@@ -208,20 +207,14 @@ export class TransportTrial {
     this.#check();
   }
 
-  /** Sends a payload repeatedly until it arrives, because a transport may lose payloads. */
-  async deliver(
-    from: RecordingNode,
-    to: RecordingNode,
-    group: GroupId,
-    payload: Uint8Array,
-    lane?: Lane,
-  ): Promise<ReceivedPayload> {
+  /** Sends a payload repeatedly until it arrives unchanged, because a transport may lose payloads. */
+  async deliver(from: RecordingNode, to: RecordingNode, payload: Uint8Array, lane?: Lane): Promise<void> {
     const before = to.payloads.length;
     const arrived = (): ReceivedPayload | undefined =>
-      to.payloads.slice(before).find((each) => each.group === group);
+      to.payloads.slice(before).find((each) => compareBytes(each.bytes, payload) === 0);
     for (let tries = 0; arrived() === undefined; tries++) {
-      assert(tries < 20, `${to.id} eventually receives a payload that ${from.id} keeps sending`);
-      from.send(to.id, group, payload, lane);
+      assert(tries < 20, `${to.id} eventually receives, unchanged, a payload that ${from.id} keeps sending`);
+      from.send(to.id, payload, lane);
       for (let pauses = 0; pauses < pausesMax / 20 && arrived() === undefined; pauses++) {
         this.#check();
         await this.#underTest.pause();
@@ -232,7 +225,6 @@ export class TransportTrial {
       recorded !== undefined && recorded.from === from.id,
       `the payload arrives from its sender, ${from.id}`,
     );
-    return recorded;
   }
 
   /** Closes all nodes and checks that no callback violated the contract. */

@@ -13,7 +13,6 @@ import type { ScenarioEngine } from './scenario-run.js';
 /** An engine that becomes leader as soon as it campaigns, even if there is another leader, and sends no messages. */
 class Usurper implements ConsensusEngine<EngineMessage> {
   readonly kind = 'raft';
-  readonly group = 0;
   readonly id: string;
   #role: Role = 'follower';
 
@@ -33,7 +32,6 @@ class Usurper implements ConsensusEngine<EngineMessage> {
     return {
       kind: 'raft',
       id: this.id,
-      group: 0,
       role: this.#role,
       term: 1,
       leader: undefined,

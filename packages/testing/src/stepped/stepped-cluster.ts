@@ -105,7 +105,7 @@ export class SteppedCluster<Message extends EngineMessage> {
     this.#environment = {
       membership,
       create: (id, recovered, restarts) =>
-        create({ id, group: 0, membership, recovered, seed: `${seed}/${id}/${restarts}` }, restarts),
+        create({ id, membership, recovered, seed: `${seed}/${id}/${restarts}` }, restarts),
       send: (message) => this.network.push(message),
       checker: options.checks === false ? undefined : new ContractChecker(),
       observe: options.observe,

@@ -1,32 +1,24 @@
 /**
- * Encodes and decodes batches. A batch is the sequence of payloads in one frame, each preceded by its group id.
+ * Encodes and decodes batches. A batch is the sequence of payloads in one frame, each preceded by a tag and its length.
  * `handshake-frames.ts` documents the layout.
  */
-import { ByteReader, type ByteWriter, DecodeError, type GroupId, groupIdMax } from '@synod/core';
+import { ByteReader, DecodeError } from '@synod/core';
 import { openFrame } from '@synod/integrity';
 import { frameKind } from '../handshake/handshake-frames.js';
 
 /** First payload byte of a frame with exchange items. */
 export const exchangeFrameKind = 16;
 
+/** Tag of every item in a batch of payloads. In a batch of exchange items, the tag is the type of the item. */
+export const payloadTag = 0;
+
 /**
- * Returns the number of bytes that a payload takes in a batch.
+ * Returns the number of bytes that a payload takes in a batch, with its tag of one byte.
  *
  * @param payloadBytes - Its length.
  */
-export function batchItemBytes(group: GroupId, payloadBytes: number): number {
-  return varintBytes(group) + varintBytes(payloadBytes) + payloadBytes;
-}
-
-/**
- * Adds a payload to the batch that is being written.
- *
- * @param writer - Writer that holds the batch.
- * @param payload - The bytes. Copied.
- */
-export function writeBatchItem(writer: ByteWriter, group: GroupId, payload: Uint8Array): void {
-  writer.varint(group);
-  writer.bytes(payload);
+export function batchItemBytes(payloadBytes: number): number {
+  return 1 + varintBytes(payloadBytes) + payloadBytes;
 }
 
 /** Reads the payloads of a received batch one at a time, without copying them. */
@@ -34,8 +26,8 @@ export class BatchReader {
   readonly #reader: ByteReader;
   /** Kind of the frame: a batch of payloads or of exchange items (calls). Both have the same layout. */
   readonly kind: number;
-  /** Group of the payload that {@link next} returned last. */
-  group: GroupId = 0;
+  /** Tag of the item that {@link next} returned last. */
+  tag = payloadTag;
 
   /**
    * @param bytes - One WebSocket message.
@@ -60,9 +52,9 @@ export class BatchReader {
    */
   next(): Uint8Array | undefined {
     if (this.#reader.remaining === 0) return undefined;
-    const group = this.#reader.varint();
-    if (group > groupIdMax) throw new DecodeError(`group is ${group}: at most ${groupIdMax} is allowed`);
-    this.group = group;
+    this.tag = this.#reader.u8();
+    if (this.kind === frameKind.batch && this.tag !== payloadTag)
+      throw new DecodeError(`the tag of a payload is ${this.tag}: it must be ${payloadTag}`);
     return this.#reader.bytes();
   }
 }

@@ -4,14 +4,7 @@
  * nothing is delivered or sent.
  */
 import type { Socket } from 'node:net';
-import {
-  type Clock,
-  DecodeError,
-  type GroupId,
-  type HelloRefusal,
-  type NodeId,
-  type PeerHello,
-} from '@synod/core';
+import { type Clock, DecodeError, type HelloRefusal, type NodeId, type PeerHello } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
@@ -33,7 +26,7 @@ export interface ConnectionOwner {
   /** The connection is up. */
   onUp(connection: Connection, peer: NodeId): void;
   /** A payload arrived. */
-  onPayload(peer: NodeId, group: GroupId, payload: Uint8Array): void;
+  onPayload(peer: NodeId, payload: Uint8Array): void;
   /** A hello was refused by this side or by the peer; `onEnded` follows. */
   onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
   /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
@@ -323,10 +316,10 @@ export class Connection implements ExchangeLink {
       const batch = new BatchReader(data, this.#settings.limits.frameBytesMax);
       counters.framesReceived++;
       for (let body = batch.next(); body !== undefined; body = this.ended ? undefined : batch.next()) {
-        if (batch.kind === exchangeFrameKind) this.exchange?.receive(batch.group, body);
+        if (batch.kind === exchangeFrameKind) this.exchange?.receive(batch.tag, body);
         else {
           counters.payloadsReceived++;
-          this.#owner.onPayload(this.peer, batch.group, body);
+          this.#owner.onPayload(this.peer, body);
         }
       }
     } catch (error) {

@@ -6,7 +6,6 @@ import { LaneQueue, payloadBytesMaxOf } from './lane-queue.js';
 
 const frameBytesMax = 1024;
 const item = fc.record({
-  group: fc.oneof(fc.nat(300), fc.constantFrom(0, 127, 128, 2 ** 32 - 1)),
   payload: fc.uint8Array({ maxLength: payloadBytesMaxOf(frameBytesMax), size: 'max' }),
 });
 const action = fc.oneof(
@@ -14,11 +13,11 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.constant('take' as const) },
 );
 
-function readBatch(frame: Uint8Array): { group: number; payload: number[] }[] {
+function readBatch(frame: Uint8Array): number[][] {
   const reader = new BatchReader(frame, frameBytesMax);
-  const items: { group: number; payload: number[] }[] = [];
+  const items: number[][] = [];
   for (let payload = reader.next(); payload !== undefined; payload = reader.next()) {
-    items.push({ group: reader.group, payload: [...payload] });
+    items.push([...payload]);
   }
   return items;
 }
@@ -30,9 +29,9 @@ describe('LaneQueue', () => {
         fc.array(action, { maxLength: 60, size: 'max' }),
         fc.integer({ min: 1024, max: 8192 }),
         (actions, laneBytesMax) => {
-          const lane = new LaneQueue(frameBytesMax, laneBytesMax, frameKind.batch, false);
-          const taken: { group: number; payload: number[] }[] = [];
-          const given: { group: number; payload: number[] }[] = [];
+          const lane = new LaneQueue(frameBytesMax, laneBytesMax, frameKind.batch);
+          const taken: number[][] = [];
+          const given: number[][] = [];
           const take = (): boolean => {
             const batch = lane.take();
             if (batch === undefined) return false;
@@ -49,8 +48,8 @@ describe('LaneQueue', () => {
               continue;
             }
             const before = lane.queuedBytes;
-            const result = lane.push(one.group, one.payload);
-            if (result === 'queued') taken.push({ group: one.group, payload: [...one.payload] });
+            const result = lane.push(one.payload);
+            if (result === 'queued') taken.push([...one.payload]);
             else expect(lane.queuedBytes).toBe(before);
             if (result === 'lane-full')
               expect(before + one.payload.length + 27).toBeGreaterThan(laneBytesMax);
@@ -68,8 +67,8 @@ describe('LaneQueue', () => {
   });
 
   it('collects payloads in one frame, up to 256 KiB', () => {
-    const lane = new LaneQueue(4 * 1024 * 1024, 16 * 1024 * 1024, frameKind.batch, false);
-    for (let pushed = 0; pushed < 4000; pushed++) lane.push(0, new Uint8Array(1000));
+    const lane = new LaneQueue(4 * 1024 * 1024, 16 * 1024 * 1024, frameKind.batch);
+    for (let pushed = 0; pushed < 4000; pushed++) lane.push(new Uint8Array(1000));
     const sizes: number[] = [];
     for (let batch = lane.take(); batch !== undefined; batch = lane.take()) sizes.push(batch.payloads);
     expect(sizes.reduce((sum, payloads) => sum + payloads, 0)).toBe(4000);
@@ -78,8 +77,8 @@ describe('LaneQueue', () => {
   });
 
   it('is empty after it is cleared', () => {
-    const lane = new LaneQueue(1024, 4096, frameKind.batch, true);
-    for (let pushed = 0; pushed < 20; pushed++) lane.push(0, new Uint8Array(100));
+    const lane = new LaneQueue(1024, 4096, frameKind.batch);
+    for (let pushed = 0; pushed < 20; pushed++) lane.push(new Uint8Array(100));
     lane.clear();
     expect(lane.queuedBytes).toBe(0);
     expect(lane.queuedPayloads).toBe(0);

@@ -2,14 +2,12 @@
  * A lane: a queue of outgoing frames with its own priority and size limit. A payload is copied once, directly into the
  * frame in which it will be sent, so queueing needs neither an object per message nor a second copy. A frame is sealed
  * (its length and checksums are written) when it is full or is taken for sending. The queue is limited in bytes: a
- * payload that does not fit is refused, which consensus treats as a lost message. With the option `fair`, a lane that
- * has a backlog queues the payloads of each group separately and serves the groups in turn.
+ * payload that does not fit is refused, which consensus treats as a lost message.
  */
-import { ByteWriter, type GroupId, groupIdMax } from '@synod/core';
+import { ByteWriter } from '@synod/core';
 import { BytePool } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
-import { batchItemBytes, writeBatchItem } from './batch.js';
-import { FairBacklog } from './fair-backlog.js';
+import { batchItemBytes, payloadTag } from './batch.js';
 
 /** A frame that is ready to be sent. */
 export interface SealedBatch {
@@ -25,12 +23,12 @@ export type PushResult = 'queued' | 'too-large' | 'lane-full';
 const batchHeaderBytes = frameOverheadBytes + 1;
 
 /**
- * Returns the length of the largest payload that fits into a frame for any group id.
+ * Returns the length of the largest payload that fits into a frame.
  *
  * @param frameBytesMax - Maximum size of a frame, in bytes.
  */
 export function payloadBytesMaxOf(frameBytesMax: number): number {
-  return frameBytesMax - batchHeaderBytes - (batchItemBytes(groupIdMax, frameBytesMax) - frameBytesMax);
+  return frameBytesMax - batchHeaderBytes - (batchItemBytes(frameBytesMax) - frameBytesMax);
 }
 
 /**
@@ -40,19 +38,11 @@ export function payloadBytesMaxOf(frameBytesMax: number): number {
 const batchBytesGoal = 256 * 1024;
 const capacityLeast = 512;
 
-/**
- * Fair queueing starts when the sealed frames in the queue reach this many bytes. Until then, the payloads of all
- * groups are sent in order of arrival.
- */
-const fairFromBytes = 1024 * 1024;
-
 /** A first-in, first-out queue of frames. */
 export class LaneQueue {
   #frameBytesMax: number;
   readonly #laneBytesMax: number;
   readonly #kind: number;
-  readonly #backlog: FairBacklog | undefined;
-  readonly #fairFromBytes: number;
   readonly #sealed: SealedBatch[] = [];
   #sealedBytes = 0;
   #open: ByteWriter | undefined;
@@ -64,15 +54,11 @@ export class LaneQueue {
    * @param frameBytesMax - Maximum size of a frame, in bytes.
    * @param laneBytesMax - Maximum total size of all queued frames, in bytes; at least `frameBytesMax`.
    * @param kind - First payload byte of its frames, which identifies their kind.
-   * @param fair - Whether to use fair queueing. Groups then take turns when there is a backlog, and groups with few
-   * queued bytes may exceed the lane's limit by up to an eighth. Otherwise all payloads are sent in order of arrival.
    */
-  constructor(frameBytesMax: number, laneBytesMax: number, kind: number, fair: boolean) {
+  constructor(frameBytesMax: number, laneBytesMax: number, kind: number) {
     this.#frameBytesMax = frameBytesMax;
     this.#laneBytesMax = laneBytesMax;
     this.#kind = kind;
-    this.#backlog = fair ? new FairBacklog() : undefined;
-    this.#fairFromBytes = Math.min(fairFromBytes, laneBytesMax / 4);
   }
 
   /** Keeps further frames within the peer's limit, too. Only a payload that exceeds it alone gets a larger frame. */
@@ -82,19 +68,19 @@ export class LaneQueue {
 
   /** Number of queued bytes. */
   get queuedBytes(): number {
-    return this.#frontBytes + (this.#backlog?.bytes ?? 0);
+    return this.#sealedBytes + (this.#open?.length ?? 0);
   }
 
   /** Number of queued payloads. */
   get queuedPayloads(): number {
-    let payloads = this.#openPayloads + (this.#backlog?.payloads ?? 0);
+    let payloads = this.#openPayloads;
     for (const batch of this.#sealed) payloads += batch.payloads;
     return payloads;
   }
 
   /** Whether the queue is empty. */
   get empty(): boolean {
-    return this.#sealed.length === 0 && this.#open === undefined && (this.#backlog?.payloads ?? 0) === 0;
+    return this.#sealed.length === 0 && this.#open === undefined;
   }
 
   /** Whether the queue is at most half full. Callers that wait for room are notified when this becomes true. */
@@ -107,16 +93,11 @@ export class LaneQueue {
    *
    * @param payload - The bytes, at most {@link payloadBytesMaxOf} long. Copied.
    */
-  push(group: GroupId, payload: Uint8Array): Exclude<PushResult, 'too-large'> {
-    const itemBytes = batchItemBytes(group, payload.length);
-    const backlog = this.#backlog;
-    if (backlog !== undefined && (this.#sealedBytes >= this.#fairFromBytes || backlog.payloads > 0)) {
-      const freeBytes = this.#laneBytesMax - this.queuedBytes - batchHeaderBytes;
-      return backlog.push(group, payload, freeBytes, this.#laneBytesMax) ? 'queued' : 'lane-full';
-    }
-    const writer = this.#roomFor(itemBytes, 0);
+  push(payload: Uint8Array): Exclude<PushResult, 'too-large'> {
+    const writer = this.#roomFor(batchItemBytes(payload.length), 0);
     if (writer === undefined) return 'lane-full';
-    writeBatchItem(writer, group, payload);
+    writer.u8(payloadTag);
+    writer.bytes(payload);
     this.#added(writer);
     return 'queued';
   }
@@ -124,17 +105,17 @@ export class LaneQueue {
   /**
    * Appends a two-part item to the queue, or refuses the item.
    *
-   * @param tag - Tag of the item. It takes the place of the group id in the batch layout.
+   * @param tag - Type of the item, below 128.
    * @param head - The first part. Copied.
    * @param payload - The second part. Copied.
    * @param spareBytes - Number of bytes by which the item may exceed the lane's limit.
    */
   pushItem(tag: number, head: Uint8Array, payload: Uint8Array, spareBytes: number): PushResult {
-    const itemBytes = batchItemBytes(tag, head.length + payload.length);
+    const itemBytes = batchItemBytes(head.length + payload.length);
     if (batchHeaderBytes + itemBytes > this.#frameBytesMax) return 'too-large';
     const writer = this.#roomFor(itemBytes, spareBytes);
     if (writer === undefined) return 'lane-full';
-    writer.varint(tag);
+    writer.u8(tag);
     writer.varint(head.length + payload.length);
     writer.raw(head);
     writer.raw(payload);
@@ -144,10 +125,7 @@ export class LaneQueue {
 
   /** Removes and returns the oldest frame. Seals it first if it is still being filled. */
   take(): SealedBatch | undefined {
-    if (this.#sealed.length === 0) {
-      if (this.#open === undefined) this.#openBacklog();
-      this.#sealOpen();
-    }
+    if (this.#sealed.length === 0) this.#sealOpen();
     const batch = this.#sealed.shift();
     if (batch !== undefined) this.#sealedBytes -= batch.frame.length;
     return batch;
@@ -159,11 +137,6 @@ export class LaneQueue {
     this.#sealedBytes = 0;
     this.#open = undefined;
     this.#openPayloads = 0;
-    this.#backlog?.clear();
-  }
-
-  get #frontBytes(): number {
-    return this.#sealedBytes + (this.#open?.length ?? 0);
   }
 
   /** Returns the frame for an item of this length, or `undefined` when the lane has no room for it. */
@@ -171,7 +144,7 @@ export class LaneQueue {
     const open = this.#open;
     const fitsOpen = open !== undefined && open.length + itemBytes <= this.#frameBytesMax;
     const addedBytes = fitsOpen ? itemBytes : itemBytes + batchHeaderBytes;
-    if (this.#frontBytes + addedBytes > this.#laneBytesMax + spareBytes) return undefined;
+    if (this.queuedBytes + addedBytes > this.#laneBytesMax + spareBytes) return undefined;
     if (fitsOpen) return open;
     this.#sealOpen();
     return this.#begin(itemBytes);
@@ -180,15 +153,6 @@ export class LaneQueue {
   #added(writer: ByteWriter): void {
     this.#openPayloads++;
     if (writer.length >= batchBytesGoal) this.#sealOpen();
-  }
-
-  #openBacklog(): void {
-    const backlog = this.#backlog;
-    if (backlog === undefined || backlog.payloads === 0) return;
-    const writer = this.#begin(Math.min(backlog.bytes, batchBytesGoal));
-    this.#openPayloads =
-      backlog.fill(writer, batchBytesGoal, this.#frameBytesMax) ||
-      backlog.fill(writer, batchBytesGoal, Number.POSITIVE_INFINITY);
   }
 
   #begin(itemBytes: number): ByteWriter {

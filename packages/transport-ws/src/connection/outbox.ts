@@ -7,7 +7,7 @@
  * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
  * benchmark.
  */
-import { ByteWriter, type GroupId, type Lane } from '@synod/core';
+import { ByteWriter, type Lane } from '@synod/core';
 import { type ExchangeItem, itemTag, writeItemHead } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
 import { frameKind } from '../handshake/handshake-frames.js';
@@ -70,9 +70,9 @@ export class Outbox {
     this.#socketBytesMax = limits.socketBytesMax;
     const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax, callLaneBytesMax } = limits;
     this.#lanes = {
-      protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch, true),
-      calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind, false),
-      snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch, true),
+      protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
+      calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind),
+      snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch),
     };
   }
 
@@ -91,9 +91,9 @@ export class Outbox {
    *
    * @param payload - The bytes. Copied.
    */
-  push(group: GroupId, payload: Uint8Array, lane: Lane): 'queued' | DropReason {
+  push(payload: Uint8Array, lane: Lane): 'queued' | DropReason {
     if (!this.#acceptsPayloads) return 'not-connected';
-    const result = this.#lanes[lane].push(group, payload);
+    const result = this.#lanes[lane].push(payload);
     if (result === 'queued') this.#flushSoon();
     return result;
   }

@@ -7,7 +7,7 @@
  *            string incarnation, from version 2 bytes nonce (empty without a token), then anything a later version adds
  * 2 welcome  varint heartbeat milliseconds, varint frame size limit (both optional), then anything a later version adds
  * 3 refuse   string code, string reason, then anything a later version adds
- * 4 batch    items up to the end, each: varint group, varint length, payload
+ * 4 batch    items up to the end, each: u8 0, varint length, payload
  * 5 proof    bytes proof, from version 2 and only between nodes that have a token
  * 6 probe    string incarnation that the sender has recorded for the wanted id, then the fields of a hello
  * ```

@@ -96,7 +96,7 @@ export const storageBugs: readonly PlantedBug[] = [
   }),
   inWal('old-segment-too-early', 'deletes old segments before the new start of the log is durable', {
     file: 'storage-wal/log/segment-compactor.ts',
-    from: 'await chain.append(this.#writer);\n    for (const group of rewritten) group.apply(group.state(), chain.last);\n',
+    from: 'await chain.append(this.#writer);\n    if (state !== undefined) locations.apply(state, chain.last);\n',
     to: '',
   }),
   inWal('unsynced-recovered', 'relies on recovered data without syncing it', {
@@ -114,9 +114,9 @@ export const storageBugs: readonly PlantedBug[] = [
     from: 'await this.#truncateZeros(this.#last.lengthBytes + batch.length);',
     to: '',
   }),
-  inWal('votes-deleted', 'deletes the segment that holds the newest vote of a group', {
+  inWal('votes-deleted', 'deletes the segment that holds the newest vote', {
     file: 'storage-wal/log/segment-compactor.ts',
-    from: 'for (const group of rewritten) encodeWrite(this.#writer, group.group, group.state());',
+    from: 'if (state !== undefined) encodeWrite(this.#writer, state);',
     to: '',
   }),
   inWal('listener-stops-log', 'fails when a listener of its events throws', {

@@ -183,11 +183,6 @@ const bugs: readonly PlantedBug[] = [
     from: 'open.length + itemBytes <= this.#frameBytesMax;',
     to: 'open.length <= this.#frameBytesMax;',
   }),
-  inTransport('groups-mixed', 'delivers all payloads of a frame to the same group', {
-    file: 'transport-ws/connection/batch.ts',
-    from: 'this.group = group;',
-    to: 'this.group ||= group;',
-  }),
   inTransport(
     'checksum-ignored',
     'delivers the payloads of a damaged frame',

@@ -1,10 +1,10 @@
 /**
  * Runs the real WebSocket transport in the simulation: its handshake, batches, priority queues, heartbeats and
- * reconnection. Only the sockets are simulated. Each packet travels as a payload of the simulated network, with the
- * socket's number in the field that normally holds the group id. Lost packets are not sent again: a socket is reset
+ * reconnection. Only the sockets are simulated. Each packet travels as a payload of the simulated network, after the
+ * socket's number. Lost packets are not sent again: a socket is reset
  * when it detects a missing packet.
  */
-import { ByteReader, ByteWriter, type Defer, groupIdMax, type NodeId } from '@synod/core';
+import { ByteReader, ByteWriter, type Defer, type NodeId } from '@synod/core';
 import type { RuntimeTransport, TransportEnvironment } from '@synod/simulator';
 import type {
   createSocketTransport,
@@ -14,7 +14,7 @@ import type {
 } from '@synod/transport-ws/portable';
 
 const packet = { connect: 0, accept: 1, message: 2, close: 3 } as const;
-const packetHeaderBytesMax = 16;
+const packetHeaderBytesMax = 20;
 /** Fraction of the messages in which a bit is flipped. */
 const damageRate = 0.0005;
 const closedState = 3;
@@ -60,7 +60,7 @@ class SimulatedSockets implements SocketProvider {
   }
 
   dial(_address: string, peer: NodeId): PeerSocket {
-    const socket = this.#add(peer, this.#environment.random.integer(0, groupIdMax));
+    const socket = this.#add(peer, this.#environment.random.integer(0, 0xffff_ffff));
     socket.write(packet.connect);
     return socket;
   }
@@ -74,7 +74,9 @@ class SimulatedSockets implements SocketProvider {
         onPeerDown: (peer) => {
           for (const socket of this.#sockets.values()) if (socket.peer === peer) socket.terminate();
         },
-        onPayload: (peer, number, bytes) => {
+        onPayload: (peer, payload) => {
+          const reader = new ByteReader(payload);
+          const [number, bytes] = [reader.u32(), reader.raw(reader.remaining)];
           if (bytes[0] === packet.connect) onSocket(this.#add(peer, number), peer);
           this.#sockets.get(number)?.receive(bytes);
         },
@@ -136,10 +138,11 @@ class SimulatedSocket implements PeerSocket {
 
   write(kind: number, data: Uint8Array = new Uint8Array()): void {
     const writer = new ByteWriter(packetHeaderBytesMax + data.length);
+    writer.u32(this.#number);
     writer.u8(kind);
     writer.varint(this.#sent++);
     writer.bytes(data);
-    if (!this.#environment.network.send(this.peer, this.#number, writer.view())) this.terminate();
+    if (!this.#environment.network.send(this.peer, writer.view())) this.terminate();
   }
 
   receive(bytes: Uint8Array): void {

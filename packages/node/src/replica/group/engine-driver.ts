@@ -18,9 +18,9 @@ import {
   type Effects,
   type EngineInput,
   type EngineMessage,
-  type GroupIdentity,
-  type GroupStorage,
+  type LogIdentity,
   type NodeId,
+  type NodeStorage,
   type PendingSave,
   type StorageSpace,
 } from '@synod/core';
@@ -51,14 +51,14 @@ export interface TurnHooks<Message extends EngineMessage>
 /** Components that a driver needs. */
 export interface DriverParts<Message extends EngineMessage> {
   readonly engine: ConsensusEngine<Message>;
-  readonly storage: GroupStorage;
+  readonly storage: Pick<NodeStorage, 'save'>;
   /** State of the disk space; `undefined` if the storage does not report it. */
   readonly space: StorageSpace | undefined;
   /**
    * Identity of the group, which is written as part of the first save. The identity is thus durable before the node
    * sends a message that relies on it, and no extra sync is needed.
    */
-  readonly identityToRecord?: GroupIdentity | undefined;
+  readonly identityToRecord?: LogIdentity | undefined;
   readonly outbox: PeerOutbox<Message>;
   readonly settings: ReplicaSettings;
   readonly clock: Clock;
@@ -75,7 +75,7 @@ export class EngineDriver<Message extends EngineMessage> {
   readonly #executor: EffectExecutor<Message>;
   readonly #unreachable = new Set<NodeId>();
   #whenIdle: (() => void)[] = [];
-  #identity: GroupIdentity | undefined;
+  #identity: LogIdentity | undefined;
   #state: 'waiting' | 'running' | 'stopped' = 'waiting';
   #isScheduled = false;
   #stalledBytes = 0;
@@ -266,10 +266,10 @@ export class EngineDriver<Message extends EngineMessage> {
   }
 
   #reportSaved(write: DurableWrite, startedMs: number): void {
-    const { events, clock, engine } = this.#parts;
+    const { events, clock } = this.#parts;
     const durationMs = clock.now() - startedMs;
     const { sequence } = write.receipt;
-    events.emit(engine.group, { type: 'saved', sequence, entries: write.entries.length, durationMs });
+    events.emit(0, { type: 'saved', sequence, entries: write.entries.length, durationMs });
   }
 
   #resolveIdle(): void {

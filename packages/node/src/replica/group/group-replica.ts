@@ -8,15 +8,14 @@ import {
   type Defer,
   type Effects,
   type EngineMessage,
-  type GroupId,
-  type GroupIdentity,
-  type GroupStorage,
   InvalidArgumentError,
+  type LogIdentity,
   type LogIndex,
   type LogPosition,
   type Membership,
   type MessageCodec,
   type NodeId,
+  type NodeStorage,
   type SnapshotMeta,
   type StorageSpace,
   type Transport,
@@ -65,7 +64,7 @@ import { StateCheck, type StateDifference } from './state-check.js';
 /** Components that a {@link GroupReplica} needs. */
 interface GroupParts<Message extends EngineMessage, Result> {
   readonly id: NodeId;
-  readonly group: GroupId;
+  readonly group: number;
   readonly engine: ConsensusEngine<Message>;
   readonly codec: MessageCodec<Message>;
   readonly stateMachine: CheckedStateMachine<Result>;
@@ -73,10 +72,10 @@ interface GroupParts<Message extends EngineMessage, Result> {
   readonly digest: (() => string | undefined) | undefined;
   readonly membership: Membership;
   readonly snapshots: SnapshotStore;
-  readonly storage: GroupStorage;
+  readonly storage: Pick<NodeStorage, 'save'>;
   readonly marks: Marks;
   /** Identity that the first save adds to the storage. */
-  readonly identityToRecord: GroupIdentity | undefined;
+  readonly identityToRecord: LogIdentity | undefined;
   /** State of the disk space; `undefined` if the storage does not report it. */
   readonly space: StorageSpace | undefined;
   readonly transport: Transport;
@@ -126,7 +125,7 @@ const transferRetryTicks = 20;
 /** The replica of one group on one node. */
 export class GroupReplica<Message extends EngineMessage, Result> implements Replica<Result> {
   readonly id: NodeId;
-  readonly group: GroupId;
+  readonly group: number;
   readonly #failed = deferred<never>();
   readonly failed = this.#failed.promise;
   readonly #parts: GroupParts<Message, Result>;

@@ -2,14 +2,7 @@
  * Payloads between two replicas of a group. The first byte is the kind. It is followed either by engine messages or by
  * one message of the snapshot or skip protocol.
  */
-import {
-  ByteWriter,
-  type EngineMessage,
-  type GroupId,
-  type MessageCodec,
-  type NodeId,
-  type Transport,
-} from '@synod/core';
+import { ByteWriter, type EngineMessage, type MessageCodec, type NodeId, type Transport } from '@synod/core';
 import type { ReplicaSettings } from '../limits.js';
 
 /** Kinds of payloads. */
@@ -32,6 +25,12 @@ export const payloadKinds = {
   skipAnswer: 9,
   /** Tells that a majority has agreed to skip a command. Contains index and term. */
   skipDecision: 10,
+  /** Messages between hosts until the end of the payload: see `HostMessage`. */
+  host: 11,
+  /** A call between nodes and its outcomes: see `PeerCalls`. */
+  call: 12,
+  answer: 13,
+  failure: 14,
 } as const;
 
 /**
@@ -42,7 +41,7 @@ export type PayloadWriters = Map<NodeId, ByteWriter>;
 
 /** Components that an outbox needs. */
 interface OutboxParts<Message extends EngineMessage> {
-  readonly group: GroupId;
+  readonly group: number;
   readonly codec: MessageCodec<Message>;
   readonly transport: Transport;
   readonly settings: ReplicaSettings;
@@ -90,7 +89,7 @@ export class PeerOutbox<Message extends EngineMessage> {
 
   #flush(peer: NodeId, writer: ByteWriter): void {
     if (writer.length === 0) return;
-    const taken = this.#parts.transport.send(peer, this.#parts.group, writer.view(), 'protocol');
+    const taken = this.#parts.transport.send(peer, writer.view(), 'protocol');
     writer.clear();
     if (taken) this.payloads++;
     else this.#parts.dropped(peer);

@@ -4,7 +4,6 @@ import type {
   EngineMessage,
   EngineStart,
   EngineStatus,
-  GroupId,
   LogIndex,
   LogPosition,
   Membership,
@@ -22,7 +21,7 @@ import type { ReplicaLimits } from '../limits.js';
 /** Options of `ReplicaHost.openGroup`. */
 export interface GroupOptions<Message extends EngineMessage, Result> {
   /** Number of the group, 0 to 2^32 - 2. Default 0. */
-  readonly group?: GroupId;
+  readonly group?: number;
   /**
    * Creates the engine from the recovered state, such as `(start) => createRaftEngine(start)`. Called once.
    *
@@ -229,7 +228,7 @@ export interface Replica<Result> {
   /** This node. */
   readonly id: NodeId;
   /** The group. */
-  readonly group: GroupId;
+  readonly group: number;
   /** The leader as far as this node knows; it can be this node. */
   readonly leader: NodeId | undefined;
   /** Whether this node is the leader, as far as it knows. */

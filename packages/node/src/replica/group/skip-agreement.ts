@@ -25,7 +25,6 @@ import {
   type ByteReader,
   ByteWriter,
   DecodeError,
-  type GroupId,
   InvalidArgumentError,
   type LogIndex,
   type LogPosition,
@@ -51,7 +50,7 @@ const answers = { applied: 0, agrees: 1, inSnapshot: 2, decided: 3 } as const;
 export interface SkipParts {
   /** This node. */
   readonly id: NodeId;
-  readonly group: GroupId;
+  readonly group: number;
   readonly transport: Transport;
   /** Commands to skip. */
   readonly skips: readonly LogPosition[];
@@ -90,7 +89,7 @@ interface Question {
  */
 export function recordSkips(
   marks: Marks,
-  group: GroupId,
+  group: number,
   listed: readonly LogPosition[],
   snapshotIndex: LogIndex,
 ): { readonly skips: readonly LogPosition[]; readonly recorded: Promise<void> } {
@@ -275,7 +274,7 @@ export class SkipAgreement {
 
   /** Asks the members at the command's index that have not agreed, and the current members until it is decided. */
   #send(at: LogPosition): void {
-    const { transport, group, currentMembership } = this.#parts;
+    const { transport, currentMembership } = this.#parts;
     const question = this.#questions.get(at.index);
     const silent = question?.membership.members.filter(({ id }) => !question.agreeing.has(id)) ?? [];
     const isDecided = this.#isDecided(at);
@@ -287,7 +286,7 @@ export class SkipAgreement {
       writer.varint(at.index);
       writer.varint(at.term);
       writer.boolean(isDecided);
-      transport.send(id, group, writer.take());
+      transport.send(id, writer.take());
     }
   }
 
@@ -296,7 +295,7 @@ export class SkipAgreement {
     writer.u8(payloadKinds.skipDecision);
     writer.varint(index);
     writer.varint(term);
-    this.#parts.transport.send(to, this.#parts.group, writer.take());
+    this.#parts.transport.send(to, writer.take());
   }
 
   #answer(to: NodeId, { index }: LogPosition, answer: number): void {
@@ -304,6 +303,6 @@ export class SkipAgreement {
     writer.u8(payloadKinds.skipAnswer);
     writer.varint(index);
     writer.u8(answer);
-    this.#parts.transport.send(to, this.#parts.group, writer.take());
+    this.#parts.transport.send(to, writer.take());
   }
 }

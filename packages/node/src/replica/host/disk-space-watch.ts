@@ -4,7 +4,7 @@
  * a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
  * space again, normal operation resumes.
  */
-import type { Clock, GroupId, NodeId, NodeStorage, StorageSpace } from '@synod/core';
+import type { Clock, NodeId, NodeStorage, StorageSpace } from '@synod/core';
 import type { RuntimeEvent } from '../events.js';
 
 /** Interval at which to check whether there is space again, in milliseconds. */
@@ -20,7 +20,7 @@ const transferPauseMax = 640;
 
 /** Replica methods that are called to handle a full disk. */
 export interface DiskSpaceUser {
-  readonly group: GroupId;
+  readonly group: number;
   readonly isLeader: boolean;
   /** Estimated disk space that the next snapshot still needs, in bytes. */
   readonly snapshotBytesNeeded: number;
@@ -35,14 +35,14 @@ export interface DiskSpaceUser {
 /** Monitors the disk space of a node's storage. */
 export class DiskSpaceWatch {
   readonly #storage: NodeStorage;
-  readonly #users: ReadonlyMap<GroupId, DiskSpaceUser>;
+  readonly #users: ReadonlyMap<number, DiskSpaceUser>;
   readonly #emit: (event: RuntimeEvent) => void;
   readonly #failed: (cause: unknown) => void;
   readonly #retryTicks: number;
   #ticksFull = 0;
   #checks = 0;
   /** For each group that has attempted a transfer: the earliest check for the next attempt, and the pause after it. */
-  readonly #backoffs = new Map<GroupId, { readonly next: number; readonly pause: number }>();
+  readonly #backoffs = new Map<number, { readonly next: number; readonly pause: number }>();
 
   /**
    * @param users - The replicas that use it.
@@ -51,7 +51,7 @@ export class DiskSpaceWatch {
    */
   constructor(
     storage: NodeStorage,
-    users: ReadonlyMap<GroupId, DiskSpaceUser>,
+    users: ReadonlyMap<number, DiskSpaceUser>,
     tickMs: number,
     emit: (event: RuntimeEvent) => void,
     failed: (cause: unknown) => void,

@@ -8,8 +8,8 @@ import {
   type EngineMessage,
   type EngineStatus,
   FingerprintBuilder,
-  type GroupIdentity,
   InvalidArgumentError,
+  type LogIdentity,
   type RecoveredState,
   type StateMachine,
 } from '@synod/core';
@@ -34,7 +34,7 @@ const settingsLengthMax = 200;
  * @param engine - Kind of the configured engine, if known.
  * @throws IdentityMismatchError when they differ.
  */
-export function checkEngine(recorded: GroupIdentity | undefined, engine: EngineKind | undefined): void {
+export function checkEngine(recorded: LogIdentity | undefined, engine: EngineKind | undefined): void {
   if (recorded === undefined || engine === undefined || recorded.engine === engine) return;
   throw new IdentityMismatchError('engine', recorded.engine, engine);
 }
@@ -47,7 +47,7 @@ export function checkEngine(recorded: GroupIdentity | undefined, engine: EngineK
  */
 export function checkSettings(
   { identity, snapshot, entries }: RecoveredState,
-  { settings = 'none' }: GroupIdentity,
+  { settings = 'none' }: LogIdentity,
 ): void {
   if (identity?.settings === undefined || identity.settings === settings) return;
   if (snapshot === undefined && !entries.some(({ kind }) => kind === 'command')) return;
@@ -59,7 +59,7 @@ export function identityOf(
   engine: ConsensusEngine<EngineMessage>,
   tickMs: number,
   machine: StateMachine<unknown>,
-): GroupIdentity {
+): LogIdentity {
   const { leaseTerms } = engine.status();
   const settings = Object.entries(machine.settings ?? {})
     .map(([name, value]) => `${name}=${settingText(name, value)}`)
@@ -78,8 +78,8 @@ export function identityOf(
  * current lease duration.
  */
 export function ticksToWait(
-  recorded: GroupIdentity | undefined,
-  { promisedMs }: GroupIdentity,
+  recorded: LogIdentity | undefined,
+  { promisedMs }: LogIdentity,
   tickMs: number,
 ): number {
   if (recorded === undefined || recorded.promisedMs <= promisedMs) return 0;
@@ -89,9 +89,9 @@ export function ticksToWait(
 
 /** Returns the identity that the first save must add to the storage; `undefined` if it is already there. */
 export function identityToRecord(
-  recorded: GroupIdentity | undefined,
-  identity: GroupIdentity,
-): GroupIdentity | undefined {
+  recorded: LogIdentity | undefined,
+  identity: LogIdentity,
+): LogIdentity | undefined {
   const isRecorded = recorded?.engine === identity.engine && recorded.promisedMs === identity.promisedMs;
   return isRecorded && recorded.settings === identity.settings ? undefined : identity;
 }

@@ -6,7 +6,6 @@ import {
   type ByteReader,
   ByteWriter,
   DecodeError,
-  type GroupId,
   type Incarnation,
   type LogIndex,
   membersMax,
@@ -14,9 +13,7 @@ import {
   type Transport,
 } from '@synod/core';
 import { readNodeId, unreachable } from '@synod/core/toolkit';
-
-/** Reserved group number that marks messages between hosts. No real group can use it. */
-export const hostGroup = 0xffff_ffff;
+import { payloadKinds } from '../group/payload.js';
 
 /** Settings that must be the same on all replicas of a group, by name. */
 export type SharedSettings = Readonly<Record<string, string>>;
@@ -67,7 +64,7 @@ export type HostMessage =
     }
   | ({ readonly type: 'writes' } & WriteCount)
   /** Lists the sender's open groups that have the given settings. */
-  | { readonly type: 'groups'; readonly settings: SharedSettings; readonly groups: readonly GroupId[] }
+  | { readonly type: 'groups'; readonly settings: SharedSettings; readonly groups: readonly number[] }
   /** Asks the peer to send its identity and groups again. */
   | { readonly type: 'ask' }
   /**
@@ -75,7 +72,7 @@ export type HostMessage =
    */
   | { readonly type: 'copied' }
   /** A state comparison message from a replica. */
-  | { readonly type: 'state'; readonly group: GroupId; readonly content: StateMessage };
+  | { readonly type: 'state'; readonly group: number; readonly content: StateMessage };
 
 /** Wire numbers of the message types. Numbers 1 to 5 are reserved. */
 const tags = {
@@ -145,7 +142,7 @@ function readIds(reader: ByteReader): readonly NodeId[] {
   return Array.from({ length: count }, () => readNodeId(reader));
 }
 
-function writeGroups(writer: ByteWriter, settings: SharedSettings, groups: readonly GroupId[]): void {
+function writeGroups(writer: ByteWriter, settings: SharedSettings, groups: readonly number[]): void {
   const entries = Object.entries(settings);
   writer.varint(entries.length);
   for (const [name, value] of entries) {
@@ -216,7 +213,7 @@ function readGroups(reader: ByteReader): HostMessage {
   for (let left = reader.count(settingsMax, 'settings'); left > 0; left--)
     settings.set(reader.string(), reader.string());
   const count = reader.count(reader.remaining, 'groups');
-  const groups: GroupId[] = [];
+  const groups: number[] = [];
   let group = 0;
   for (let position = 0; position < count; position++) {
     group += reader.varint();
@@ -238,14 +235,15 @@ export class HostOutbox {
   send(to: NodeId, ...messages: readonly HostMessage[]): void {
     const writer = this.#writer;
     writer.clear();
-    let from = 0;
+    writer.u8(payloadKinds.host);
     for (const message of messages) {
       const start = writer.length;
       writeHostMessage(writer, message);
-      if (writer.length - from <= this.#transport.payloadBytesMax || start === from) continue;
-      this.#transport.send(to, hostGroup, writer.view().subarray(from, start), 'protocol');
-      from = start;
+      if (writer.length <= this.#transport.payloadBytesMax || start === 1) continue;
+      this.#transport.send(to, writer.view().subarray(0, start));
+      writer.truncate(1);
+      writeHostMessage(writer, message);
     }
-    this.#transport.send(to, hostGroup, writer.view().subarray(from), 'protocol');
+    this.#transport.send(to, writer.view());
   }
 }

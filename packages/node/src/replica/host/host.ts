@@ -3,7 +3,6 @@ import type {
   Clock,
   Defer,
   EngineMessage,
-  GroupId,
   HelloRefusal,
   Incarnation,
   NodeId,
@@ -84,7 +83,7 @@ export interface HostStatus {
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
   /** Open groups. */
-  readonly groups: readonly GroupId[];
+  readonly groups: readonly number[];
 }
 
 /** One node of a cluster. Created by {@link openReplicaHost}. */

@@ -35,9 +35,9 @@ describe('peer identities', () => {
     const payloadBytesMax = 1000;
     const heard: number[] = [];
     const transport = new MemoryNetwork().transport('n1');
-    const send: typeof transport.send = (_to, _group, payload) => {
+    const send: typeof transport.send = (_to, payload) => {
       expect(payload.length).toBeLessThanOrEqual(payloadBytesMax);
-      for (const message of readHostMessages(new ByteReader(payload)))
+      for (const message of readHostMessages(new ByteReader(payload.subarray(1))))
         if (message.type === 'groups') heard.push(...message.groups);
       return true;
     };
@@ -85,8 +85,8 @@ describe('peer identities', () => {
   it('notify both processes that run on copies of one directory', () => {
     const transport = new MemoryNetwork().transport('n1');
     const messages: HostMessage[] = [];
-    vi.spyOn(transport, 'send').mockImplementation((_to, _group, payload) => {
-      messages.push(...readHostMessages(new ByteReader(payload)));
+    vi.spyOn(transport, 'send').mockImplementation((_to, payload) => {
+      messages.push(...readHostMessages(new ByteReader(payload.subarray(1))));
       return true;
     });
     const { identities: peers, hello } = identities(transport);

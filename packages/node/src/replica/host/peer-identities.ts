@@ -12,7 +12,6 @@
 import {
   ByteWriter,
   type EngineLimits,
-  type GroupId,
   type HelloRefusal,
   InvalidArgumentError,
   type NodeId,
@@ -44,7 +43,7 @@ export interface PeerMismatch {
   /** The peer. */
   readonly peer: NodeId;
   /** The group whose settings differ; absent when the whole node is refused. */
-  readonly group?: GroupId;
+  readonly group?: number;
   /** Has the code `IDENTITY_MISMATCH`. The reason names the difference, both values and the remedy. */
   readonly refusal: HelloRefusal;
 }
@@ -77,9 +76,9 @@ class Peer {
   founders: readonly NodeId[] | undefined;
   problem: string | undefined;
   /** Settings of the peer's groups. */
-  readonly settings = new Map<GroupId, SharedSettings>();
+  readonly settings = new Map<number, SharedSettings>();
   /** Groups that have the same settings on both sides. Empty while the node as a whole does not match. */
-  readonly agreed = new Set<GroupId>();
+  readonly agreed = new Set<number>();
   readonly processes = new PeerProcesses();
 }
 
@@ -116,7 +115,7 @@ export class PeerIdentities {
   readonly #parts: PeerIdentitiesParts;
   readonly #outbox: HostOutbox;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #own = new Map<GroupId, SharedSettings>();
+  readonly #own = new Map<number, SharedSettings>();
   readonly #mismatches = new Map<string, PeerMismatch>();
   #ticks = 0;
 
@@ -137,7 +136,7 @@ export class PeerIdentities {
   }
 
   /** Returns whether payloads of a group may be accepted from a peer. */
-  accepts(from: NodeId, group: GroupId): boolean {
+  accepts(from: NodeId, group: number): boolean {
     const peer = this.#peers.get(from);
     if (peer?.agreed.has(group) === true) return true;
     if (peer !== undefined && !peer.settings.has(group)) peer.isMissed = true;
@@ -163,7 +162,7 @@ export class PeerIdentities {
   }
 
   /** Announces a group that was opened here. */
-  opened(group: GroupId, settings: SharedSettings): void {
+  opened(group: number, settings: SharedSettings): void {
     this.#own.set(group, settings);
     for (const [id, peer] of this.#peers) {
       if (!peer.isUp) continue;
@@ -173,7 +172,7 @@ export class PeerIdentities {
   }
 
   /** Removes a group that was closed here. */
-  closed(group: GroupId): void {
+  closed(group: number): void {
     this.#own.delete(group);
     for (const peer of this.#peers.values()) peer.agreed.delete(group);
   }
@@ -222,7 +221,7 @@ export class PeerIdentities {
     const messages: HostMessage[] = [
       { type: 'node', version: hostVersion, process, founders, voters, index, seen },
     ];
-    const groupsOf = new Map<SharedSettings, GroupId[]>();
+    const groupsOf = new Map<SharedSettings, number[]>();
     for (const [group, settings] of this.#own) {
       const groups = groupsOf.get(settings);
       if (groups === undefined) groupsOf.set(settings, [group]);
@@ -259,7 +258,7 @@ export class PeerIdentities {
     );
   }
 
-  #compareGroup(id: NodeId, peer: Peer, group: GroupId): void {
+  #compareGroup(id: NodeId, peer: Peer, group: number): void {
     const key = `${id} ${group}`;
     const own = this.#own.get(group);
     const theirs = peer.settings.get(group);
@@ -349,7 +348,7 @@ const nodeHeadBytes = 64;
  * @param settings - Settings that the groups share.
  */
 function groupsPerMessage(settings: SharedSettings, payloadBytesMax: number): number {
-  return Math.min(Math.floor((payloadBytesMax - settingsBytes(settings)) / groupBytes), 10_000);
+  return Math.min(Math.floor((payloadBytesMax - 1 - settingsBytes(settings)) / groupBytes), 10_000);
 }
 
 /**

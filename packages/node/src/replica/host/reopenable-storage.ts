@@ -2,8 +2,7 @@
 import {
   DurableState,
   type DurableWrite,
-  type GroupId,
-  type GroupStorage,
+  type NodeStorage,
   type RecoveredState,
   type SnapshotMeta,
   type SnapshotReader,
@@ -14,15 +13,13 @@ import {
  * A group's storage that can be recovered again whenever no save is pending. It shares its entries with the engine, so
  * it needs little memory while the group is open. It keeps them until the host closes.
  */
-export class ReopenableStorage implements GroupStorage {
-  readonly group: GroupId;
-  readonly #storage: GroupStorage;
+export class ReopenableStorage {
+  readonly #storage: NodeStorage;
   readonly #state: DurableState;
   /** The result of the first recovery, whose entries the first engine shares. */
   #first: RecoveredState | undefined;
 
-  constructor(storage: GroupStorage) {
-    this.group = storage.group;
+  constructor(storage: NodeStorage) {
     this.#storage = storage;
     this.#first = storage.recover();
     this.#state = new DurableState(this.#first);

@@ -10,7 +10,6 @@ import {
   type Defer,
   type EngineMessage,
   FingerprintBuilder,
-  type GroupId,
   type HelloRefusal,
   type Incarnation,
   InvalidArgumentError,
@@ -47,7 +46,7 @@ import {
 } from '../errors.js';
 import { EventStream, type HostEventListener, type RuntimeEvent } from '../events.js';
 import { GroupReplica } from '../group/group-replica.js';
-import type { PayloadWriters } from '../group/payload.js';
+import { type PayloadWriters, payloadKinds } from '../group/payload.js';
 import type { GroupOptions, Replica } from '../group/replica.js';
 import { recordSkips } from '../group/skip-agreement.js';
 import { checkRecoveredEntries, engineLimits, resolveLimits, resolveSnapshotInterval } from '../limits.js';
@@ -65,13 +64,7 @@ import {
   ticksToWait,
 } from './group-identity.js';
 import type { HostOptions, HostStatus, ReplicaHost } from './host.js';
-import {
-  type HostMessage,
-  HostOutbox,
-  hostGroup,
-  readHostMessages,
-  type SharedSettings,
-} from './host-payload.js';
+import { type HostMessage, HostOutbox, readHostMessages, type SharedSettings } from './host-payload.js';
 import { Marks } from './marks.js';
 import { checkSettingsFit, PeerIdentities, sharedSizes } from './peer-identities.js';
 import { ReopenableStorage } from './reopenable-storage.js';
@@ -131,7 +124,7 @@ class Host implements ReplicaHost, TransportHandler {
   #admissionDelayMs: number;
   readonly #corrections: IncarnationCorrections;
   readonly #ticker: Ticker;
-  readonly #groups = new Map<GroupId, HostedReplica>();
+  readonly #groups = new Map<number, HostedReplica>();
   readonly #writers: PayloadWriters = new Map();
   readonly #outbox: HostOutbox;
   readonly #diskSpaceWatch: DiskSpaceWatch;
@@ -149,7 +142,7 @@ class Host implements ReplicaHost, TransportHandler {
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
   #reportedVoters: Voters = { ids: [], index: 0 };
   #state: HostStatus['state'] = 'running';
-  readonly #groupStorages = new Map<GroupId, ReopenableStorage>();
+  readonly #groupStorages = new Map<number, ReopenableStorage>();
   #failure: SynodError | undefined;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
   #loss: SynodError | undefined;
@@ -223,7 +216,7 @@ class Host implements ReplicaHost, TransportHandler {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#state === 'closed') throw new ClosedError(`host ${this.id}`);
     checkGroupOptions(options);
-    const group = parseInteger(options.group ?? 0, 'group', 0, hostGroup - 1);
+    const group = parseInteger(options.group ?? 0, 'group', 0, 0);
     if (this.#groups.has(group)) throw new InvalidArgumentError(`group ${group} is already open`);
     const membership = createMembership(this.#identity.founders);
     const externalLimits = {
@@ -233,13 +226,13 @@ class Host implements ReplicaHost, TransportHandler {
     const settings = resolveLimits(options.limits ?? {}, externalLimits);
     const limits = engineLimits(settings, externalLimits);
     const stateMachine = new CheckedStateMachine(options.stateMachine);
-    const storage = this.#groupStorages.get(group) ?? new ReopenableStorage(this.#storage.group(group));
+    const storage = this.#groupStorages.get(group) ?? new ReopenableStorage(this.#storage);
     this.#groupStorages.set(group, storage);
     const recovered = storage.recover();
     checkEngine(recovered.identity, options.codec.kind);
     const longestRecovered = checkRecoveredEntries(limits, recovered, membership);
     const seed = `${this.#seed}/${group}`;
-    const engine = options.createEngine({ id: this.id, group, membership, recovered, seed, limits });
+    const engine = options.createEngine({ id: this.id, membership, recovered, seed, limits });
     checkEngine(recovered.identity, engine.kind);
     const identity = identityOf(engine, this.#tickMs, options.stateMachine);
     checkSettings(recovered, identity);
@@ -381,13 +374,12 @@ class Host implements ReplicaHost, TransportHandler {
     return isTrusted ? this.#storage.incarnations.known(peer) : undefined;
   }
 
-  onPayload(from: NodeId, group: GroupId, payload: Uint8Array): void {
-    if (group === hostGroup) return this.#receiveHostPayload(from, payload);
+  onPayload(from: NodeId, payload: Uint8Array): void {
+    if (payload[0] === payloadKinds.host) return this.#receiveHostPayload(from, payload.subarray(1));
     // A node that is not admitted must not process group messages, because it might answer with a vote or an
     // acknowledgement.
-    if (!this.#admission.admitted || this.#loss !== undefined || !this.#identities.accepts(from, group))
-      return;
-    this.#groups.get(group)?.receive(from, payload);
+    if (!this.#admission.admitted || this.#loss !== undefined || !this.#identities.accepts(from, 0)) return;
+    this.#groups.get(0)?.receive(from, payload);
   }
 
   #tick(): void {
@@ -623,7 +615,7 @@ function checkHostOptions(options: HostOptions): HostOptions {
     'seed',
     'onEvent',
   ]);
-  parseFunctions(storage, 'storage', ['group', 'close']);
+  parseFunctions(storage, 'storage', ['recover', 'save', 'beginSnapshot', 'openSnapshot', 'close']);
   parseFunctions(transport, 'transport', ['start', 'send', 'close']);
   if (clock !== undefined) parseFunctions(clock, 'clock', ['now', 'after']);
   if (defer !== undefined) parseFunction(defer, 'defer');

@@ -9,7 +9,6 @@
  */
 import {
   type EngineMessage,
-  type GroupId,
   isSynodError,
   type LogIndex,
   type NodeId,
@@ -49,7 +48,7 @@ const resumeOffersMax = 3;
 
 /** Components that a receiver needs. */
 interface ReceiverParts<Message extends EngineMessage> {
-  readonly group: GroupId;
+  readonly group: number;
   readonly transport: Transport;
   readonly snapshots: SnapshotStore;
   readonly settings: ReplicaSettings;
@@ -397,7 +396,7 @@ export class SnapshotReceiver<Message extends EngineMessage> {
   }
 
   #send(peer: NodeId, message: SnapshotMessage): void {
-    const { transport, group } = this.#parts;
-    if (!this.#isStopped) transport.send(peer, group, writeSnapshotMessage(message).view(), 'protocol');
+    const { transport } = this.#parts;
+    if (!this.#isStopped) transport.send(peer, writeSnapshotMessage(message).view(), 'protocol');
   }
 }

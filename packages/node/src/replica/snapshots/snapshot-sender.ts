@@ -10,7 +10,6 @@
 import {
   ByteWriter,
   type EngineMessage,
-  type GroupId,
   type MessageCodec,
   type NodeId,
   type SnapshotOffer,
@@ -25,7 +24,7 @@ import type { SnapshotStore } from './snapshot-store.js';
 
 /** Components that a sender needs. */
 interface SenderParts<Message extends EngineMessage> {
-  readonly group: GroupId;
+  readonly group: number;
   readonly codec: MessageCodec<Message>;
   readonly transport: Transport;
   readonly snapshots: SnapshotStore;
@@ -238,7 +237,7 @@ export class SnapshotSender<Message extends EngineMessage> {
   }
 
   #send(peer: NodeId, writer: ByteWriter): boolean {
-    return this.#parts.transport.send(peer, this.#parts.group, writer.view(), 'snapshot');
+    return this.#parts.transport.send(peer, writer.view(), 'snapshot');
   }
 
   async #compare(

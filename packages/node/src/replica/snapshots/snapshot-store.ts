@@ -2,7 +2,7 @@
  * The stored snapshot of one group. Snapshots of this node and of its peers are both written here. Commits are
  * serialized, and an older snapshot never replaces a newer one.
  */
-import type { GroupStorage, LogIndex, SnapshotMeta, SnapshotReader, SnapshotWriter } from '@synod/core';
+import type { LogIndex, NodeStorage, SnapshotMeta, SnapshotReader, SnapshotWriter } from '@synod/core';
 import { type CheckedStateMachine, invariant } from '@synod/core/toolkit';
 import type { Scheduler } from '../../scheduler.js';
 
@@ -11,7 +11,7 @@ const restoreChunkBytes = 256 * 1024;
 
 /** Access to the stored snapshot. */
 export class SnapshotStore {
-  readonly #storage: GroupStorage;
+  readonly #storage: Pick<NodeStorage, 'beginSnapshot' | 'openSnapshot'>;
   readonly #scheduler: Scheduler;
   #newestIndex: LogIndex;
   #commits: Promise<unknown>;
@@ -21,7 +21,7 @@ export class SnapshotStore {
    * @param ready - No snapshot is committed before this promise has resolved.
    */
   constructor(
-    storage: GroupStorage,
+    storage: Pick<NodeStorage, 'beginSnapshot' | 'openSnapshot'>,
     newest: SnapshotMeta | undefined,
     scheduler: Scheduler,
     ready = Promise.resolve(),

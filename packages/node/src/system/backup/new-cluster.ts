@@ -10,7 +10,6 @@ import * as path from 'node:path';
 import {
   createMembership,
   type EngineKind,
-  type GroupStorage,
   InvalidArgumentError,
   type LogPosition,
   type NodeId,
@@ -48,9 +47,6 @@ export interface InitialState {
 
 /** The log position that is given to a state imported from etcd. */
 const firstEntry = { index: 1, term: 1, engine: 'raft' } as const;
-
-/** Each node runs exactly one group, which has this number. */
-const group = 0;
 
 /** Suffix of the directory name while the directory is being created, or its name inside an existing directory. */
 const unfinishedSuffix = '.restoring';
@@ -113,9 +109,8 @@ export async function seedNode(
 ): Promise<void> {
   const storage = await openWalDirectory(directory);
   try {
-    const log = storage.group(group);
-    if (log.recover().identity !== undefined) return;
-    await storeState(log, founders, engine, { machine, header: firstEntry });
+    if (storage.recover().identity !== undefined) return;
+    await storeState(storage, founders, engine, { machine, header: firstEntry });
   } finally {
     await storage.close();
   }
@@ -131,7 +126,7 @@ async function createNodes(
   try {
     for (const id of nodes) storages.set(id, await openWalDirectory(path.join(parent, id)));
     for (const [id, storage] of storages) {
-      await storeState(storage.group(group), founders, engine, state);
+      await storeState(storage, founders, engine, state);
       for (const [peer, { incarnations }] of storages)
         if (peer !== id) await storage.incarnations.record(peer, incarnations.own);
       await storage.incarnations.admit({ id, founders, clusterId: cluster });
@@ -143,7 +138,7 @@ async function createNodes(
 
 /** Stores a state as the snapshot of an empty log. The log then continues at the index after the snapshot. */
 async function storeState(
-  log: GroupStorage,
+  log: WalStorage,
   founders: readonly NodeId[],
   engine: EngineKind,
   { machine, header }: Required<InitialState>,

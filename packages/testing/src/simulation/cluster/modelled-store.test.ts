@@ -1,5 +1,5 @@
 /** Runs the conformance tests for storages with the simulator's storage model. */
-import { type GroupStorage, InvalidArgumentError, type NodeStorage, Random } from '@synod/core';
+import { InvalidArgumentError, type NodeStorage, Random } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, it } from 'vitest';
 import { type StorageDisk, storageCases } from '../../conformance/index.js';
@@ -8,14 +8,11 @@ import { ModelledStore } from './modelled-store.js';
 
 let disks = 0;
 
-/**
- * The model supports one group and no incarnations, so each group has its own store, and incarnations use the
- * in-memory storage.
- */
+/** The model has no incarnations, so they use the in-memory storage. */
 class ModelledDisk implements StorageDisk {
   readonly #random = new Random(++disks);
   #register = new MemoryNodeStorage(`${disks}`.padStart(32, '0'));
-  readonly #stores = new Map<number, ModelledStore>();
+  readonly #store = this.#createStore();
   readonly #saves = new Set<Promise<void>>();
   #starts = 0;
 
@@ -26,7 +23,7 @@ class ModelledDisk implements StorageDisk {
     const isOver = () => isClosed || starts !== this.#starts;
     return {
       incarnations: this.#register.incarnations,
-      group: (group) => this.#group(group, isOver),
+      ...this.#log(isOver),
       close: async () => {
         isClosed = true;
         // The model does not report writes after a shutdown, so wait for them here.
@@ -38,13 +35,11 @@ class ModelledDisk implements StorageDisk {
   crash(): void {
     this.#starts++;
     this.#saves.clear();
-    for (const store of this.#stores.values()) store.end();
+    this.#store.end();
   }
 
-  #store(group: number): ModelledStore {
-    const known = this.#stores.get(group);
-    if (known !== undefined) return known;
-    const store = new ModelledStore({
+  #createStore(): ModelledStore {
+    return new ModelledStore({
       random: this.#random,
       coverage: new Coverage(),
       meanSyncUs: () => 100,
@@ -55,15 +50,12 @@ class ModelledDisk implements StorageDisk {
       stop: () => undefined,
       settle: () => undefined,
     });
-    this.#stores.set(group, store);
-    return store;
   }
 
-  #group(group: number, isOver: () => boolean): GroupStorage {
-    const store = this.#store(group);
+  #log(isOver: () => boolean): Omit<NodeStorage, 'incarnations' | 'close'> {
+    const store = this.#store;
     const saves = this.#saves;
     return {
-      group,
       recover: () => store.disk.recover(),
       async save(write) {
         if (isOver()) throw new InvalidArgumentError('the storage is closed');

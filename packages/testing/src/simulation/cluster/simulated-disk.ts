@@ -4,7 +4,7 @@
  */
 import type {
   DurableWrite,
-  GroupIdentity,
+  LogIdentity,
   LogIndex,
   LogPosition,
   Membership,
@@ -24,7 +24,7 @@ export interface StoredSnapshot {
 export class SimulatedDisk extends DiskModel {
   /** The newest snapshot with its bytes. */
   stored: StoredSnapshot | undefined;
-  #identity: GroupIdentity | undefined;
+  #identity: LogIdentity | undefined;
   #lastIndex: LogIndex = 0;
   /**
    * The membership at the start of the log, followed by the memberships in the log's entries. `undefined` stands for

@@ -148,7 +148,7 @@ export class SimulatedNode {
     if (disk.snapshot !== undefined && starts > 1) coverage.reach('restart from a snapshot');
     ledger.started(id, disk);
     const seed = `${script.seed}/${id}/${starts}`;
-    const start = { id, group: 0, membership: ledger.memberships.at(0), recovered: disk.recover(), seed };
+    const start = { id, membership: ledger.memberships.at(0), recovered: disk.recover(), seed };
     const clocks = { clockDriftMax: conditions.clockDriftMax };
     this.#engine = guardEngine(id, () => subject.engine.create(start, this.#settings.clone(), clocks));
     const { term, membership } = this.#engine.status();

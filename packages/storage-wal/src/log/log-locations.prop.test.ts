@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { LiveExtents } from './group-log.js';
+import { LiveExtents } from './log-locations.js';
 
 type Act =
   | { readonly type: 'put'; readonly from: number; readonly length: number; readonly segment: number }

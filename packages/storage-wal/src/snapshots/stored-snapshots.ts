@@ -1,11 +1,10 @@
 /**
- * The snapshots of one group. Only the newest is needed; older ones are deleted when no reader has them open. Several
+ * The snapshots of a storage. Only the newest is needed; older ones are deleted when no reader has them open. Several
  * snapshots can be written at the same time (one by the node itself and one from the leader); the one with the highest
  * index is kept.
  */
 import {
   type FileSystem,
-  type GroupId,
   InvalidArgumentError,
   type SnapshotMeta,
   type SnapshotReader,
@@ -14,14 +13,18 @@ import {
 import { SnapshotFailedError } from '../errors.js';
 import { rootDirectory, temporarySuffix } from '../files/file-operations.js';
 import type { WalLimits } from '../wal-options.js';
-import { groupDirectory, type SnapshotHeader, snapshotPath, snapshotsDirectory } from './snapshot-format.js';
+import {
+  type SnapshotHeader,
+  snapshotFilesDirectory,
+  snapshotPath,
+  snapshotsDirectory,
+} from './snapshot-format.js';
 import { openSnapshotFile } from './snapshot-reader.js';
 import { SnapshotFileWriter } from './snapshot-writer.js';
 
-/** Stores and reads the snapshots of one group. */
-export class GroupSnapshots {
+/** Stores and reads the snapshots. */
+export class StoredSnapshots {
   readonly #fileSystem: FileSystem;
-  readonly #group: GroupId;
   readonly #limits: WalLimits;
   readonly #releaseSpace: () => Promise<boolean>;
   /** Number of open readers, by path. */
@@ -40,13 +43,11 @@ export class GroupSnapshots {
    */
   constructor(
     fileSystem: FileSystem,
-    group: GroupId,
     limits: WalLimits,
     newest: SnapshotMeta | undefined,
     releaseSpace: () => Promise<boolean>,
   ) {
     this.#fileSystem = fileSystem;
-    this.#group = group;
     this.#limits = limits;
     this.#newest = newest;
     this.#releaseSpace = releaseSpace;
@@ -63,16 +64,12 @@ export class GroupSnapshots {
     if (!Number.isSafeInteger(meta.index) || meta.index < 1) {
       throw new InvalidArgumentError(`the index of the snapshot is ${meta.index}: it must be at least 1`);
     }
-    const path = snapshotPath(this.#group, meta);
+    const path = snapshotPath(meta);
     const temporaryPath = `${path}.${++this.#temporaryFiles}${temporarySuffix}`;
     try {
       await this.#makeDirectory();
       const file = await this.#fileSystem.open(temporaryPath, 'create');
-      const header: SnapshotHeader = {
-        group: this.#group,
-        meta,
-        chunkBytes: this.#limits.snapshotChunkBytes,
-      };
+      const header: SnapshotHeader = { meta, chunkBytes: this.#limits.snapshotChunkBytes };
       const abort = () => writer.abort();
       const writer = new SnapshotFileWriter({
         fileSystem: this.#fileSystem,
@@ -96,7 +93,7 @@ export class GroupSnapshots {
   /** Opens the newest snapshot. */
   async open(): Promise<SnapshotReader | undefined> {
     if (this.#newest === undefined) return undefined;
-    const file = snapshotPath(this.#group, this.#newest);
+    const file = snapshotPath(this.#newest);
     this.#readers.set(file, (this.#readers.get(file) ?? 0) + 1);
     try {
       const close = () => reader.close();
@@ -119,7 +116,7 @@ export class GroupSnapshots {
 
   async #makeDirectory(): Promise<void> {
     if (this.#directoryMade) return;
-    await this.#fileSystem.makeDirectory(groupDirectory(this.#group));
+    await this.#fileSystem.makeDirectory(snapshotFilesDirectory);
     await this.#fileSystem.syncDirectory(snapshotsDirectory);
     await this.#fileSystem.syncDirectory(rootDirectory);
     this.#directoryMade = true;
@@ -134,8 +131,8 @@ export class GroupSnapshots {
   async #stored(meta: SnapshotMeta, path: string, fileBytes: number): Promise<void> {
     const before = this.#newest;
     this.#newest = meta;
-    this.#limits.emit({ type: 'snapshotSaved', group: this.#group, file: path, bytes: fileBytes });
-    if (before !== undefined) await this.#removeUnread(snapshotPath(this.#group, before));
+    this.#limits.emit({ type: 'snapshotSaved', file: path, bytes: fileBytes });
+    if (before !== undefined) await this.#removeUnread(snapshotPath(before));
   }
 
   async #releaseReader(file: string): Promise<void> {
@@ -154,7 +151,7 @@ export class GroupSnapshots {
    */
   async #removeUnread(file: string): Promise<void> {
     if (this.#readers.has(file)) return;
-    if (this.#newest !== undefined && snapshotPath(this.#group, this.#newest) === file) return;
+    if (this.#newest !== undefined && snapshotPath(this.#newest) === file) return;
     try {
       await this.#fileSystem.remove(file);
     } catch {

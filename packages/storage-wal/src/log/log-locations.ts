@@ -1,37 +1,23 @@
 /**
- * Tracks where on disk the current state of one group is stored. Does not contain the entries themselves, which the
+ * Tracks where on disk the current state is stored. Does not contain the entries themselves, which the
  * engine keeps in memory. Updated when a batch is written to its segment, not before.
  */
-import {
-  type Bytes,
-  type GroupId,
-  type GroupIdentity,
-  type LogIndex,
-  type LogPosition,
-  logStart,
-} from '@synod/core';
+import { type Bytes, type LogIdentity, type LogIndex, type LogPosition, logStart } from '@synod/core';
 import type { LogChange } from './batch.js';
 
 /** Approximate number of bytes that an entry takes on disk in addition to its data. */
 const entryFieldBytes = 8;
 
-/** Locations of one group's durable state. */
-export class GroupLog {
-  /** The group. */
-  readonly group: GroupId;
-  /** Segments that contain the group's live entries: those that were not overwritten, truncated or discarded. */
+/** Locations of the durable state. */
+export class LogLocations {
+  /** Segments that contain the live entries: those that were not overwritten, truncated or discarded. */
   readonly extents = new LiveExtents();
   #discarded: LogPosition = logStart;
   #hardState: Bytes | undefined;
   #discardSegment: number | undefined;
   #hardStateSegment: number | undefined;
-  #identity: GroupIdentity | undefined;
+  #identity: LogIdentity | undefined;
   #identitySegment: number | undefined;
-
-  /** @param group - The group. */
-  constructor(group: GroupId) {
-    this.group = group;
-  }
 
   /** Position up to which the log was discarded. */
   get discarded(): LogPosition {
@@ -39,7 +25,7 @@ export class GroupLog {
   }
 
   /**
-   * Oldest segment that is still needed for the group's current hard state, identity or discard position; `undefined`
+   * Oldest segment that is still needed for the current hard state, identity or discard position; `undefined`
    * if none of them was saved.
    */
   get oldestStateSegment(): number | undefined {
@@ -72,7 +58,7 @@ export class GroupLog {
     while (position < entries.length) position = this.#putRun(change, position, segment);
   }
 
-  /** Returns a change that, when applied, restores the group's hard state, identity and discard position. */
+  /** Returns a change that, when applied, restores the hard state, identity and discard position. */
   state(): LogChange {
     return {
       entries: [],
@@ -122,7 +108,7 @@ interface Extent {
 }
 
 /**
- * Records, for every index of one group, the segment that contains its live entry. An entry is live until it is
+ * Records, for every index, the segment that contains its live entry. An entry is live until it is
  * overwritten, truncated or discarded; then it is dead. The mapping is stored as ranges of indexes. A segment can be
  * deleted when no range refers to it (as in a log-structured file system: Rosenblum & Ousterhout, "The Design and
  * Implementation of a Log-Structured File System", 1992, §3).

@@ -1,0 +1,35 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { bytesOf, closeNodes, startNode, untilUp } from './test-node.js';
+
+const kibibyte = 1024;
+const limits = {
+  frameBytesMax: 64 * kibibyte,
+  protocolLaneBytesMax: 1024 * kibibyte,
+  socketBytesMax: 64 * kibibyte,
+};
+
+afterEach(closeNodes);
+
+describe('the lanes of a connection', () => {
+  it('sends messages before calls, and calls before snapshots', async () => {
+    const options = { limits, heartbeatMs: 60_000 };
+    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], ...options });
+    const a = await startNode('a', {
+      peers: [{ id: 'b', address: b.transport.address?.url ?? '' }],
+      ...options,
+    });
+    await untilUp(a, 'b');
+    const order: string[] = [];
+    b.recorder.beforePayload = (payload) => order.push(payload.length === kibibyte ? 'snapshot' : 'message');
+    b.transport.handle('call', () => {
+      order.push('call');
+      return bytesOf('');
+    });
+    a.transport.send('b', new Uint8Array(kibibyte), 'snapshot');
+    const call = a.transport.call('b', 'call', bytesOf(''));
+    a.transport.send('b', bytesOf('beat'));
+    await call;
+    await b.recorder.until(() => b.recorder.payloads.length === 2);
+    expect(order).toEqual(['message', 'call', 'snapshot']);
+  });
+});
