@@ -23,7 +23,7 @@ export class Load {
   async #run(url: string): Promise<void> {
     for (let count = 1; !this.#isStopped; count++) {
       const value = String(count);
-      // A write outside a session: the gateway may send it again only when it certainly had no effect.
+      // The gateway may send a write again only when it certainly had no effect.
       if (!(await this.#request(url, { method: 'PUT', body: value }))) continue;
       this.acknowledged.set(url, value);
       const read = await this.#request(url);

@@ -87,9 +87,6 @@ describe('the client port', () => {
           post('{"value":"b","absent":true,"expectedValue":"c"}'),
         ),
       ).toEqual([400, 'INVALID_ARGUMENT', 'none']);
-      expect(
-        await refusal(`${url}/v1/kv/a`, { method: 'PUT', body: 'v', headers: { 'synod-session': '1' } }),
-      ).toEqual([400, 'INVALID_ARGUMENT', 'none']);
       expect(await refusal(`${url}/v1/kv/a`, { headers: { 'synod-timeout-ms': 'soon' } })).toEqual([
         400,
         'INVALID_ARGUMENT',

@@ -60,36 +60,19 @@ describe('a cluster of three processes', () => {
     }
   });
 
-  it('accepts writes on every node, and applies a retry on another node only once', async () => {
+  it('accepts writes on every node, and applies a repeated compare-and-set only once', async () => {
     const urls = (await cluster.cluster()).nodes.map(({ url }) => url);
-    for (const first of urls) {
-      const { session } = await readJson<{ session: number }>(
-        await fetch(`${first}/v1/sessions`, { method: 'POST' }),
-      );
-      const headers = { 'synod-session': String(session), 'synod-sequence': '1' };
-      const put = async (url: string) =>
-        await (await fetch(`${url}/v1/kv/anywhere`, { method: 'PUT', body: 'b', headers })).json();
-      const result = await put(first);
-      expect(result).toEqual({ revision: expect.any(Number) });
-      for (const url of urls) expect(await put(url)).toEqual(result);
+    for (const [number, first] of urls.entries()) {
+      const init = { method: 'POST', body: '{"absent":true,"value":"b"}' };
+      const create = async (url: string) =>
+        await readJson<{ revision: number }>(
+          await fetch(`${url}/v1/kv/anywhere-${number}/compare-and-set`, init),
+        );
+      const result = await create(first);
+      expect(result).toEqual({ succeeded: true, revision: expect.any(Number) });
+      const current = { value: 'b', version: 1, modRevision: result.revision };
+      for (const url of urls) expect(await create(url)).toMatchObject({ succeeded: false, current });
     }
-  });
-
-  it('applies a write that is retried in a session only once', async () => {
-    const opened = await fetch(`${cluster.gatewayUrl}/v1/sessions`, { method: 'POST' });
-    const { session } = await readJson<{ session: number }>(opened);
-    const headers = { 'synod-session': String(session), 'synod-sequence': '1' };
-    const first = await cluster.put('once', 'a', headers);
-    expect(await cluster.put('once', 'a', headers)).toBe(first);
-    const read = await fetch(`${cluster.gatewayUrl}/v1/kv/once`);
-    expect(await read.json()).toMatchObject({ version: 1, modRevision: first });
-    const late = await fetch(`${cluster.gatewayUrl}/v1/kv/once`, {
-      method: 'PUT',
-      body: 'c',
-      headers: { ...headers, 'synod-session': '999999' },
-    });
-    expect(late.status).toBe(409);
-    expect(await late.json()).toMatchObject({ error: { code: 'SESSION_EXPIRED' } });
   });
 
   it('loses no increments when many clients use compare-and-set concurrently', async () => {

@@ -60,7 +60,7 @@ test.each(engines)(
       expect(await call(route, { key }), route).toMatchObject({ message: 'etcdserver: corrupt cluster' });
     const rest = (path: string, method = 'GET') =>
       fetch(`${member?.url}/v1/${path}`, { method, headers: { authorization } });
-    for (const response of [await rest('health'), await rest('backup'), await rest('sessions', 'POST')])
+    for (const response of [await rest('health'), await rest('backup')])
       expect([response.status, await response.text()]).toEqual([503, expect.stringContaining('CORRUPT')]);
 
     const nodes = [{ id: member?.name ?? '', url: member?.url ?? '' }];

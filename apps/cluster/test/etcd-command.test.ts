@@ -241,7 +241,6 @@ test('size limit, quota, alarms and permissions hold for REST on leader and foll
       ];
       expect(statuses, request).toEqual([200, 401]);
     }
-    expect(await send(n, 'POST', 'sessions')).toBe(401);
   }
 });
 

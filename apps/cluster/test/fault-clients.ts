@@ -1,6 +1,6 @@
 /**
  * Clients of the fault test. Each runs in a closed loop and records its requests and their results. Writes with an unknown
- * outcome are retried only in a session.
+ * outcome are not retried.
  */
 import type { Random } from '@synod/core';
 import type {
@@ -14,10 +14,8 @@ import type {
 import type { FaultHistory, FoundKey, WriteOutcome } from './fault-history.js';
 import type { AttemptResult, OutgoingRequest, RequestRouter } from './fault-requests.js';
 
-/** Counter that clients increment without sessions. */
-export const plainCounter = 'counter/plain';
-/** Counter that clients increment in sessions. */
-export const sessionCounter = 'counter/session';
+/** Counter that clients increment. */
+export const counterKey = 'counter';
 
 /** State of one client. */
 export interface ClientParts {
@@ -35,7 +33,6 @@ export interface ClientParts {
 
 const blockKeys = 500;
 const churnKeys = 8;
-const resolveTimeoutMs = 30_000;
 
 /** Writes new keys, each only once, regardless of the result. */
 export async function writeUniqueKeys(client: ClientParts): Promise<void> {
@@ -59,49 +56,25 @@ export async function churnSharedKeys(client: ClientParts): Promise<void> {
 }
 
 /** Increments a counter with compare-and-set. After an unknown outcome it continues, so the count may be higher. */
-export async function incrementPlainly(client: ClientParts): Promise<void> {
+export async function incrementCounter(client: ClientParts): Promise<void> {
   const { signal, name } = client;
   for (let number = 0; !signal.aborted; number++) {
-    const current = await readByPrefix(client, plainCounter, true);
+    const current = await readByPrefix(client, counterKey, true);
     if (current === 'failed') continue;
-    const write = increment(plainCounter, current, `${name}-${number}`);
+    const write = increment(counterKey, current, `${name}-${number}`);
     const beganMs = performance.now();
     recordIncrement(client, write, beganMs, await client.router.attempt(write.request));
     await pause(client, 4);
   }
 }
 
-/** Increments a counter in a session. Retries each request until there is a response, so the count must be exact. */
-export async function incrementInSession(client: ClientParts): Promise<void> {
-  const { signal, name } = client;
-  const session = await openSession(client);
-  if (session === undefined) return;
-  for (let sequence = 1; !signal.aborted; sequence++) {
-    const current = await readByPrefix(client, sessionCounter, true);
-    if (current === 'failed') {
-      sequence--;
-      continue;
-    }
-    const write = increment(sessionCounter, current, `${name}-${sequence}`);
-    const headers = { 'synod-session': String(session), 'synod-sequence': String(sequence) };
-    const beganMs = performance.now();
-    const request: OutgoingRequest = { ...write.request, headers };
-    const result = await sendUntilAnswered<CompareAndSetDocument>(client, request);
-    if (result === undefined) return;
-    recordIncrement(client, write, beganMs, result);
-    if (client.random.chance(0.2)) await repeat(client, request, result.document);
-    await pause(client, 4);
-  }
-}
-
-/** Reads keys whose writes were acknowledged, from random nodes. They must exist. Sometimes reads the counters. */
+/** Reads keys whose writes were acknowledged, from random nodes. They must exist. Sometimes reads the counter. */
 export async function readAcknowledgedKeys(client: ClientParts): Promise<void> {
   const { router, history, random, signal } = client;
   while (!signal.aborted) {
     router.selectRandom();
     if (random.chance(0.2)) {
-      const counter = random.chance(0.5) ? plainCounter : sessionCounter;
-      await readByPrefix(client, counter, random.chance(0.8));
+      await readByPrefix(client, counterKey, random.chance(0.8));
       continue;
     }
     const { writes } = history;
@@ -193,46 +166,6 @@ function recordIncrement(
   }
   const revision = result.type === 'answered' ? result.document.revision : undefined;
   record(client, { key, value, expectedModRevision, beganMs }, result, revision);
-}
-
-async function openSession(client: ClientParts): Promise<number | undefined> {
-  const request: OutgoingRequest = { method: 'POST', target: '/v1/sessions' };
-  // An attempt with unknown outcome may have opened another session, which is not used.
-  const result = await sendUntilAnswered<{ readonly session: number }>(client, request);
-  return result?.document.session;
-}
-
-/** Retries a request until there is a response, even after the client was stopped. */
-async function sendUntilAnswered<Document>(
-  client: ClientParts,
-  request: OutgoingRequest,
-): Promise<(AttemptResult<Document> & { readonly type: 'answered' }) | undefined> {
-  const deadlineMs = performance.now() + resolveTimeoutMs;
-  for (;;) {
-    const result = await client.router.attempt<Document>(request);
-    if (result.type === 'answered') return result;
-    const final = result.code === 'SESSION_EXPIRED' || result.code === 'SEQUENCE_STALE';
-    if (final || performance.now() > deadlineMs) {
-      client.history.violated(`${client.name} got no result for ${request.target}: ${result.code}`);
-      return undefined;
-    }
-    await pause(client, 50);
-  }
-}
-
-/** Repeats a successful request, as if its response had been lost. The response must be the same. */
-async function repeat(
-  client: ClientParts,
-  request: OutgoingRequest,
-  first: CompareAndSetDocument,
-): Promise<void> {
-  const again = await sendUntilAnswered<CompareAndSetDocument>(client, request);
-  if (again === undefined) return;
-  const { succeeded, revision } = again.document;
-  if (succeeded === first.succeeded && revision === first.revision) return;
-  client.history.violated(
-    `${client.name} repeated a request in its session: ${first.succeeded} at ${first.revision} became ${succeeded} at ${revision}`,
-  );
 }
 
 async function readKey(client: ClientParts, key: string): Promise<void> {

@@ -10,12 +10,10 @@ import { checkCounter, checkHistory } from './fault-check.js';
 import {
   type ClientParts,
   churnSharedKeys,
+  counterKey,
   foundKey,
-  incrementInSession,
-  incrementPlainly,
-  plainCounter,
+  incrementCounter,
   readAcknowledgedKeys,
-  sessionCounter,
   writeUniqueKeys,
 } from './fault-clients.js';
 import { FaultHistory } from './fault-history.js';
@@ -40,10 +38,8 @@ const clientKinds = [
   { run: writeUniqueKeys, router: 'nodes', count: 3 },
   { run: churnSharedKeys, router: 'gateway', count: 1 },
   { run: churnSharedKeys, router: 'nodes', count: 1 },
-  { run: incrementPlainly, router: 'gateway', count: 1 },
-  { run: incrementPlainly, router: 'nodes', count: 1 },
-  { run: incrementInSession, router: 'gateway', count: 1 },
-  { run: incrementInSession, router: 'nodes', count: 2 },
+  { run: incrementCounter, router: 'gateway', count: 2 },
+  { run: incrementCounter, router: 'nodes', count: 3 },
   { run: readAcknowledgedKeys, router: 'gateway', count: 1 },
   { run: readAcknowledgedKeys, router: 'nodes', count: 2 },
 ] as const;
@@ -90,13 +86,7 @@ describe('a cluster whose nodes are killed while clients use it', () => {
   });
 
   it('applies all acknowledged increments, and at most those with unknown outcome in addition', () => {
-    expect(shorten(checkCounter(outcome.history, plainCounter))).toEqual([]);
-  });
-
-  it('applies increments in sessions exactly once, even if they were retried', () => {
-    expect(shorten(checkCounter(outcome.history, sessionCounter))).toEqual([]);
-    expect(outcome.history.count('unknown', sessionCounter)).toBe(0);
-    expect(outcome.history.count('refused', sessionCounter)).toBe(0);
+    expect(shorten(checkCounter(outcome.history, counterKey))).toEqual([]);
   });
 
   it('has the same log and the same state on every node', () => {
@@ -114,8 +104,7 @@ describe('a cluster whose nodes are killed while clients use it', () => {
     expect(watch.terms).toBeGreaterThanOrEqual(leadersMin);
     const acknowledged = history.count('acknowledged');
     expect(acknowledged).toBeGreaterThan(seconds * 10);
-    expect(history.count('acknowledged', plainCounter)).toBeGreaterThan(seconds / 2);
-    expect(history.count('acknowledged', sessionCounter)).toBeGreaterThan(seconds / 2);
+    expect(history.count('acknowledged', counterKey)).toBeGreaterThan(seconds / 2);
     expect(history.reads.length).toBeGreaterThan(seconds * 20);
     expect(history.count('unknown')).toBeLessThan(acknowledged / 5);
   });

@@ -86,7 +86,7 @@ async function gatewayFollows(members: readonly string[]): Promise<string> {
   });
 }
 
-/** Clients that write new keys in sessions and read them back. They never retry; only the gateway does. */
+/** Clients that create keys and read them back. They repeat a write only if its outcome is unknown. */
 class Load {
   writes = 0;
   longestMs = 0;
@@ -95,8 +95,8 @@ class Load {
   #isRunning = true;
 
   constructor(clients: number) {
-    this.#clients = Array.from({ length: clients }, () =>
-      this.#run().catch((error: unknown) => this.#errors.push(error)),
+    this.#clients = Array.from({ length: clients }, (_, client) =>
+      this.#run(client).catch((error: unknown) => this.#errors.push(error)),
     );
   }
 
@@ -120,19 +120,29 @@ class Load {
     expect(await request('kv?prefix=key-&limit=1')).toMatchObject({ count: this.writes });
   }
 
-  async #run(): Promise<void> {
-    const { session } = await request<{ readonly session: number }>('sessions', { method: 'POST' });
-    for (let sequence = 1; this.#isRunning; sequence++) {
-      const key = `key-${session}-${sequence}`;
-      const headers = { 'synod-session': String(session), 'synod-sequence': String(sequence) };
+  async #run(client: number): Promise<void> {
+    for (let number = 1; this.#isRunning; number++) {
+      const key = `key-${client}-${number}`;
       const startMs = performance.now();
-      await request(`kv/${key}`, { method: 'PUT', body: key, headers });
+      await create(key);
       this.writes += 1;
       expect(await request(`kv/${key}`)).toMatchObject({ value: key, version: 1 });
       this.longestMs = Math.max(this.longestMs, performance.now() - startMs);
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }
+}
+
+/** Creates a key whose value is its name. The condition keeps a repeated write from being applied twice. */
+async function create(key: string): Promise<void> {
+  const response = await fetch(`http://127.0.0.1:${gatewayPort}/v1/kv/${key}/compare-and-set`, {
+    method: 'POST',
+    headers: { 'synod-timeout-ms': '20000' },
+    body: JSON.stringify({ absent: true, value: key }),
+  });
+  if (response.status !== 504) return void (await readJson(response));
+  expect(await response.json()).toMatchObject({ error: { code: 'OUTCOME_UNKNOWN' } });
+  await create(key);
 }
 
 /** Wipes the disk of a node, starts it again, and runs the two commands of its error as they are printed. */

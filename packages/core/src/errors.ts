@@ -1,7 +1,7 @@
 /**
  * Errors of all packages. Every error says what was wrong, what would be right, and whether the operation may have
- * taken effect. After a definite failure, a client may simply retry. After an unknown outcome, it may retry only with
- * the same session and sequence number.
+ * taken effect. After a definite failure, a client may simply retry. After an unknown outcome, it may retry only if a
+ * repetition is harmless, such as a compare-and-set.
  */
 import { describeContent } from './checks/describe-value.js';
 

@@ -83,7 +83,6 @@ const equivalents: Readonly<Record<string, EtcdErrorName>> = {
   STATE_DIVERGED: 'corrupt',
   REQUEST_TOO_LARGE: 'requestTooLarge',
   KEY_TOO_LARGE: 'requestTooLarge',
-  VALUE_TOO_LARGE: 'requestTooLarge',
   TOO_LARGE: 'requestTooLarge',
   OVERLOADED: 'requestTooManyRequests',
   NO_LEADER: 'noLeader',

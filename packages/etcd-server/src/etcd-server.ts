@@ -36,7 +36,7 @@ import { quotaBytesDefault } from './settings.js';
 export interface EtcdServerOptions {
   /** The node that applies commands to `machine`. */
   readonly node: ClusterNode<KvResult>;
-  /** The store, created with `widestKvLimits`. The server checks its own limits before it proposes a command. */
+  /** The store. The server checks its own limits before it proposes a command. */
   readonly machine: KvStateMachine;
   /** Settings that differ from the defaults. */
   readonly settings?: SettingOptions<StoreSettings>;

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { eventually } from '@synod/testing/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type StartEtcdOptions, startEtcd } from '../src/index.js';
-import { KvStateMachine, widestKvLimits } from '../src/kv/index.js';
+import { KvStateMachine } from '../src/kv/index.js';
 import { Http2Stream } from '../src/wire/http2-stream.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient } from './wire/stub-server.js';
@@ -316,7 +316,7 @@ describe('authentication', () => {
       ];
       expect(await root(`auth/${path}`, body)).toHaveProperty('header');
       // The same command arrives late at a copy of the store.
-      const copy = new KvStateMachine(widestKvLimits);
+      const copy = new KvStateMachine();
       const restore = copy.restore();
       for (const chunk of (machine as KvStateMachine).snapshot()) restore.write(chunk);
       restore.finish();

@@ -21,7 +21,6 @@ import {
   encodePut,
   encodeSetMetadata,
   KvStateMachine,
-  widestKvLimits,
 } from '../src/kv/index.js';
 import { snapshotHandler } from '../src/services/maintenance-service.js';
 import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
@@ -33,7 +32,7 @@ const file = path.join(directory, 'snapshot.db');
 afterAll(() => fs.rm(directory, { recursive: true }));
 
 function storeWith(puts: number): KvStateMachine {
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   const commands = [
     encodeGrantLease({ id: 7n, ttlSeconds: 60 }),
     encodeGrantLease({ id: -1n, ttlSeconds: 5 }),

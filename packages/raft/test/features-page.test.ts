@@ -39,7 +39,7 @@ interface TestReference {
   readonly name: string;
 }
 
-/** Parses the references in a cell such as "`a`, `b`; `@synod/etcd-server/kv`: `sessions`". */
+/** Parses the references in a cell such as "`a`, `b`; `@synod/node`: `c`". */
 function referencesIn(cell: string): readonly TestReference[] {
   return cell.split(';').flatMap((part): TestReference[] => {
     const names = named(part);

@@ -55,7 +55,7 @@ From disks (--data): the disks are not changed. With the directory of a cluster,
 these are a majority, the backup contains every write that was ever acknowledged. With fewer disks, or with the directory
 of a single node, it contains the entries that are known to be committed, and the command prints how many entries follow.
 
-A backup contains all keys with their revisions, the revision of the store, and open sessions. It does not contain the log,
+A backup contains all keys with their revisions, and the revision of the store. It does not contain the log,
 votes, or the ids, incarnations and addresses of nodes.
 
 For a node of the package synod, --endpoint is the URL of its request handler, and --data needs a node that was closed.
@@ -99,7 +99,6 @@ async function verifyBackup(file: string): Promise<void> {
   } else {
     const verified = await verifyBackupFile(file);
     printSummary(file, verified);
-    printLine(`  sessions  ${verified.sessions}`);
     printLine(`  digest    ${verified.hash}`);
   }
   printLine('valid: all checksums match, and the state can be restored');

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/toolkit';
 import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import type { ListenAddress } from '@synod/etcd-server/http';
-import { widestKvLimits } from '@synod/etcd-server/kv';
+import { kvLimits } from '@synod/etcd-server/kv';
 import { parseSettings, type SettingOptions, type StoreSettings } from '@synod/node';
 import type { NodeOptions } from '../node/node-options.js';
 import { readSecurityFile } from '../security/security-files.js';
@@ -142,7 +142,7 @@ function readSettings(flags: EtcdFlags): SettingOptions<StoreSettings> {
   const progressIntervalMs = Math.min(flags.durationMs('watch-progress-notify-interval'), timerDelayMsMax);
   return {
     requestBytesMax: flags.integer('max-request-bytes', 64),
-    transactionOperationsMax: flags.integer('max-txn-ops', 1, widestKvLimits.operationsMax),
+    transactionOperationsMax: flags.integer('max-txn-ops', 1, kvLimits.operationsMax),
     electionTimeoutMs: flags.has('election-timeout') ? flags.integer('election-timeout', 1) : undefined,
     heartbeatMs: flags.integer('heartbeat-interval', 1),
     retainedEntries: flags.integer('snapshot-catchup-entries', 0),

@@ -13,7 +13,6 @@ class FakeNode {
     readonly method: string;
     readonly target: string;
     readonly body: string;
-    readonly sequence?: string;
   }[] = [];
   role: 'leader' | 'follower' = 'follower';
   leader: string | undefined;
@@ -44,13 +43,11 @@ class FakeNode {
   async start(): Promise<void> {
     const { id } = this;
     const handler: HttpHandler = async (request, outgoing) => {
-      const sequence = request.header('synod-sequence');
       const body = (await request.body()).toString();
       this.requests.push({
         method: request.method,
         target: request.target,
         body,
-        ...(sequence === undefined ? {} : { sequence }),
       });
       this.headers = request.headers;
       await this.responseGate;
@@ -164,7 +161,6 @@ const put = (value: string, headers: Record<string, string> = {}): RequestInit =
   body: value,
   headers,
 });
-const session = { 'synod-session': '5', 'synod-sequence': '7' };
 
 describe('the gateway sends no requests to', () => {
   const engine = { id: 'n3', role: 'leader', term: 99 };
@@ -237,7 +233,7 @@ describe('the proxy', () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     for (const node of nodes) node.responses = [new RestError({ code: 'CORRUPT', message: 'alarm' })];
-    for (const init of [{}, put('b', session)])
+    for (const init of [{}, put('b')])
       expect((await send(gateway, '/v1/kv/a', init)).body.error).toMatchObject({
         code: 'CORRUPT',
         effect: 'none',
@@ -412,34 +408,14 @@ describe('writes through the gateway', () => {
     expect(nodes.flatMap((node) => node.requests)).toHaveLength(1);
   });
 
-  it('of a session are retried with the same sequence number until they succeed', async () => {
+  it('are not repeated after an unknown outcome of a retry', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
-    for (const node of nodes.slice(0, 2)) node.responses = ['reset'];
-    nodes[2].responses = ['reset', 'ok'];
-    const { status } = await send(gateway, '/v1/kv/a', put('b', session));
-    expect(status).toBe(200);
-    expect(nodes[2].requests.map(({ sequence, body }) => [sequence, body])).toEqual([
-      ['7', 'b'],
-      ['7', 'b'],
-    ]);
-  });
-
-  it('of a session have an unknown outcome if a retry is refused, because the first attempt may have succeeded', async () => {
-    const nodes = await startNodes();
-    const gateway = await startGatewayOver(nodes);
-    for (const node of nodes)
-      node.responses = [new RestError({ code: 'OVERLOADED', message: 'too much', retryable: true })];
-    nodes[0].responses.unshift('reset');
-    const { body } = await send(gateway, '/v1/kv/a', put('b', session));
+    for (const node of nodes) node.responses = ['reset'];
+    nodes[0].responses = [new RestError({ code: 'NO_LEADER', message: 'no leader', retryable: true })];
+    const { body } = await send(gateway, '/v1/kv/a', put('b'));
     expect(body.error).toMatchObject({ code: 'OUTCOME_UNKNOWN', effect: 'unknown' });
-  });
-
-  it('that open a session are retried', async () => {
-    const nodes = await startNodes();
-    const gateway = await startGatewayOver(nodes);
-    nodes[0].responses = ['reset', 'ok'];
-    expect((await send(gateway, '/v1/sessions', { method: 'POST' })).status).toBe(200);
+    expect(nodes.flatMap((node) => node.requests)).toHaveLength(2);
   });
 
   it('return the error of an overloaded leader', async () => {

@@ -1,7 +1,7 @@
 /**
  * Passes any request on to a node, with its headers and so with its credentials. Every node serves every request, so
- * the proxy needs no list of routes. After a failure it tries another node, but only if the request is a read, if the
- * failed attempt definitely had no effect, or if the client's session makes a repeat harmless.
+ * the proxy needs no list of routes. After a failure it tries another node, but only if the request is a read, or if
+ * the failed attempt definitely had no effect.
  */
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
@@ -25,8 +25,6 @@ interface ProxiedRequest extends NodeRequest {
   /** Time for all attempts together, in milliseconds. */
   readonly timeoutMs: number;
   readonly kind: 'read' | 'stale read' | 'write';
-  /** Whether it may be sent again although an attempt may have taken effect. */
-  readonly isRepeatable: boolean;
   /** Present if the response may take any time, as for a lock or a watch. Aborted when the client disconnects. */
   readonly signal: AbortSignal | undefined;
 }
@@ -108,22 +106,19 @@ export class NodeProxy {
     const remainingMs = () => deadlineMs - performance.now();
     let tried: NodeId[] = [];
     let last: Failure | undefined;
-    let mayHaveWritten = false;
     this.#budget.request(performance.now());
     for (let attempts = 1; ; ) {
       const picked = this.#pick(request, tried);
       const node = picked && this.#directory.node(picked.id);
       if (picked !== undefined && node !== undefined) {
-        const timeoutMs = request.isRepeatable ? Math.min(remainingMs(), attemptTimeoutMs) : remainingMs();
+        const timeoutMs =
+          request.kind === 'write' ? remainingMs() : Math.min(remainingMs(), attemptTimeoutMs);
         const { response, error } = await this.#attempt(node, picked, request, timeoutMs);
-        if (response !== undefined && (error === undefined || !nodeFailures.includes(response.status))) {
-          // An error with the effect `none` describes only this attempt. An earlier attempt may have taken effect.
-          if (mayHaveWritten && error !== undefined) throw outcomeUnknown(error);
+        if (response !== undefined && (error === undefined || !nodeFailures.includes(response.status)))
           return { node: node.id, attempts, ...response };
-        }
+        if (request.kind === 'write' && error?.effect !== 'none') throw outcomeUnknown(error);
         last = error;
-        mayHaveWritten ||= request.kind === 'write' && error?.effect !== 'none';
-        if ((mayHaveWritten && !request.isRepeatable) || request.signal?.aborted) break;
+        if (request.signal?.aborted) break;
         tried.push(node.id);
         attempts += 1;
         this.counters.retries += 1;
@@ -132,7 +127,7 @@ export class NodeProxy {
       if (remainingMs() <= 2 * pauseMs) break;
       if (node === undefined || !this.#budget.tryRetry(performance.now())) await sleep(pauseMs);
     }
-    throw mayHaveWritten ? outcomeUnknown(last) : notAccepted(request, last);
+    throw notAccepted(request, last);
   }
 
   /** Selects a node that was not tried yet. A node without a leader would let the request wait, so it is avoided. */
@@ -176,14 +171,12 @@ async function proxiedOf(request: HttpRequest, outgoing: ServerResponse): Promis
   const isRead = method === 'GET' || (path.endsWith('/kv/range') && path.startsWith('/v3'));
   const disconnect = path.startsWith('/v3') && !path.includes('/kv/') ? new AbortController() : undefined;
   if (disconnect !== undefined) outgoing.once('close', () => outgoing.writableFinished || disconnect.abort());
-  const isInSession = path.startsWith('/v1/kv/') && 'synod-session' in headers && 'synod-sequence' in headers;
   return {
     method,
     target,
     headers: withoutLocal(headers),
     timeoutMs: readTimeoutMs(request),
     kind: !isRead ? 'write' : request.query.get('consistency') === 'stale' ? 'stale read' : 'read',
-    isRepeatable: isRead || isInSession || path === '/v1/sessions',
     signal: disconnect?.signal,
     allowsStream: true,
     body: method === 'GET' ? undefined : await request.body(),
@@ -244,6 +237,6 @@ function notAccepted({ kind }: ProxiedRequest, last: Failure | undefined): RestE
 function outcomeUnknown(last: Failure | undefined): RestError {
   const message =
     `the write was sent, but its outcome is unknown (${last?.message ?? 'no response'}): ` +
-    'read the key to find out, or send writes in a session, where they can be retried safely';
+    'read the key to find out, or write with compare-and-set, which can be repeated safely';
   return new RestError({ code: 'OUTCOME_UNKNOWN', message, effect: 'unknown', cause: last });
 }

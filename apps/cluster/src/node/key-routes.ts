@@ -1,5 +1,5 @@
 /**
- * The REST routes for keys and sessions. They only translate between HTTP and the store of the etcd server, which
+ * The REST routes for keys. They only translate between HTTP and the store of the etcd server, which
  * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
  */
 import { InvalidArgumentError } from '@synod/core';
@@ -22,7 +22,6 @@ import {
   readCompareAndSet,
   readDeleteRange,
   readPut,
-  type SessionSequence,
 } from '@synod/etcd-server/kv';
 import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
@@ -45,7 +44,6 @@ const handlers: readonly (readonly [HttpRoute['method'], string, KeyHandler])[] 
   ['GET', '/v1/history', history],
   ['GET', '/v1/changes', changes],
   ['GET', '/v1/leases', leases],
-  ['POST', '/v1/sessions', openSession],
 ];
 
 /** Paths of the routes. The store checks their permissions key by key. */
@@ -77,17 +75,13 @@ async function put(store: GuardedStore, request: HttpRequest): Promise<HttpAnswe
   const success = [
     { type: 'put', key, prevKv: request.flag('previous'), value: await request.body() },
   ] as const;
-  const { revision, prevKv } = readPut(
-    await store.transact(callerOf(request), { success }, readSequence(request)),
-  );
+  const { revision, prevKv } = readPut(await store.transact(callerOf(request), { success }));
   return json({ revision, ...(prevKv && { previous: keyValueDocument(prevKv) }) } satisfies PutDocument);
 }
 
 async function remove(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
   const success = [{ type: 'deleteRange', key: decodeKey(request.rest) }] as const;
-  const { revision, deleted } = readDeleteRange(
-    await store.transact(callerOf(request), { success }, readSequence(request)),
-  );
+  const { revision, deleted } = readDeleteRange(await store.transact(callerOf(request), { success }));
   return json({ revision, deleted } satisfies DeleteDocument);
 }
 
@@ -102,17 +96,13 @@ async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise
     success: [{ type: 'put', key, value }],
     failure: [{ type: 'range', key }],
   } as const;
-  const result = await store.transact(callerOf(request), transaction, readSequence(request));
+  const result = await store.transact(callerOf(request), transaction);
   const { succeeded, revision, current } = readCompareAndSet(result);
   return json({
     succeeded,
     revision,
     ...(current && { current: keyValueDocument(current) }),
   } satisfies CompareAndSetDocument);
-}
-
-async function openSession(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
-  return json({ session: await store.openSession(callerOf(request)) });
 }
 
 function get(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
@@ -176,21 +166,6 @@ function read(
 
 function callerOf(request: HttpRequest): StoreCaller {
   return { token: credentialsOf(request), timeoutMs: readTimeoutMs(request) };
-}
-
-function readSequence(request: HttpRequest): SessionSequence | undefined {
-  const session = request.header('synod-session');
-  const sequence = request.header('synod-sequence');
-  if (session === undefined && sequence === undefined) return undefined;
-  if (session === undefined || sequence === undefined) {
-    throw new InvalidArgumentError(
-      'Synod-Session and Synod-Sequence must be sent together: send both or neither',
-    );
-  }
-  return {
-    session: parseInteger(Number(session), 'Synod-Session', 1),
-    sequence: parseInteger(Number(sequence), 'Synod-Sequence', 1),
-  };
 }
 
 function readLimit(request: HttpRequest): number {

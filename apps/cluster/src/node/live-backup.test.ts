@@ -2,7 +2,7 @@ import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import { backupRoute, type DownloadLimits, HttpServer } from '@synod/etcd-server/http';
 import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
-import { encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { encodePut, KvStateMachine } from '@synod/etcd-server/kv';
 import type { ClusterNode } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ afterEach(async () => {
 
 /** Returns a store of some megabytes with a node that answers every read at once. */
 function bigStore(): { readonly machine: KvStateMachine; readonly store: LiveStore } {
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
   const applied = { index: 40, term: 3, membership: createMembership(['n1']) };
@@ -53,7 +53,7 @@ describe('a live backup', () => {
     const { machine, store } = bigStore();
     const { url } = await serve(store);
     const hash = machine.hash();
-    const copy = new KvStateMachine(widestKvLimits);
+    const copy = new KvStateMachine();
     const restore = copy.restore();
     const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;

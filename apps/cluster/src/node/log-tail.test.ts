@@ -1,11 +1,11 @@
 import type { Bytes, ConsensusEngine, Effects, EngineMessage, Entry } from '@synod/core';
 import { describeCommand } from '@synod/etcd-server/internal';
 import {
-  encodeCloseSession,
-  encodeCompareAndSet,
+  encodeCompact,
   encodeDeleteRange,
-  encodeOpenSession,
   encodePut,
+  encodeRevokeLease,
+  encodeTransaction,
 } from '@synod/etcd-server/kv';
 import { LogTail } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
@@ -38,11 +38,17 @@ describe('the tail of the log', () => {
       engineCommitting(
         [{ index: 1, term: 3, kind: 'noop', data: new Uint8Array() }],
         [
-          command(2, encodePut({ key: 'color', value: 'green' }, { session: 9, sequence: 4 })),
+          command(2, encodePut({ key: 'color', value: 'green' })),
           command(3, encodeDeleteRange({ key: Uint8Array.of(0xff) })),
-          command(4, encodeCompareAndSet({ key: 'color', value: 'blue', expectedModRevision: 2 })),
-          command(5, encodeOpenSession()),
-          command(6, encodeCloseSession(9)),
+          command(
+            4,
+            encodeTransaction({
+              compares: [{ key: 'color', target: 'modRevision', result: 'equal', value: 2 }],
+              success: [{ type: 'put', key: 'color', value: 'blue' }],
+            }),
+          ),
+          command(5, encodeCompact(2)),
+          command(6, encodeRevokeLease(9n)),
           command(7, encodePut({ key: 'k', value: 'v'.repeat(100_000) })),
           command(8, Uint8Array.of(250, 1)),
         ],
@@ -51,11 +57,11 @@ describe('the tail of the log', () => {
     while (engine.takeEffects() !== undefined);
     expect(tail.last(100).map(({ index, summary }) => `${index} ${summary}`)).toEqual([
       '1 the first entry of a new leader',
-      '2 put "color" = "green" (session 9, number 4)',
+      '2 put "color" = "green"',
       '3 delete base64 /w==',
       '4 put "color" = "blue" if 1 condition is true',
-      '5 open a session',
-      '6 close session 9',
+      '5 compact at revision 2',
+      '6 revoke lease 9',
       `7 put "k" = "${'v'.repeat(40)}…"`,
       '8 an invalid command of 2 bytes',
     ]);
@@ -80,7 +86,7 @@ describe('the tail of the log', () => {
   });
 
   it('keeps at most about entriesMax entries', () => {
-    const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, encodeOpenSession()));
+    const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, encodeCompact(2)));
     for (const batches of [[entries], entries.map((entry) => [entry])]) {
       const tail = new LogTail(describeCommand, 10);
       const engine = tail.watch(engineCommitting(...batches));

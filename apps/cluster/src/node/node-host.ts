@@ -9,7 +9,7 @@ import {
   withListenOption,
 } from '@synod/etcd-server/http';
 import { fitQuota, openStore } from '@synod/etcd-server/internal';
-import { type KvResult, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { type KvResult, KvStateMachine } from '@synod/etcd-server/kv';
 import type { ClusterNode, NodeUrls } from '@synod/node';
 import type { TlsMaterial } from '@synod/node/internal';
 import { storeKind } from '@synod/node/internal';
@@ -79,7 +79,7 @@ export class RunningNode {
   constructor(options: NodeOptions, logThreshold: LogThreshold) {
     this.#options = options;
     this.#storeFile = options.settings.store === 'lmdb' ? new StoreFile() : undefined;
-    this.#machine = new KvStateMachine({ blocks: this.#storeFile, ...widestKvLimits });
+    this.#machine = new KvStateMachine({ blocks: this.#storeFile });
     this.etcd = new EtcdMember(options, this.#machine);
     this.#observer = new ProgramObserver(options, this.#machine, this.etcd);
     this.events = this.#observer.events;

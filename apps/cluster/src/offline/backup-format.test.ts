@@ -3,7 +3,7 @@ import * as http from 'node:http';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
-import { encodeOpenSession, encodePut, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { encodePut, KvStateMachine } from '@synod/etcd-server/kv';
 import { crc32c, sealFrame } from '@synod/integrity';
 import {
   BackupDamagedError,
@@ -21,13 +21,11 @@ import { RestClient } from '../api/rest-client.js';
 import { makeOfflineBackup } from './offline-backup.js';
 import { loadBackup, restoreCluster, verifyBackupFile } from './store-backup.js';
 
-/** A store with three keys and a session, and the backup header for it. */
+/** A store with three keys, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   machine.apply(2, encodePut({ key: 'color', value: 'green' }));
-  const session = machine.apply(3, encodeOpenSession());
-  expect(session).toEqual({ type: 'session', id: 3 });
-  machine.apply(4, encodePut({ key: 'size', value: 'large' }, { session: 3, sequence: 1 }));
+  machine.apply(4, encodePut({ key: 'size', value: 'large' }));
   machine.apply(5, encodePut({ key: Uint8Array.of(0xff, 0), value: Uint8Array.of(1, 2, 3) }));
   const { revision, keys } = machine.stats();
   const membership = createMembership(['n1', 'n2', 'n3']);
@@ -89,15 +87,11 @@ describe('the backup format', () => {
 
   it('of earlier releases can be restored', async () => {
     const file = await goldenBackup();
-    const { header, sessions } = await verifyBackupFile(file);
+    const { header } = await verifyBackupFile(file);
     expect(header).toEqual(smallState().header);
-    expect(sessions).toBe(1);
     const { machine } = await loadBackup(readBackupFile(file));
     expect(machine.get('color')).toMatchObject({ createRevision: 2, modRevision: 2, version: 1 });
     expect(machine.get(Uint8Array.of(0xff, 0))?.value).toEqual(Uint8Array.of(1, 2, 3));
-    // The session is restored: its last command gets the same response and is not applied again.
-    const again = machine.apply(9, encodePut({ key: 'size', value: 'large' }, { session: 3, sequence: 1 }));
-    expect(again).toMatchObject({ type: 'transaction', revision: 3 });
     expect(machine.revision).toBe(4);
   });
 
@@ -221,7 +215,7 @@ describe('backup files', () => {
     const file = path.join(folder, 'a.backup');
     await writeBackupFile(file, backupBytes(header, machine.snapshot()));
     const verified = await verifyBackupFile(file);
-    expect(verified).toMatchObject({ header, sessions: 1, hash: machine.hash() });
+    expect(verified).toMatchObject({ header, hash: machine.hash() });
     // Valid frames with an invalid state: written incorrectly, not damaged later.
     const wrong = path.join(folder, 'wrong.backup');
     await writeBackupFile(wrong, backupBytes(header, [Buffer.from('synod-kv, but not really')]));

@@ -10,7 +10,7 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { KvStateMachine } from '@synod/etcd-server/kv';
 import { withEngine } from '@synod/node';
 import {
   type BackupHeader,
@@ -221,7 +221,7 @@ async function stateOf(disk: Disk, log: CommittedLog) {
     await readSnapshot(disk, (bytes) => content.push(new Uint8Array(bytes)));
     return { machineKind, revision: 0, keys: 0, content };
   }
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   if (log.snapshot !== undefined) {
     const restore = machine.restore();
     await readSnapshot(disk, (bytes) => restore.write(bytes));

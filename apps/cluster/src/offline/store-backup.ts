@@ -1,6 +1,6 @@
 /** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod demo`. */
 
-import { KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { KvStateMachine } from '@synod/etcd-server/kv';
 import {
   BackupDamagedError,
   type BackupSummary,
@@ -43,23 +43,20 @@ export function describeStore(machine: KvStateMachine): string {
 }
 
 /** Verifies a backup by restoring the store in memory. A node with the same state reports `hash` in its status. */
-export async function verifyBackupFile(
-  file: string,
-): Promise<BackupSummary & { readonly sessions: number; readonly hash: string }> {
+export async function verifyBackupFile(file: string): Promise<BackupSummary & { readonly hash: string }> {
   const { machine, ...summary } = await loadBackup(readBackupFile(file));
-  return { ...summary, sessions: machine.stats().sessions, hash: machine.hash() };
+  return { ...summary, hash: machine.hash() };
 }
 
 /**
  * Validates every byte of a backup, and restores a store in the same way as a node that starts from the backup.
  *
  * @throws {@link BackupDamagedError} when it is damaged.
- * @throws LimitsDifferError when the backup comes from a store with different limits.
  */
 export async function loadBackup(
   bytes: Chunks,
 ): Promise<BackupSummary & { readonly machine: KvStateMachine }> {
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   const summary = await readBackup(bytes, storeKind, machine.restore());
   const { revision, keys } = machine.stats();
   const { header } = summary;

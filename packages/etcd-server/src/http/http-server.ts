@@ -25,7 +25,7 @@ import { findRoute, type HttpReply, type HttpRoute, sendAnswer, sendError } from
 const drainPollMs = 10;
 
 /** The requests of clients. Those of gateways and operators also fail during a restart that no client notices. */
-const storePaths = /^\/(v1\/(kv|sessions)|v3)/;
+const storePaths = /^\/(v1\/kv|v3)/;
 
 /** An HTTP server with a list of routes. */
 export class HttpServer {

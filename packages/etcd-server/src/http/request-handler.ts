@@ -85,7 +85,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
 function refusalOf(error: unknown, { headers, url = '' }: IncomingMessage): RestError {
   const refused = restErrorOf(error);
   if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
-  if (!/\/v1\/(kv|sessions|log-level|faults)\b/.test(url)) return refused;
+  if (!/\/v1\/(kv|log-level|faults)\b/.test(url)) return refused;
   const message =
     'this node is embedded in an application, so its request handler has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
   return new RestError({ code: 'UNSUPPORTED', message });

@@ -1,8 +1,8 @@
 /**
  * A replicated key-value store with etcd's semantics, as a state machine for any Synod engine. Keys and values are
  * binary, keys are sorted byte-wise, and every change gets a revision. Supports transactions with conditions, range
- * queries, reads of past revisions, compaction, leases, and client sessions in which a retried command is applied only
- * once. Uses no clock and no I/O; `@synod/etcd-server/lmdb` can keep the values in a file.
+ * queries, reads of past revisions, compaction and leases. Uses no clock and no I/O; `@synod/etcd-server/lmdb` can
+ * keep the values in a file.
  *
  * @example On one machine, without a cluster.
  * ```ts
@@ -17,18 +17,9 @@
  * @module kv
  * @packageDocumentation
  */
-export {
-  type CompareAndSetRequest,
-  decodeCommand,
-  encodeCloseSession,
-  encodeCompareAndSet,
-  encodeDeleteRange,
-  encodeOpenSession,
-  encodePut,
-  encodeTransaction,
-} from './commands/command.js';
+export { encodeDeleteRange, encodePut, encodeTransaction } from './commands/command.js';
 export { type CommandTag, encodeTagged, nestingDepthMax } from './commands/command-format.js';
-export type { Command } from './commands/command-reader.js';
+export { type Command, decodeCommand } from './commands/command-reader.js';
 export {
   type Alarm,
   type ControlCommand,
@@ -54,13 +45,13 @@ export {
   textOf as keyText,
 } from './key-range.js';
 export type { ByteSource, Change, DeleteChange, KeyValue, PutChange, RevisionChanges } from './key-value.js';
+export type { KvQueries, RevisionHash } from './kv-queries.js';
 export {
   type KvListener,
   type KvOptions,
   KvStateMachine,
   type KvStats,
-  type RevisionHash,
 } from './kv-state-machine.js';
-export { defaultKvLimits, type KvLimits, LimitsDifferError, widestKvLimits } from './limits.js';
+export { kvLimits } from './limits.js';
 export type { KvContents } from './store/store-builder.js';
 export type { Block, BlockStore } from './versions/segment.js';

@@ -79,11 +79,6 @@ export function readKeyValue(reader: ByteReader): KeyValue {
   return { key, value: reader.bytes(), createRevision, modRevision, version, lease };
 }
 
-/** Returns a deep copy of a key-value pair. */
-export function copyKeyValue(kv: KeyValue): KeyValue {
-  return { ...kv, key: new Uint8Array(kv.key), value: new Uint8Array(kv.value) };
-}
-
 /** Writes a lease id in two's complement. Throws InvalidArgumentError unless it is a signed 64-bit bigint. */
 export function writeLease(writer: ByteWriter, id: bigint): void {
   if (id === 0n) writer.u8(0);

@@ -1,16 +1,12 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { isUtf8 } from 'node:buffer';
-import { decodeCommand, type Operation, type TransactionCommand, widestKvLimits } from '../kv/index.js';
+import { decodeCommand, type Operation, type TransactionCommand } from '../kv/index.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {
   try {
-    const command = decodeCommand(data, widestKvLimits);
+    const command = decodeCommand(data);
     switch (command.type) {
-      case 'openSession':
-        return 'open a session';
-      case 'closeSession':
-        return `close session ${command.session}`;
       case 'compact':
         return `compact at revision ${command.revision}`;
       case 'setHistoryLimit':
@@ -29,7 +25,7 @@ export function describeCommand(data: Uint8Array): string {
       case 'setMetadata':
         return 'change the metadata';
       case 'transaction':
-        return `${transactionSummary(command)}${sessionSummary(command)}`;
+        return transactionSummary(command);
     }
   } catch {
     return `an invalid command of ${data.length} bytes`;
@@ -59,10 +55,6 @@ function operationSummary(operation: Operation<Uint8Array>): string {
     case 'transaction':
       return 'nested transaction';
   }
-}
-
-function sessionSummary({ sequence }: TransactionCommand): string {
-  return sequence === undefined ? '' : ` (session ${sequence.session}, number ${sequence.sequence})`;
 }
 
 /** Returns the start of a key or value, for messages. */

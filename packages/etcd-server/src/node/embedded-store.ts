@@ -17,7 +17,7 @@ import { TransportListenError } from '@synod/transport-ws';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
 import { ClientAccess } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
-import { KvStateMachine, widestKvLimits } from '../kv/index.js';
+import { KvStateMachine } from '../kv/index.js';
 import { fitQuota, sizeLimits } from '../settings.js';
 import { countCalls } from './call-traffic.js';
 import { ClientPort } from './client-port.js';
@@ -154,7 +154,7 @@ function checkTls(tls: NonNullable<ServeOptions['tls']>): void {
 
 async function openObservedStore(options: EmbedOptions, settings: StoreSettings): Promise<ObservedStore> {
   const { id, cluster = 'synod', monitoring } = options;
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   const backup = (timeoutMs: number) => {
     const node = observer.attached();
     const source = { node: id, cluster, engine: node.engine };

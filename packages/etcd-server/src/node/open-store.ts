@@ -2,7 +2,7 @@
 
 import { type ClusterNode, type NodeOptions, openNode, pickSettings, type StoreSettings } from '@synod/node';
 import { EtcdServer, type EtcdServerOptions } from '../etcd-server.js';
-import { type KvResult, KvStateMachine, widestKvLimits } from '../kv/index.js';
+import { type KvResult, KvStateMachine } from '../kv/index.js';
 import { sizeLimits } from '../settings.js';
 
 /** A running node with its store and etcd's services. */
@@ -23,7 +23,7 @@ export async function openStore(
   options: Omit<NodeOptions<KvResult>, 'machine' | 'limits'>,
   serverOptions: Partial<Omit<EtcdServerOptions, 'node'>> & { readonly settings: StoreSettings },
 ): Promise<OpenStore> {
-  const { machine = new KvStateMachine(widestKvLimits), settings } = serverOptions;
+  const { machine = new KvStateMachine(), settings } = serverOptions;
   const { commandBytesMax } = sizeLimits(settings.requestBytesMax);
   // One read barrier settles all pending reads in one step.
   const limits = { commandBytesMax, pendingReadsMax: 32_768 };

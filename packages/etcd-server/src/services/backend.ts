@@ -88,7 +88,7 @@ export class Backend {
    * @param space - `quota` if the command adds data that counts towards the quota, `frees` if it deletes data.
    */
   async write(
-    call: Omit<Call, 'signal'> & { readonly isInSession?: boolean },
+    call: Omit<Call, 'signal'>,
     rule: Rule,
     create: () => Uint8Array,
     space?: 'quota' | 'frees',
@@ -110,9 +110,8 @@ export class Backend {
         throw new CommandRefusedError('NO_SPACE', reason);
       }
     }
-    // The store would refuse the write too, but only after it has taken memory in the log of every node. A retry in a
-    // session must get there all the same, because its first attempt may have been applied.
-    if (space === 'quota' && this.#refusesData && call.isInSession !== true) {
+    // The store would refuse the write too, but only after it has taken memory in the log of every node.
+    if (space === 'quota' && this.#refusesData) {
       await this.kv.barrier(call.timeoutMs);
       const reason = 'the NOSPACE alarm is active: delete keys, compact, and clear the alarm';
       if (this.#refusesData) throw new CommandRefusedError('NO_SPACE', reason);
@@ -143,8 +142,7 @@ export class Backend {
 
   /** Throws while the alarm `CORRUPT` is active. */
   checkNotCorrupt(): void {
-    const reason = 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm';
-    if (this.kv.isCorrupt) throw new CommandRefusedError('CORRUPT', reason);
+    if (this.kv.isCorrupt) throw new CommandRefusedError('CORRUPT');
   }
 
   get #refusesData(): boolean {

@@ -4,13 +4,10 @@ import { type Rule, rootOnly } from '../auth/access-control.js';
 import { root } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
 import {
-  encodeOpenSession,
   encodeTransaction,
   type KeyRange,
   type KvResult,
   type KvStateMachine,
-  readSession,
-  type SessionSequence,
   type Transaction,
 } from '../kv/index.js';
 import { oneStep } from '../slices.js';
@@ -38,27 +35,10 @@ export class GuardedStore {
     this.#backend = backend;
   }
 
-  /**
-   * Applies a transaction at most once.
-   *
-   * @param sequence - Makes a retry return the first result. Needs the role `root`, because sessions have no owner.
-   */
-  transact(
-    caller: StoreCaller,
-    transaction: Transaction<Uint8Array>,
-    sequence?: SessionSequence,
-  ): Promise<KvResult> {
-    const command = encodeTransaction(transaction, sequence);
-    const rule = sequence === undefined ? undefined : rootOnly;
-    const call = { isInSession: sequence !== undefined, ...callOf(caller, command.length) };
-    return transact(this.#backend, call, transaction, command, rule);
-  }
-
-  /** Opens a session and returns its number. Needs the role `root`. */
-  async openSession(caller: StoreCaller): Promise<number> {
-    this.#backend.checkNotCorrupt();
-    // Deletions on a full disk may need a session too.
-    return readSession(await this.#backend.write(callOf(caller), rootOnly, encodeOpenSession, 'frees'));
+  /** Applies a transaction at most once. */
+  transact(caller: StoreCaller, transaction: Transaction<Uint8Array>): Promise<KvResult> {
+    const command = encodeTransaction(transaction);
+    return transact(this.#backend, callOf(caller, command.length), transaction, command);
   }
 
   /**

@@ -74,8 +74,8 @@ export function transact(
   call: Call,
   transaction: Transaction<Uint8Array>,
   command = encodeTransaction(transaction),
-  rule: Rule = (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine),
 ): Promise<KvResult> {
+  const rule: Rule = (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine);
   if (contains(transaction, 'put')) return backend.write(call, rule, () => command, 'quota');
   const { kv, machine } = backend;
   return backend

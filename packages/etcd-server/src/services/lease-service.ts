@@ -1,11 +1,11 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
 import type { Steps } from '@synod/core';
-import { isStepFull, listOf } from '@synod/core/toolkit';
+import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
-import { encodeGrantLease, encodeRevokeLease, type KeyValue, type KvStateMachine } from '../kv/index.js';
+import { encodeGrantLease, encodeRevokeLease } from '../kv/index.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
@@ -43,9 +43,10 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       let keys: readonly Uint8Array[] | undefined = withKeys ? undefined : [];
       while (keys === undefined) {
         if (machine.isApplying) await backend.kv.barrier(call.timeoutMs);
-        keys = await backend.pacer.run(call, () => {
+        keys = await backend.pacer.run(call, (): Steps<readonly Uint8Array[] | undefined> => {
           backend.access.check(call, (rights) => coversLease(rights.readable, ID, machine));
-          return keysOfLease(machine, ID);
+          // A command in progress may have attached only some of its keys.
+          return machine.isApplying ? oneStep(() => undefined) : machine.leaseKeysInSteps(ID);
         });
       }
       const grantedTTL = machine.leaseTtl(ID);
@@ -61,30 +62,6 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       return { header: backend.header(), leases };
     },
   };
-}
-
-/**
- * Returns the keys that a lease has at the first step, or `undefined` if a command may have attached only some of them.
- *
- * @param copiedMax - If the lease has more keys, they are found in a range of all keys, which can be read in steps.
- */
-export function* keysOfLease(
-  machine: KvStateMachine,
-  id: bigint,
-  copiedMax = 100_000,
-): Steps<readonly Uint8Array[] | undefined> {
-  if (machine.isApplying) return undefined;
-  const copied = machine.leaseKeys(id, copiedMax + 1);
-  if (copied.length <= copiedMax) return copied;
-  const { kvs } = yield* machine.rangeInSteps({ key: '\0', rangeEnd: '\0', keysOnly: true });
-  const positions: number[] = [];
-  let position = 0;
-  for (const { lease } of kvs) {
-    if (lease === id) positions.push(position);
-    position++;
-    if (isStepFull()) yield;
-  }
-  return listOf(positions.length, (index) => (kvs[positions[index] ?? 0] as KeyValue).key);
 }
 
 /** Grants a lease, with a random id if the request has none. Returns the lease's id and its TTL in seconds. */

@@ -22,15 +22,12 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
   );
   onTestFinished(() => node.stop());
   const caller = { token: undefined };
-  const session = await server.store.openSession(caller);
-  const put = (sequence?: number) =>
-    server.store.transact(
-      caller,
-      { success: [{ type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(2) }] },
-      sequence === undefined ? undefined : { session, sequence },
-    );
+  const put = () =>
+    server.store.transact(caller, {
+      success: [{ type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(2) }],
+    });
   await expect.poll(() => held, patience).toBe('nothing');
-  const first = await put(1);
+  await put();
   expect(machine.alarms).toEqual([]);
 
   held = 'data';
@@ -38,7 +35,6 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
   const { proposals } = node.metrics();
   await expect(put()).rejects.toMatchObject({ code: 'NO_SPACE', effect: 'none' });
   expect(node.metrics().proposals, 'a refused write takes no room in the log').toBe(proposals);
-  expect(await put(1), 'a retry gets its first result').toEqual(first);
 
   held = 'garbage';
   await expect.poll(() => machine.alarms, patience).toEqual([]);

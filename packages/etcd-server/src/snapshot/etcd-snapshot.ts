@@ -15,14 +15,7 @@ import {
   permissionOf,
   type User,
 } from '../auth/accounts.js';
-import {
-  type KeyValue,
-  type KvContents,
-  KvStateMachine,
-  keyText,
-  type Lease,
-  widestKvLimits,
-} from '../kv/index.js';
+import { type KeyValue, type KvContents, KvStateMachine, keyText, type Lease } from '../kv/index.js';
 import { inSlices, visitInSteps } from '../slices.js';
 import {
   BboltReader,
@@ -104,7 +97,7 @@ export function isEtcdSnapshot(path: string): Promise<boolean> {
 
 /** Loads a bbolt file of etcd into a new store. */
 export function loadDatabase(file: ByteFile): KvStateMachine {
-  const machine = new KvStateMachine(widestKvLimits);
+  const machine = new KvStateMachine();
   machine.load(contentsOf(new BboltReader(file)));
   return machine;
 }

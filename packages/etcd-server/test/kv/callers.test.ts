@@ -1,7 +1,15 @@
 /** Unusual arguments and listeners. */
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { encodeDeleteRange, encodePut, KvStateMachine, prefixRangeEnd } from '../../src/kv/index.js';
+import {
+  encodeCompact,
+  encodeDeleteRange,
+  encodePut,
+  encodeTransaction,
+  KvStateMachine,
+  prefixRangeEnd,
+  readPut,
+} from '../../src/kv/index.js';
 
 it('keys and values can be arrays of another realm', () => {
   const bytes: Uint8Array = runInNewContext('Uint8Array.of(97)');
@@ -10,13 +18,13 @@ it('keys and values can be arrays of another realm', () => {
   expect(machine.get(bytes)?.value).toEqual(Uint8Array.of(97));
 });
 
-it('an error listener that rejects causes no unhandled rejection', async () => {
+it('a listener that rejects causes no unhandled rejection', async () => {
   let calls = 0;
   const reject = (): unknown => Promise.reject(new Error(`call ${++calls}`));
-  const machine = new KvStateMachine({ onListenerError: reject });
+  const machine = new KvStateMachine();
   machine.subscribe({ onChange: reject });
   machine.apply(1, encodePut({ key: 'a', value: '' }));
-  await expect.poll(() => calls).toBe(2);
+  await expect.poll(() => calls).toBe(1);
 });
 
 it('a Buffer is neither modified nor kept', () => {
@@ -33,4 +41,15 @@ it('a request can be an operation of another type', () => {
   const request = { key: 'a', value: 'b' };
   const operation = { type: 'range', ...request };
   for (const encode of [encodePut, encodeDeleteRange]) expect(encode(operation)).toEqual(encode(request));
+});
+
+it('decoding the result of another kind of command fails', () => {
+  const asPut = (command: Uint8Array) => () => readPut(new KvStateMachine().apply(1, command));
+  const read = { type: 'range', key: 'a' } as const;
+  expect(asPut(encodeCompact(1))).toThrow(/belongs to a done, but a transaction/);
+  expect(asPut(encodeTransaction({ success: [read, read] }))).toThrow(/2 responses/);
+  expect(asPut(encodeTransaction({ success: [read] }))).toThrow(/belongs to a range, but a put/);
+  expect(asPut(encodeCompact(9))).toThrow(
+    expect.objectContaining({ code: 'FUTURE_REVISION', effect: 'none' }),
+  );
 });

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   type Change,
   type Compare,
-  encodeCompareAndSet,
   encodeDeleteRange,
   encodePut,
   encodeTransaction,
@@ -366,18 +365,18 @@ describe('transactions', () => {
     expect(either.succeeded).toBe(true);
   });
 
-  it('a list may have 128 operations, minus the longest list of the outer transactions', () => {
+  it('a list may have 4096 operations, minus the longest list of the outer transactions', () => {
     const store = new TestStore();
     const reads = (count: number): Operation[] =>
       new Array<Operation>(count).fill({ type: 'range', key: 'a' });
-    expect(isRefused(store, reads(128))).toBeUndefined();
-    expect(isRefused(store, reads(129))).toBe('TOO_MANY_OPERATIONS');
+    expect(isRefused(store, reads(4096))).toBeUndefined();
+    expect(isRefused(store, reads(4097))).toBe('TOO_MANY_OPERATIONS');
     const nested = (outer: number, inner: number): Operation[] => [
       ...reads(outer - 1),
       { type: 'transaction', success: reads(inner) },
     ];
-    expect(isRefused(store, nested(100, 28))).toBeUndefined();
-    expect(isRefused(store, nested(100, 29))).toBe('TOO_MANY_OPERATIONS');
+    expect(isRefused(store, nested(4000, 96))).toBeUndefined();
+    expect(isRefused(store, nested(4000, 97))).toBe('TOO_MANY_OPERATIONS');
   });
 
   it('a transaction is refused if its ranges require scanning more than scannedKeysMax keys', () => {
@@ -404,17 +403,26 @@ describe('transactions', () => {
 
   it('compare-and-set sets the key if it is as expected, and otherwise returns the current one', () => {
     const store = new TestStore();
-    const set = (request: Parameters<typeof encodeCompareAndSet>[0]) =>
-      readCompareAndSet(store.apply(encodeCompareAndSet(request)));
-    expect(set({ key: 'a', value: '1', expectedModRevision: 0 })).toEqual({
+    const set = (value: string, compare: Compare) => {
+      const { key } = compare;
+      return readCompareAndSet(
+        store.transact({
+          compares: [compare],
+          success: [{ type: 'put', key, value }],
+          failure: [{ type: 'range', key }],
+        }),
+      );
+    };
+    const absent = { key: 'a', target: 'modRevision', result: 'equal', value: 0 } as const;
+    expect(set('1', absent)).toEqual({
       succeeded: true,
       revision: 2,
       current: undefined,
     });
-    const late = set({ key: 'a', value: '2', expectedModRevision: 0 });
+    const late = set('2', absent);
     expect([late.succeeded, late.revision, late.current?.modRevision]).toEqual([false, 2, 2]);
-    expect(set({ key: 'a', value: '2', expectedValue: '1' }).succeeded).toBe(true);
-    expect(set({ key: 'b', value: '2', expectedValue: '' })).toMatchObject({
+    expect(set('2', { key: 'a', target: 'value', result: 'equal', value: '1' }).succeeded).toBe(true);
+    expect(set('2', { key: 'b', target: 'value', result: 'equal', value: '' })).toMatchObject({
       succeeded: false,
       current: undefined,
     });

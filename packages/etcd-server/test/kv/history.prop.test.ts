@@ -58,7 +58,7 @@ describe.each(blockStores)('random commands with blocks in %s', (_, open) => {
 /** A machine and the model, which get the same commands. */
 class Run {
   readonly machine: KvStateMachine;
-  readonly #model = new Model(1);
+  readonly #model = new Model();
   /** The hash of each revision at the time when it was the current one. */
   readonly #hashes = new Map([[1, 0]]);
   readonly #reported: unknown[] = [];
@@ -78,8 +78,7 @@ class Run {
     const bytes = 'type' in step ? encodeControl(step) : encodeTransaction(step);
     const result = machine.apply(++this.#index, bytes);
     const transaction = { compares: [], success: [], failure: [], ...step };
-    const command =
-      'type' in step ? step : { type: 'transaction' as const, sequence: undefined, transaction };
+    const command = 'type' in step ? step : { type: 'transaction' as const, transaction };
     deepStrictEqual(plain(result), this.#model.apply(this.#index, command));
     // The model knows no sizes, so it follows the automatic compactions.
     if (this.#model.hasHistoryLimit) this.#model.compactRevision = machine.compactRevision;

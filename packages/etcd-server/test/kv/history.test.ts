@@ -1,6 +1,7 @@
 /** Long histories, the space that compactions free, and loading existing versions. */
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { DecodeError } from '@synod/core';
+import { finishSteps } from '@synod/core/toolkit';
 import { describe, expect, it } from 'vitest';
 import {
   type BlockStore,
@@ -115,7 +116,9 @@ it('queries refuse revisions that the store does not have', () => {
     [-1, /integer/],
   ] as const) {
     expect(() => machine.range({ key: 'a', revision })).toThrow(problem);
-    expect(() => machine.query({ success: [{ type: 'range', key: 'a', revision }] })).toThrow(problem);
+    expect(() =>
+      finishSteps(machine.queryInSteps({ success: [{ type: 'range', key: 'a', revision }] })),
+    ).toThrow(problem);
     expect(() => machine.hashAt(revision)).toThrow(problem);
   }
   expect(() => machine.changesSince(2)).toThrow(/compacted/);

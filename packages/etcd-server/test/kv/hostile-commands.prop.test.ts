@@ -6,19 +6,17 @@ import {
   encodePut,
   encodeTagged,
   encodeTransaction,
-  type KvLimits,
   KvStateMachine,
+  kvLimits,
 } from '../../src/kv/index.js';
 import { anyControl, anyTransaction, encodeControl } from './support/commands.js';
 import { joined, restoreFrom } from './support/machine.js';
 
-function codeOf(command: Uint8Array, limits: Partial<KvLimits> = {}): string | undefined {
-  const machine = new KvStateMachine(limits);
+function codeOf(command: Uint8Array): string | undefined {
+  const machine = new KvStateMachine();
   const before = machine.hash();
-  const checked = machine.check(command);
   const result = machine.apply(1, command);
   if (result.type !== 'refused') return undefined;
-  expect(checked).toEqual(result);
   expect(machine.hash()).toBe(before);
   expect(result.reason.length).toBeGreaterThan(20);
   return result.code;
@@ -29,7 +27,7 @@ describe('invalid commands', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const [one, two] = [new KvStateMachine(), new KvStateMachine()];
-        for (const command of [bytes, Uint8Array.of(1, 3, ...bytes), Uint8Array.of(1, 4, 1, 1, ...bytes)]) {
+        for (const command of [bytes, Uint8Array.of(1, 3, ...bytes)]) {
           expect(one.apply(1, command)).toEqual(two.apply(1, command));
         }
         expect(one.hash()).toBe(two.hash());
@@ -69,13 +67,11 @@ describe('invalid commands', () => {
   });
 
   it('a command above a limit is refused with the code of the limit', () => {
-    const limits = { keyBytesMax: 4, valueBytesMax: 8, requestBytesMax: 64 };
-    const put = (key: string, value: string) => codeOf(encodePut({ key, value }), limits);
-    expect(put('kkkk', 'v'.repeat(8))).toBeUndefined();
-    expect(put('kkkkk', '')).toBe('KEY_TOO_LARGE');
-    expect(put('k', 'v'.repeat(9))).toBe('VALUE_TOO_LARGE');
-    expect(put('k', 'v'.repeat(60))).toBe('REQUEST_TOO_LARGE');
-    expect(codeOf(encodeDeleteRange({ key: 'k', rangeEnd: 'lllll' }), limits)).toBe('KEY_TOO_LARGE');
+    const key = 'k'.repeat(kvLimits.keyBytesMax);
+    expect(codeOf(encodePut({ key, value: '' }))).toBeUndefined();
+    expect(codeOf(encodePut({ key: `${key}k`, value: '' }))).toBe('KEY_TOO_LARGE');
+    expect(codeOf(encodeDeleteRange({ key: 'k', rangeEnd: `${key}l` }))).toBe('KEY_TOO_LARGE');
+    expect(codeOf(new Uint8Array(kvLimits.requestBytesMax + 1))).toBe('REQUEST_TOO_LARGE');
     expect(codeOf(Uint8Array.of(1, 3, 0, 1, 0, 2, 0, 0, 1, 118))).toBe('KEY_EMPTY');
   });
 
@@ -92,13 +88,13 @@ describe('invalid commands', () => {
   it('a command with 10,000 nested transactions is refused', () => {
     const level = [0, 1, 0, 4];
     const deep = Uint8Array.from([1, 3, ...new Array<number[]>(10_000).fill(level).flat(), 0, 0, 0]);
-    expect(codeOf(deep, { operationsMax: 4096 })).toBe('TOO_MANY_OPERATIONS');
+    expect(codeOf(deep)).toBe('TOO_MANY_OPERATIONS');
   });
 
   it('nested lists that exceed the total number of operations are refused', () => {
-    // Two levels of lists within their own limits, but 64 * 64 operations in all.
-    const inner = { type: 'transaction' as const, success: new Array(64).fill({ type: 'range', key: 'a' }) };
-    expect(codeOf(encodeTransaction({ success: new Array(64).fill(inner) }))).toBe('TOO_MANY_OPERATIONS');
+    // Two levels of lists within their own limits, but 200 * 200 operations in all.
+    const inner = { type: 'transaction' as const, success: new Array(200).fill({ type: 'range', key: 'a' }) };
+    expect(codeOf(encodeTransaction({ success: new Array(200).fill(inner) }))).toBe('TOO_MANY_OPERATIONS');
   });
 
   it('the buffer of a command may be reused after apply', () => {
@@ -112,21 +108,7 @@ describe('invalid commands', () => {
   });
 });
 
-describe('options and queries', () => {
-  it('the constructor refuses limits that are out of range', () => {
-    const wrong: Partial<KvLimits>[] = [
-      { keyBytesMax: 0 },
-      { valueBytesMax: -1 },
-      { requestBytesMax: 10 },
-      { operationsMax: 5000 },
-      { sessionsMax: 0 },
-      { sessionResultBytesMax: 0.5 },
-    ];
-    for (const options of wrong) {
-      expect(() => new KvStateMachine(options), JSON.stringify(options)).toThrow(/must be an integer from/);
-    }
-  });
-
+describe('queries', () => {
   it('invalid queries are refused', () => {
     const machine = new KvStateMachine();
     expect(() => machine.get('')).toThrow(/key is empty/);

@@ -2,25 +2,24 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Command,
-  encodeCloseSession,
-  encodeOpenSession,
+  encodePut,
   encodeTransaction,
   KvStateMachine,
+  type Transaction,
 } from '../../src/kv/index.js';
-import { anyStep, Clients, type Step } from './support/commands.js';
+import { anyTransaction } from './support/commands.js';
 import { joined, restoreFrom } from './support/machine.js';
 import { Model } from './support/model.js';
 import { plain, plainKey } from './support/plain-results.js';
 
-const sessionsMax = 3;
 const fromKey = Uint8Array.of(0);
 
-describe('random commands of clients that retry', () => {
+describe('random transactions', () => {
   it('give the same results, keys and revisions as a simple model', () => {
     fc.assert(
-      fc.property(fc.array(anyStep, { maxLength: 60 }), (steps) => {
-        const machine = new KvStateMachine({ sessionsMax });
-        const model = new Model(sessionsMax);
+      fc.property(fc.array(anyTransaction, { maxLength: 60 }), (steps) => {
+        const machine = new KvStateMachine();
+        const model = new Model();
         for (const [index, bytes, command] of commandsOf(steps)) {
           const result = machine.apply(index, bytes);
           expect(plain(result)).toEqual(model.apply(index, command));
@@ -37,7 +36,6 @@ describe('random commands of clients that retry', () => {
           revision: model.revision,
           keys: model.keys.size,
           bytes,
-          sessions: model.sessions.length,
         });
       }),
       { numRuns: 250 },
@@ -46,14 +44,14 @@ describe('random commands of clients that retry', () => {
 
   it('give the same results, hashes and snapshots on two machines, and on one restored from a snapshot', () => {
     fc.assert(
-      fc.property(fc.array(anyStep, { maxLength: 40 }), fc.nat(40), (steps, half) => {
-        const one = new KvStateMachine({ sessionsMax });
-        const two = new KvStateMachine({ sessionsMax });
+      fc.property(fc.array(anyTransaction, { maxLength: 40 }), fc.nat(40), (steps, half) => {
+        const one = new KvStateMachine();
+        const two = new KvStateMachine();
         two.subscribe({ onChange: () => undefined });
-        let restoredHalfway = new KvStateMachine({ sessionsMax });
+        let restoredHalfway = new KvStateMachine();
         for (const [index, command] of commandsOf(steps)) {
           if (index === half) {
-            restoredHalfway = new KvStateMachine({ sessionsMax });
+            restoredHalfway = new KvStateMachine();
             restoreFrom(restoredHalfway, joined(one.snapshot()), 1 + (half % 7));
           }
           const results = [one, two, restoredHalfway].map((machine) => machine.apply(index, command.slice()));
@@ -71,10 +69,10 @@ describe('random commands of clients that retry', () => {
   it('do not affect a snapshot that was taken before them, even while it is read', () => {
     fc.assert(
       fc.property(
-        fc.array(anyStep, { maxLength: 40 }),
-        fc.array(anyStep, { maxLength: 40 }),
+        fc.array(anyTransaction, { maxLength: 40 }),
+        fc.array(anyTransaction, { maxLength: 40 }),
         (before, during) => {
-          const machine = new KvStateMachine({ sessionsMax });
+          const machine = new KvStateMachine();
           const commands = [...commandsOf([...before, ...during])];
           for (const [index, command] of commands.slice(0, before.length)) machine.apply(index, command);
           const hash = machine.hash();
@@ -86,7 +84,7 @@ describe('random commands of clients that retry', () => {
           for (let next = snapshot.next(); next.done !== true; next = snapshot.next())
             chunks.push(next.value);
           for (const [index, command] of later.slice(1)) machine.apply(index, command);
-          const restored = new KvStateMachine({ sessionsMax });
+          const restored = new KvStateMachine();
           restoreFrom(restored, joined(chunks));
           expect(restored.hash()).toBe(hash);
           for (const [index, command] of later) restored.apply(index, command);
@@ -99,16 +97,16 @@ describe('random commands of clients that retry', () => {
 
   it('give another hash if one command differs', () => {
     fc.assert(
-      fc.property(fc.array(anyStep, { maxLength: 20 }), (steps) => {
+      fc.property(fc.array(anyTransaction, { maxLength: 20 }), (steps) => {
         const one = new KvStateMachine();
         const two = new KvStateMachine();
         for (const [index, command] of commandsOf(steps)) {
           one.apply(index, command);
           two.apply(index, command);
         }
-        one.apply(1000, encodeOpenSession());
+        one.apply(1000, encodePut({ key: 'a', value: '1' }));
         expect(two.hash()).not.toBe(one.hash());
-        two.apply(1001, encodeOpenSession());
+        two.apply(1000, encodePut({ key: 'a', value: '2' }));
         expect(two.hash()).not.toBe(one.hash());
       }),
       { numRuns: 50 },
@@ -117,23 +115,10 @@ describe('random commands of clients that retry', () => {
 });
 
 function* commandsOf(
-  steps: readonly Step[],
+  steps: readonly Transaction<Uint8Array>[],
 ): Generator<[index: number, bytes: Uint8Array, command: Command]> {
-  const clients = new Clients();
-  let index = 0;
-  for (const step of steps) {
-    index++;
-    if (step.type === 'open') {
-      clients.opened(index);
-      yield [index, encodeOpenSession(), { type: 'openSession' }];
-    } else if (step.type === 'close') {
-      const session = clients.idOf(step.session);
-      yield [index, encodeCloseSession(session), { type: 'closeSession', session }];
-    } else {
-      const [transaction, sequence] = clients.next(step);
-      const { compares = [], success = [], failure = [] } = transaction;
-      const command = { type: 'transaction' as const, sequence, transaction: { compares, success, failure } };
-      yield [index, encodeTransaction(transaction, sequence), command];
-    }
+  for (const [at, { compares = [], success = [], failure = [] }] of steps.entries()) {
+    const transaction = { compares, success, failure };
+    yield [at + 1, encodeTransaction(transaction), { type: 'transaction', transaction }];
   }
 }

@@ -1,6 +1,6 @@
 /** Small transactions that would make every node read far more than the store contains. */
 import { expect, it } from 'vitest';
-import { encodeCompact, encodeTransaction, type Operation, widestKvLimits } from '../../src/kv/index.js';
+import { encodeCompact, encodeTransaction, type Operation } from '../../src/kv/index.js';
 import { TestStore } from './support/machine.js';
 
 const all = { type: 'range', key: 'a', rangeEnd: 'z' } as const;
@@ -52,7 +52,7 @@ it.each<[string, Operation[], Operation]>([
   ],
   ['behind deleted keys', [{ type: 'deleteRange', key: 'k', rangeEnd: 'l' }], { ...all, limit: 1 }],
 ])('a large value can be read only a limited number of times %s', (_, first, read) => {
-  const store = new TestStore(widestKvLimits);
+  const store = new TestStore();
   store.put('large', value);
   store.transact({ success: puts });
   expect(outcomeOf(store, first, read, 300)).toBe('TOO_MANY_KEYS');

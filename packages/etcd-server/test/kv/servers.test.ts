@@ -1,7 +1,7 @@
-/** What servers need besides keys: tags, listeners, limits of their own, and queries. */
+/** What servers need besides keys: tags, listeners and queries. */
+import { finishSteps } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
 import {
-  defaultKvLimits,
   encodeCompact,
   encodeGrantLease,
   encodePut,
@@ -10,9 +10,7 @@ import {
   encodeSetHistoryLimit,
   encodeSetMetadata,
   encodeTagged,
-  KvStateMachine,
   type Transaction,
-  widestKvLimits,
 } from '../../src/kv/index.js';
 import { TestStore } from './support/machine.js';
 
@@ -57,27 +55,20 @@ it('listeners get the effects of a tagged command, and then its result, also if 
   expect(callsOf(encodeCompact(2))).toEqual([]);
 });
 
-it('check uses the given limits instead of those of the store', () => {
-  const machine = new KvStateMachine(widestKvLimits);
-  const command = encodePut({ key: 'k'.repeat(5000), value: '' });
-  expect(machine.check(command, { operationsMax: 1 })).toBeUndefined();
-  expect(machine.check(command, defaultKvLimits)?.reason).toMatch(/at most 4096 bytes/);
-});
-
 it('query refuses writes and deep nesting, and limits the keys of past revisions', () => {
   const store = new TestStore({ scannedKeysMax: 1 });
-  const { machine } = store;
+  const query = (transaction: Transaction) => finishSteps(store.machine.queryInSteps(transaction));
   const read = (revision: number): Transaction => ({
     success: [{ type: 'range', key: 'a', rangeEnd: 'z', revision }],
   });
   for (const key of ['a', 'b']) store.put(key, '');
   store.delete({ key: 'a', rangeEnd: 'z' });
-  expect(machine.query(read(2))).toMatchObject({ revision: 4, responses: [{ count: 1 }] });
-  expect(() => machine.query(read(3))).toThrow(/too many keys/);
+  expect(query(read(2))).toMatchObject({ revision: 4, responses: [{ count: 1 }] });
+  expect(() => query(read(3))).toThrow(/too many keys/);
   let nested: Transaction = {
     failure: [{ type: 'transaction', failure: [{ type: 'deleteRange', key: 'a' }] }],
   };
-  expect(() => machine.query(nested)).toThrow(/put or a deletion/);
+  expect(() => query(nested)).toThrow(/put or a deletion/);
   for (let depth = 0; depth < 20_000; depth++) nested = { success: [{ type: 'transaction', ...nested }] };
-  expect(() => machine.query(nested)).toThrow(/nested 33 deep/);
+  expect(() => query(nested)).toThrow(/nested 33 deep/);
 });

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { DecodeError, encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import {
@@ -7,10 +6,7 @@ import {
   encodePut,
   encodeSetAlarm,
   encodeSetMetadata,
-  encodeTransaction,
   KvStateMachine,
-  LimitsDifferError,
-  widestKvLimits,
 } from '../../src/kv/index.js';
 import { joined, restoreFrom, TestStore } from './support/machine.js';
 
@@ -20,8 +16,6 @@ function hex(bytes: Uint8Array): string {
 
 function storeWithAllRecordKinds(): TestStore {
   const store = new TestStore();
-  const [first, second] = [store.openSession(), store.openSession()];
-  store.openSession();
   store.put('a', '1');
   store.put('b', Uint8Array.of(0, 255));
   store.put('a', '2');
@@ -30,8 +24,7 @@ function storeWithAllRecordKinds(): TestStore {
     { type: 'deleteRange', key: 'b', prevKv: true },
     { type: 'transaction', success: [{ type: 'range', key: 'a' }] },
   ] as const;
-  store.apply(encodeTransaction({ success }, { session: first, sequence: 9 }));
-  store.apply(encodePut({ key: 'x', ignoreValue: true }, { session: second, sequence: 1 }));
+  store.transact({ success });
   store.apply(encodeGrantLease({ id: -2n, ttlSeconds: 60 }));
   store.apply(encodeSetMetadata([['name', 'value']]));
   store.apply(encodeCompact(4));
@@ -39,60 +32,26 @@ function storeWithAllRecordKinds(): TestStore {
 }
 
 describe('snapshots', () => {
-  it('of format 1 can be restored, also with wider limits', () => {
-    const lines = [
-      '73796e6f642d6b7601', // name and version
-      '16000000' + '0107' + '8020' + '808040' + '808060' + '8001' + 'a08d06' + '904e' + '8020', // header: 7 limits
-      '050302', // revision 5, 3 sessions, 2 keys
-      '04000000' + '02030000', // session 3: no command yet
-      '29000000' + '020109' + '0201050003', // session 1: sequence 9, a transaction, 3 responses
-      '020500', // a put at 5, no previous key
-      '03050101' + '0162' + '03030100' + '0200ff', // a deletion at 5 of 1 key, which was b
-      '04050101' + '0105010001' + '0161' + '02040200' + '0132', // a transaction with a range that found a
-      '05000000' + '0202010108', // session 2: sequence 1, refused for KEY_NOT_FOUND
-      '09000000' + '030161' + '02040200' + '0132', // a
-      '08000000' + '030163' + '05050100' + '00', // c
-    ];
-    const end = `120000000410${hex(encodeUtf8('e8183466a193703d'))}`;
-    const bytes = Buffer.from(lines.join('') + end, 'hex');
-    const original = storeWithAllRecordKinds().machine;
-    const restored = new KvStateMachine(widestKvLimits);
-    restoreFrom(restored, bytes);
-    expect(restored.hashAt()).toEqual({ ...original.hashAt(), compactRevision: 5 });
-    const retry = encodeTransaction({}, { session: 1, sequence: 9 });
-    expect(restored.apply(100, retry)).toEqual(original.apply(100, retry));
-    expect(() => restoreFrom(new KvStateMachine({ keyBytesMax: 9 }), bytes)).toThrow(LimitsDifferError);
-  });
-
-  it('have a stable encoding, and those of format 2 can be restored', async () => {
+  it('have a stable encoding', async () => {
     const store = storeWithAllRecordKinds();
     store.put('leased', '', { lease: -2n });
     store.apply(encodeSetAlarm({ member: 2n ** 64n - 1n, type: 'NOSPACE' }, true));
     const lines = hex(joined(store.machine.snapshot())).replace(/.{1,64}/g, '$&\n');
-    await expect(lines).toMatchFileSnapshot('golden/snapshot-v3.hex');
-    const format2 = readFileSync(new URL('golden/snapshot-v2.hex', import.meta.url), 'utf8');
-    const restored = new KvStateMachine();
-    restoreFrom(restored, Buffer.from(format2.replaceAll('\n', ''), 'hex'));
-    expect(restored.hash()).toBe(store.machine.hash());
+    await expect(lines).toMatchFileSnapshot('golden/snapshot-v4.hex');
   });
 
-  it('restore keys, revision and sessions, so that a retry is still recognized', () => {
+  it('restore the whole state', () => {
     const store = storeWithAllRecordKinds();
     const restored = new KvStateMachine();
     restoreFrom(restored, joined(store.machine.snapshot()), 1);
     expect(restored.hash()).toBe(store.machine.hash());
     expect(restored.stats()).toEqual(store.machine.stats());
-    const retry = encodePut({ key: 'x', ignoreValue: true }, { session: 2, sequence: 1 });
-    expect(restored.apply(100, retry)).toEqual(store.machine.apply(100, retry));
-    const other = encodeTransaction({}, { session: 1, sequence: 9 });
-    expect(restored.apply(101, other)).toEqual(store.machine.apply(101, other));
-    expect(restored.apply(101, other)).toMatchObject({ type: 'transaction', revision: 5, succeeded: true });
   });
 
   it('of an empty store can be restored', () => {
     const restored = storeWithAllRecordKinds().machine;
     restoreFrom(restored, joined(new KvStateMachine().snapshot()));
-    expect(restored.stats()).toEqual({ revision: 1, keys: 0, bytes: 0, totalBytes: 0, sessions: 0 });
+    expect(restored.stats()).toEqual({ revision: 1, keys: 0, bytes: 0, totalBytes: 0 });
   });
 
   it('are written in chunks of at most 64 KiB and can be restored from chunks of any size', () => {
@@ -149,28 +108,15 @@ describe('snapshots', () => {
 });
 
 describe('listeners that throw', () => {
-  it('do not prevent a command or a snapshot from being applied, and are reported', async () => {
-    const errors: unknown[] = [];
+  it('do not prevent a command or a snapshot from being applied', () => {
     const fail = () => {
       throw new Error('now');
     };
-    const onListenerError = (error: unknown) => errors.push(String(error));
-    const machine = new KvStateMachine({ onListenerError });
+    const machine = new KvStateMachine();
     machine.subscribe({ onChange: fail, onRestore: fail });
     restoreFrom(machine, joined(storeWithAllRecordKinds().machine.snapshot()));
     machine.apply(50, encodePut({ key: 'n', value: '' }));
-    const later = new KvStateMachine({ onListenerError });
-    later.subscribe({ onChange: (): unknown => Promise.reject(new Error('later')) });
-    later.apply(1, encodePut({ key: 'n', value: '' }));
-    await Promise.resolve();
-    expect([machine.revision, later.revision, errors]).toEqual([
-      6,
-      2,
-      ['Error: now', 'Error: now', 'Error: later'],
-    ]);
-    const unreported = new KvStateMachine();
-    unreported.subscribe({ onChange: fail });
-    expect(() => unreported.apply(1, encodePut({ key: 'n', value: '' }))).not.toThrow();
+    expect(machine.revision).toBe(6);
   });
 });
 
@@ -202,25 +148,11 @@ describe('damaged snapshots', () => {
     expectRestoreToFail(Uint8Array.of(...whole, 0));
   });
 
-  it('of another kind or of a later format are refused with an error that says so', () => {
+  it('of another kind or of another format are refused with an error that says so', () => {
     const machine = new KvStateMachine();
     expect(() => restoreFrom(machine, encodeUtf8('something else'))).toThrow(/not a snapshot of a key-value/);
-    const later = whole.slice();
-    later[8] = 4;
-    expect(() => restoreFrom(machine, later)).toThrow(/snapshot format 4 is unknown/);
-  });
-
-  it('with other limits are refused with LimitsDifferError, unless they are damaged', () => {
-    const store = new TestStore({ sessionsMax: 9 });
-    store.put('old', 'state');
-    expect(() => restoreFrom(store.machine, whole)).toThrow(LimitsDifferError);
-    expect(() => restoreFrom(store.machine, whole)).toThrow(
-      /4096, 1048576, .*10000.* but this store has .* 9,/,
-    );
-    expect(() => restoreFrom(store.machine, whole.subarray(0, -1))).toThrow(DecodeError);
-    expect(store.show('old')).toEqual(['state', 2, 2, 1]);
-    expect(store.machine.hash()).not.toBe(new KvStateMachine().hash());
-    expect(new KvStateMachine({ sessionsMax: 9 }).hash()).not.toBe(new KvStateMachine().hash());
+    expect(() => restoreFrom(machine, whole.with(8, 5))).toThrow(/has format 5, .* a later release/);
+    expect(() => restoreFrom(machine, whole.with(8, 3))).toThrow(/has format 3, .* before the first release/);
   });
 
   it('with a wrong record length are refused without allocating that length', () => {

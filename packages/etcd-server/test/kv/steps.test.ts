@@ -19,7 +19,6 @@ import {
   type RangeRequest,
   readDeleteRange,
   type Transaction,
-  widestKvLimits,
 } from '../../src/kv/index.js';
 import { joined, restoreFrom, TestStore } from './support/machine.js';
 
@@ -29,7 +28,7 @@ const nameOf = (index: number) => `k${String(index).padStart(4, '0')}`;
 const shown = (kvs: readonly KeyValue[]) => kvs.map((kv) => `${keyText(kv.key)}=${keyText(kv.value)}`).join();
 
 function filled(): TestStore {
-  const store = new TestStore(widestKvLimits);
+  const store = new TestStore();
   store.apply(encodeGrantLease({ id: 1n, ttlSeconds: 9 }));
   const put = (_: unknown, index: number) =>
     ({ type: 'put', key: nameOf(index), value: String((index * 7919) % 1000), lease: 1n }) as const;
@@ -185,7 +184,7 @@ it('checks a nested transaction for duplicates in steps that grow in proportion 
     type: 'transaction',
     success: Array.from({ length: size }, () => (rest.length > 0 ? nested(rest) : leaf())),
   });
-  const { machine } = new TestStore(widestKvLimits);
+  const { machine } = new TestStore();
   const transaction = nested([8, 8, 60]);
   let steps = 0;
   const result = interleaved(machine.applyInSteps(1, encodeTransaction(transaction)), () => steps++);

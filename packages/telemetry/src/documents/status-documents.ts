@@ -101,8 +101,6 @@ export interface NodeStatusDocument {
     readonly keys: number;
     /** Bytes of keys and values. */
     readonly bytes: number;
-    /** Open sessions. */
-    readonly sessions: number;
     /**
      * Digest of the whole state, equal on nodes that applied the same commands. Present only with `?hash=true`, because
      * it requires reading every key.

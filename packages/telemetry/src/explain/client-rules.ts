@@ -40,8 +40,8 @@ const refusalKinds: readonly (readonly [pattern: RegExp, reason: string, next: s
     'Let that client read the current state again, or keep more history.',
   ],
   [
-    /^(LEASE_NOT_FOUND|SESSION_EXPIRED)/,
-    'their leases or sessions have expired or were revoked',
+    /^LEASE_NOT_FOUND/,
+    'their leases have expired or were revoked',
     'Check that the client renews them in time, or let it use a longer time to live.',
   ],
   [/^REQUEST_TIMEOUT/, 'their requests arrive too slowly', 'Check that client and its network.'],

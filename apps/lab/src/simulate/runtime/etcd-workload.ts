@@ -1,7 +1,7 @@
 /** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
 import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
 import { EtcdServer, type EtcdServices, etcdError } from '@synod/etcd-server';
-import { encodePut, type KvResult, KvStateMachine, widestKvLimits } from '@synod/etcd-server/kv';
+import { encodePut, type KvResult, KvStateMachine } from '@synod/etcd-server/kv';
 import { checkHistory, History, type RevisionKeyValueOutput, revisionKeyValue } from '@synod/linearizability';
 import type { ClusterNode } from '@synod/node';
 import type { ReportFailure, RuntimeClient, RuntimeWorkload } from '@synod/simulator';
@@ -53,7 +53,7 @@ export function etcdWorkload(
 ): RuntimeWorkload<KvStateMachine, KvResult> {
   const clients = new EtcdClients(report);
   return {
-    createMachine: () => clients.watch(withShortHistory(new KvStateMachine(widestKvLimits))),
+    createMachine: () => clients.watch(withShortHistory(new KvStateMachine())),
     serve: (node, machine) => {
       const server = new Server({ node, machine, settings: { electionTimeoutMs: 500 } });
       clients.services.set(node, server.services);

@@ -1,22 +1,18 @@
 /**
  * Simulated clients of the real key-value store. They put, get, delete and compare-and-set, with timeouts and retries,
- * and follow the leader hints in errors. Half of the writes use no session, because sessions would hide commands that
- * are applied twice. After an error with `effect: 'none'`, clients sometimes do not retry; the history check then
- * verifies that the operation had no effect.
+ * and follow the leader hints in errors. A write with an unknown outcome is never repeated. After an error with
+ * `effect: 'none'`, clients sometimes do not retry; the history check then verifies that the operation had no effect.
  */
 import { isSynodError, type NodeId, type ReadMode, type SynodError } from '@synod/core';
 import {
-  encodeCompareAndSet,
   encodeDeleteRange,
-  encodeOpenSession,
   encodePut,
+  encodeTransaction,
   type KvResult,
   KvStateMachine,
   readCompareAndSet,
   readDeleteRange,
   readPut,
-  readSession,
-  type SessionSequence,
 } from '@synod/etcd-server/kv';
 import {
   checkHistory,
@@ -48,8 +44,6 @@ const text = new TextDecoder();
 /** State of a client between its operations. */
 interface Memory {
   target: NodeId | undefined;
-  session: number | undefined;
-  sequence: number;
 }
 
 /** Creates the clients of one run. */
@@ -88,17 +82,12 @@ class KvClients {
   #staleRead: string | undefined;
 
   async operate(client: Client): Promise<void> {
-    const memory = this.#memories.get(client.number) ?? {
-      target: undefined,
-      session: undefined,
-      sequence: 0,
-    };
+    const memory = this.#memories.get(client.number) ?? { target: undefined };
     this.#memories.set(client.number, memory);
     const what = client.random.float();
     if (what < 0.01) await this.#readWithThrowingQuery(client);
     else if (what < 0.35) await this.#read(client, memory);
     else if (what < 0.45) await this.#readBounded(client, memory);
-    else if (what < 0.47) memory.session = undefined;
     else await this.#change(client, memory);
   }
 
@@ -177,13 +166,11 @@ class KvClients {
 
   async #change(client: Client, memory: Memory): Promise<void> {
     const { random } = client;
-    const sequence = random.chance(0.5) ? await this.#nextSequence(client, memory) : undefined;
     const change = await this.#drawChange(client, memory);
-    const command = encoded(change, sequence);
+    const command = encoded(change);
     const call = this.#history.invoke(client.number, change, client.nowMs());
     const deadlineMs = client.nowMs() + pick(random, [100, 2000, 10_000]);
     const hasShortTimeout = random.chance(0.3);
-    let isUnknown = false;
     while (client.nowMs() < deadlineMs) {
       try {
         const timeoutMs = pick(random, [30, 300, 3000]);
@@ -193,15 +180,12 @@ class KvClients {
         return this.#answer(client, call, changeOutput(change, result));
       } catch (error) {
         const { effect, code } = await this.#failed(client, memory, error);
-        if (effect === 'unknown') {
-          isUnknown = true;
-          // Without a session, a retry could be applied in addition to this attempt.
-          if (sequence === undefined) break;
-        } else if (hasShortTimeout || code === 'TOO_LARGE') break;
+        // A retry could be applied in addition to this attempt.
+        if (effect === 'unknown') return this.#history.info(call);
+        if (hasShortTimeout || code === 'TOO_LARGE') break;
       }
     }
-    if (isUnknown) this.#history.info(call);
-    else this.#history.fail(call);
+    this.#history.fail(call);
   }
 
   async #drawChange(client: Client, memory: Memory): Promise<Change> {
@@ -218,26 +202,6 @@ class KvClients {
       .call(this.#targetOf(client, memory), async (_, machine) => machine.get(key)?.modRevision ?? 0)
       .catch(() => 0);
     return { type: 'compareAndSet', key, expectedModRevision, value };
-  }
-
-  /**
-   * Returns the next sequence number and opens a session if there is none. If no session can be opened, returns
-   * `undefined`, and the write uses no session.
-   */
-  async #nextSequence(client: Client, memory: Memory): Promise<SessionSequence | undefined> {
-    if (memory.session === undefined) {
-      try {
-        const { result } = await client.call(this.#targetOf(client, memory), (replica) =>
-          replica.propose(encodeOpenSession(), { timeoutMs: 1000 }),
-        );
-        memory.session = readSession(result);
-        memory.sequence = 0;
-      } catch (error) {
-        await this.#failed(client, memory, error);
-        return undefined;
-      }
-    }
-    return { session: memory.session, sequence: ++memory.sequence };
   }
 
   #answer(client: Client, call: number, output: RevisionKeyValueOutput): void {
@@ -282,12 +246,16 @@ function outputOf(machine: KvStateMachine, key: string): RevisionKeyValueOutput 
   };
 }
 
-function encoded(change: Change, sequence: SessionSequence | undefined): Uint8Array {
+function encoded(change: Change): Uint8Array {
   const { key } = change;
-  if (change.type === 'put') return encodePut({ key, value: change.value }, sequence);
-  if (change.type === 'delete') return encodeDeleteRange({ key }, sequence);
+  if (change.type === 'put') return encodePut({ key, value: change.value });
+  if (change.type === 'delete') return encodeDeleteRange({ key });
   const { expectedModRevision, value } = change;
-  return encodeCompareAndSet({ key, expectedModRevision, value }, sequence);
+  return encodeTransaction({
+    compares: [{ key, target: 'modRevision', result: 'equal', value: expectedModRevision }],
+    success: [{ type: 'put', key, value }],
+    failure: [{ type: 'range', key }],
+  });
 }
 
 function changeOutput(change: Change, result: KvResult): RevisionKeyValueOutput {

@@ -16,8 +16,8 @@ const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
 );
 
 const inStore = bugsIn<typeof import('@synod/etcd-server/kv')>(
-  '@synod/etcd-server/kv',
-  'index.ts',
+  '@synod/etcd-server',
+  'kv/index.ts',
   (changed) => ({
     createStore: () => new changed.KvStateMachine(),
   }),
@@ -207,20 +207,10 @@ const bugs: readonly PlantedBug[] = [
     from: 'this.#connections.delete(connection);',
     to: 'if (this.#draining) this.#connections.delete(connection);',
   }),
-  inStore('retry-applied-twice', 'applies a command again when its client repeats it in its session', {
-    file: 'kv/kv-state-machine.ts',
-    from: 'if (sequence <= session.sequence) {',
-    to: 'if (sequence < session.sequence) {',
-  }),
   inStore('snapshot-taken-late', 'lets later commands change a snapshot that is being read', {
-    file: 'kv/versions/version-log.ts',
+    file: 'etcd-server/kv/versions/version-log.ts',
     from: 'const lastRow = segment.search(columns.id, lastId);',
     to: 'const lastRow = segment.length - 1;',
-  }),
-  inStore('snapshot-forgets-sessions', 'omits the sessions when it restores a snapshot', {
-    file: 'kv/kv-state-machine.ts',
-    from: 'this.#sessions = sessions;',
-    to: 'this.#sessions = new SessionTable(this.#limits.sessionsMax);',
   }),
 ];
 

@@ -10,12 +10,9 @@ import type { CompareResult, CompareTarget, SortTarget } from './transaction.js'
 /** First byte of every command. */
 export const commandFormat = 1;
 
-/** Second byte of every command. */
+/** Second byte of every command. The codes 1, 2 and 4 must not be used. */
 export const commandKinds = {
-  openSession: 1,
-  closeSession: 2,
   transaction: 3,
-  sessionTransaction: 4,
   tagged: 5,
   compact: 6,
   setHistoryLimit: 7,

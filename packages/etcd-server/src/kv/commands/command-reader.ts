@@ -5,7 +5,7 @@
 import { ByteReader, DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
 import { readLease } from '../key-value.js';
-import type { KvLimits } from '../limits.js';
+import { kvLimits } from '../limits.js';
 import {
   commandFormat,
   commandKinds,
@@ -20,15 +20,14 @@ import {
   rangeFlags,
   rangeSortFlags,
   sortTargets,
+  splitTag,
 } from './command-format.js';
 import { type ControlCommand, readControlCommand } from './control-command.js';
 import { hasDuplicateKey } from './duplicate-keys.js';
-import { type RefusalCode, refusalReason } from './refusal.js';
+import { type RefusalCode, refusalReasons } from './refusal.js';
 import type {
-  CloseSessionCommand,
   Compare,
   DeleteRangeOperation,
-  OpenSessionCommand,
   Operation,
   PutOperation,
   RangeOperation,
@@ -38,49 +37,42 @@ import type {
 } from './transaction.js';
 
 /** A command as returned by {@link decodeCommand}. */
-export type Command = OpenSessionCommand | CloseSessionCommand | TransactionCommand | ControlCommand;
+export type Command = TransactionCommand | ControlCommand;
 
 /** Thrown when a well-formed command exceeds a limit or breaks a rule, regardless of the store's state. */
 export class CommandRefusal extends DecodeError {
   /** The violated rule. */
   readonly refusal: RefusalCode;
 
-  constructor(refusal: RefusalCode, limits: KvLimits) {
-    super(refusalReason(refusal, limits));
+  constructor(refusal: RefusalCode) {
+    super(refusalReasons[refusal]);
     this.refusal = refusal;
   }
 }
 
 /**
- * Decodes and checks one command. Keys and values are views into the command, not copies.
+ * Decodes and checks one command, without its tag. Keys and values are views into the command, not copies.
  *
  * @throws CommandRefusal when a limit or rule is violated; DecodeError when the bytes are malformed.
  */
-export function readCommand(bytes: Uint8Array, limits: KvLimits): Command {
-  const command = readFields(bytes, limits);
+export function decodeCommand(bytes: Uint8Array): Command {
+  const command = readFields(splitTag(bytes).body);
   if (command.type === 'transaction' && finishSteps(hasDuplicateKey(command.transaction)))
-    throw new CommandRefusal('DUPLICATE_KEY', limits);
+    throw new CommandRefusal('DUPLICATE_KEY');
   return command;
 }
 
-/** Like {@link readCommand}, without the search for duplicate keys, which can take long. */
-export function readFields(bytes: Uint8Array, limits: KvLimits): Command {
-  if (bytes.length > limits.requestBytesMax) throw new CommandRefusal('REQUEST_TOO_LARGE', limits);
-  const reader = new CommandReader(bytes, limits);
+/** Like {@link decodeCommand} for a command without a tag, but without the search for duplicate keys, which can take long. */
+export function readFields(bytes: Uint8Array): Command {
+  if (bytes.length > kvLimits.requestBytesMax) throw new CommandRefusal('REQUEST_TOO_LARGE');
+  const reader = new CommandReader(bytes);
   const command = reader.command();
   reader.end();
   return command;
 }
 
 class CommandReader extends ByteReader {
-  readonly #limits: KvLimits;
-  #itemsLeft: number;
-
-  constructor(bytes: Uint8Array, limits: KvLimits) {
-    super(bytes);
-    this.#limits = limits;
-    this.#itemsLeft = limits.operationsMax * operationsTotalFactor;
-  }
+  #itemsLeft = kvLimits.operationsMax * operationsTotalFactor;
 
   command(): Command {
     const format = this.u8();
@@ -89,32 +81,14 @@ class CommandReader extends ByteReader {
         `command format ${format} is unknown: this release reads format ${commandFormat}`,
       );
     const kind = this.u8();
-    switch (kind) {
-      case commandKinds.transaction:
-        return this.#transactionCommand(undefined);
-      case commandKinds.sessionTransaction:
-        return this.#transactionCommand({
-          session: this.#positive('session'),
-          sequence: this.#positive('sequence'),
-        });
-      case commandKinds.openSession:
-        return { type: 'openSession' };
-      case commandKinds.closeSession:
-        return { type: 'closeSession', session: this.#positive('session') };
-      default:
-        return readControlCommand(this, kind);
-    }
-  }
-
-  #transactionCommand(sequence: TransactionCommand['sequence']): TransactionCommand {
-    const transaction = this.#transaction(this.#limits.operationsMax, 1);
-    return { type: 'transaction', sequence, transaction };
+    if (kind !== commandKinds.transaction) return readControlCommand(this, kind);
+    return { type: 'transaction', transaction: this.#transaction(kvLimits.operationsMax, 1) };
   }
 
   // Decodes a transaction. Each of its lists (compares, success, failure) may have `listMax` items. As in etcd, a
   // nested transaction gets a lower limit: `listMax` minus the length of the longest of these lists.
   #transaction(listMax: number, depth: number): Required<Transaction<Uint8Array>> {
-    if (depth > nestingDepthMax) throw new CommandRefusal('TOO_MANY_OPERATIONS', this.#limits);
+    if (depth > nestingDepthMax) throw new CommandRefusal('TOO_MANY_OPERATIONS');
     const compareCount = this.#items(listMax);
     const successCount = this.#items(listMax);
     const failureCount = this.#items(listMax);
@@ -138,7 +112,7 @@ class CommandReader extends ByteReader {
   #items(listMax: number): number {
     const count = this.varint();
     this.#itemsLeft -= count;
-    if (count > listMax || this.#itemsLeft < 0) throw new CommandRefusal('TOO_MANY_OPERATIONS', this.#limits);
+    if (count > listMax || this.#itemsLeft < 0) throw new CommandRefusal('TOO_MANY_OPERATIONS');
     return count;
   }
 
@@ -182,7 +156,7 @@ class CommandReader extends ByteReader {
     const ignoreLease = (bits & putFlags.ignoreLease) !== 0;
     const prevKv = (bits & putFlags.prevKv) !== 0;
     const key = this.#key();
-    const value = ignoreValue ? undefined : this.#value();
+    const value = ignoreValue ? undefined : this.bytes();
     const lease = (bits & putFlags.lease) === 0 ? 0n : readLease(this);
     if (lease === 0n && (bits & putFlags.lease) !== 0)
       throw new DecodeError('the lease flag is set, but the lease is 0');
@@ -236,21 +210,15 @@ class CommandReader extends ByteReader {
     if (!hasEnd) return { key };
     const rangeEnd = this.bytes();
     if (rangeEnd.length === 0) throw new DecodeError('the range end flag is set, but the range end is empty');
-    if (rangeEnd.length > this.#limits.keyBytesMax) throw new CommandRefusal('KEY_TOO_LARGE', this.#limits);
+    if (rangeEnd.length > kvLimits.keyBytesMax) throw new CommandRefusal('KEY_TOO_LARGE');
     return { key, rangeEnd };
   }
 
   #key(): Uint8Array {
     const key = this.bytes();
-    if (key.length === 0) throw new CommandRefusal('KEY_EMPTY', this.#limits);
-    if (key.length > this.#limits.keyBytesMax) throw new CommandRefusal('KEY_TOO_LARGE', this.#limits);
+    if (key.length === 0) throw new CommandRefusal('KEY_EMPTY');
+    if (key.length > kvLimits.keyBytesMax) throw new CommandRefusal('KEY_TOO_LARGE');
     return key;
-  }
-
-  #value(): Uint8Array {
-    const value = this.bytes();
-    if (value.length > this.#limits.valueBytesMax) throw new CommandRefusal('VALUE_TOO_LARGE', this.#limits);
-    return value;
   }
 
   #positive(subject: string): number {

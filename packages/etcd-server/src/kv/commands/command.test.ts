@@ -1,15 +1,8 @@
 import { DecodeError, InvalidArgumentError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import {
-  decodeCommand,
-  encodeCloseSession,
-  encodeCompareAndSet,
-  encodeDeleteRange,
-  encodeOpenSession,
-  encodePut,
-  encodeTransaction,
-} from './command.js';
+import { encodeDeleteRange, encodePut, encodeTransaction } from './command.js';
 import { nestingDepthMax } from './command-format.js';
+import { decodeCommand } from './command-reader.js';
 import type { Operation } from './transaction.js';
 
 function hex(bytes: Uint8Array): string {
@@ -18,18 +11,11 @@ function hex(bytes: Uint8Array): string {
 
 describe('commands', () => {
   it('have a stable encoding, because logs on disk contain them', () => {
-    expect(hex(encodeOpenSession())).toBe('0101');
-    expect(hex(encodeCloseSession(300))).toBe('0102ac02');
     expect(hex(encodePut({ key: 'k', value: 'v' }))).toBe('01030001000200016b0176');
-    expect(
-      hex(encodePut({ key: 'k', value: '', lease: 5n, prevKv: true }, { session: 7, sequence: 200 })),
-    ).toBe('010407c8010001000209016b0005');
+    expect(hex(encodePut({ key: 'k', value: '', lease: 5n, prevKv: true }))).toBe('01030001000209016b0005');
     expect(hex(encodePut({ key: 'k', ignoreValue: true, ignoreLease: true }))).toBe('01030001000206016b');
     expect(hex(encodeDeleteRange({ key: 'a', rangeEnd: 'c', prevKv: true }))).toBe(
       '01030001000303016101' + '63',
-    );
-    expect(hex(encodeCompareAndSet({ key: 'k', value: 'v', expectedModRevision: 9 }))).toBe(
-      '010301010102' + '00016b09' + '0200016b0176' + '0100016b',
     );
     expect(
       hex(
@@ -68,18 +54,14 @@ describe('commands', () => {
 
   it('are decoded to the values they were encoded from', () => {
     const command = decodeCommand(
-      encodeTransaction(
-        {
-          compares: [{ key: 'a', target: 'lease', result: 'greater', value: 4n }],
-          success: [{ type: 'put', key: 'ключ', value: Uint8Array.of(0, 255) }],
-          failure: [{ type: 'deleteRange', key: 'a', rangeEnd: Uint8Array.of(0) }],
-        },
-        { session: 3, sequence: 9 },
-      ),
+      encodeTransaction({
+        compares: [{ key: 'a', target: 'lease', result: 'greater', value: 4n }],
+        success: [{ type: 'put', key: 'ключ', value: Uint8Array.of(0, 255) }],
+        failure: [{ type: 'deleteRange', key: 'a', rangeEnd: Uint8Array.of(0) }],
+      }),
     );
     expect(command).toMatchObject({
       type: 'transaction',
-      sequence: { session: 3, sequence: 9 },
       transaction: {
         compares: [{ target: 'lease', result: 'greater', value: 4n }],
         success: [{ type: 'put', value: Uint8Array.of(0, 255), lease: 0n, ignoreValue: false }],
@@ -103,12 +85,7 @@ describe('commands', () => {
       () => encodePut({ key: 'k', value: 'v', ignoreValue: true }),
       () => encodePut({ key: 'k', value: 'v', lease: 3n, ignoreLease: true }),
       () => encodePut({ key: 'k', value: 'v', lease: 2n ** 63n }),
-      () => encodePut({ key: 'k', value: 'v' }, { session: 0, sequence: 1 }),
-      () => encodePut({ key: 'k', value: 'v' }, { session: 1, sequence: 0.5 }),
       () => encodeDeleteRange({ key: new Uint8Array(0) }),
-      () => encodeCloseSession(0),
-      () => encodeCompareAndSet({ key: 'k', value: 'v' }),
-      () => encodeCompareAndSet({ key: 'k', value: 'v', expectedModRevision: 1, expectedValue: 'w' }),
       () => encodeTransaction({ success: [{ type: 'range', key: 'k', limit: -1 }] }),
       () => encodeTransaction({ success: [{ type: 'range', key: 'k', minModRevision: -1 }] }),
       () =>
@@ -135,7 +112,7 @@ describe('commands', () => {
       [new Uint8Array(0), /1 bytes are expected/],
       [Uint8Array.of(2, 1), /command format 2 is unknown/],
       [Uint8Array.of(1, 99), /command kind 99 is unknown/],
-      [Uint8Array.of(1, 2, 0), /session is 0/],
+      [Uint8Array.of(1, 4, 0), /command kind 4 is unknown/],
       [put.subarray(0, -1), /are expected at offset/],
       [Uint8Array.of(...put, 0), /1 unexpected bytes at the end/],
       [Uint8Array.of(1, 3, 0, 1, 0, 2, 16, 1, 107, 1, 118), /unknown bits/],
@@ -148,10 +125,6 @@ describe('commands', () => {
     ];
     for (const [bytes, message] of cases) expect(() => decodeCommand(bytes)).toThrow(message);
     for (const [bytes] of cases) expect(() => decodeCommand(bytes)).toThrow(DecodeError);
-  });
-
-  it('decoding refuses invalid limits', () => {
-    expect(() => decodeCommand(encodeOpenSession(), { keyBytesMax: 0 })).toThrow(InvalidArgumentError);
   });
 });
 

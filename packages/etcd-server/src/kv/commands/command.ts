@@ -1,15 +1,13 @@
 /**
- * Encodes commands, to be passed to a replica's `propose`. Format: the format version, the kind of the command, session
- * and sequence number (if any), then the body of a transaction. Integers are varints, and byte strings are preceded by
- * their length. The lengths of a transaction's three lists come first, then the lists. Unused flag bits must be 0; the
- * decoder checks this.
+ * Encodes commands, to be passed to a node's `propose`. Format: the format version, the kind of the command, then the
+ * body of a transaction. Integers are varints, and byte strings are preceded by their length. The lengths of a
+ * transaction's three lists come first, then the lists. Unused flag bits must be 0; the decoder checks this.
  */
 
 import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
-import { parseBytes, parseInteger, parseObject } from '@synod/core/toolkit';
+import { parseInteger, parseObject } from '@synod/core/toolkit';
 import { checkKey, checkSource } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
-import { type KvLimits, resolveLimits } from '../limits.js';
 import { resolveSort } from '../store/range-query.js';
 import {
   commandFormat,
@@ -24,9 +22,7 @@ import {
   rangeFlags,
   rangeSortFlags,
   sortTargets,
-  splitTag,
 } from './command-format.js';
-import { type Command, readCommand } from './command-reader.js';
 import type {
   Compare,
   DeleteRangeRequest,
@@ -34,63 +30,36 @@ import type {
   PutRequest,
   RangeRequest,
   RangeSort,
-  SessionSequence,
   Transaction,
 } from './transaction.js';
-
-/** Sets a key only if it has not changed. Exactly one of `expectedModRevision` and `expectedValue` must be given. */
-export interface CompareAndSetRequest {
-  /** The key: at least 1 byte. */
-  readonly key: ByteSource;
-  /** The value to set. */
-  readonly value: ByteSource;
-  /** Lease to attach the key to; default 0, none. */
-  readonly lease?: bigint;
-  /** The expected `modRevision` of the key; 0 if the key must not exist. */
-  readonly expectedModRevision?: number;
-  /** The expected value of the key. */
-  readonly expectedValue?: ByteSource;
-}
 
 // Shared buffer for all commands. Each command is copied out at its exact length, because it stays in memory as a log
 // entry.
 const shared = new ByteWriter(1024);
 
 /**
- * Encodes a command that sets a key.
+ * Encodes a command that sets a key. Decode its result with {@link readPut}.
  *
- * @param sequence - Session and sequence number, so that a retry is not applied again. If omitted, a retried command
- * can be applied twice.
- * @returns The command, for a replica's `propose`. Decode its result with {@link readPut}.
  * @throws InvalidArgumentError when the key is empty, the value is missing, or a number is out of range.
- * @example
- * ```ts
- * const command = encodePut({ key: 'colour', value: 'green' }, { session, sequence: 1 });
- * ```
  */
-export function encodePut(request: PutRequest, sequence?: SessionSequence): Bytes {
-  return encodeTransaction({ success: [operationOf('put', request)] }, sequence);
+export function encodePut(request: PutRequest): Bytes {
+  return encodeTransaction({ success: [operationOf('put', request)] });
 }
 
 /**
- * Encodes a command that deletes a key or a range of keys.
+ * Encodes a command that deletes a key or a range of keys. Decode its result with {@link readDeleteRange}.
  *
- * @param sequence - Session and sequence number, so that a retry is not applied again.
- * @returns The command. Decode its result with {@link readDeleteRange}.
  * @throws InvalidArgumentError when the key is empty.
  */
-export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: SessionSequence): Bytes {
-  return encodeTransaction({ success: [operationOf('deleteRange', request)] }, sequence);
+export function encodeDeleteRange(request: DeleteRangeRequest): Bytes {
+  return encodeTransaction({ success: [operationOf('deleteRange', request)] });
 }
 
 /**
- * Encodes a command that runs a transaction.
+ * Encodes a command that runs a transaction. Decode its result with {@link readTransaction}.
  *
- * @param transaction - Conditions and the two lists of operations.
- * @param sequence - Session and sequence number, so that a retry is not applied again.
- * @returns The command. Decode its result with {@link readTransaction}.
  * @throws InvalidArgumentError when a key is empty, a name is unknown or a number is out of range. Does not check the
- * limits of the store; use {@link KvStateMachine.check} for that before proposing.
+ * limits of the store.
  * @example Create a key only if it does not exist.
  * ```ts
  * encodeTransaction({
@@ -100,90 +69,13 @@ export function encodeDeleteRange(request: DeleteRangeRequest, sequence?: Sessio
  * });
  * ```
  */
-export function encodeTransaction(transaction: Transaction, sequence?: SessionSequence): Bytes {
+export function encodeTransaction(transaction: Transaction): Bytes {
   parseObject(transaction, 'transaction');
   shared.clear();
   shared.u8(commandFormat);
-  if (sequence === undefined) {
-    shared.u8(commandKinds.transaction);
-  } else {
-    shared.u8(commandKinds.sessionTransaction);
-    shared.varint(parseInteger(sequence.session, 'session', 1));
-    shared.varint(parseInteger(sequence.sequence, 'sequence', 1));
-  }
+  shared.u8(commandKinds.transaction);
   writeTransaction(shared, transaction, 1);
   return shared.copy();
-}
-
-/**
- * Encodes a command that sets a key if it has not changed, and otherwise reads it.
- *
- * @param request - Key, new value, and expected value or revision.
- * @param sequence - Session and sequence number, so that a retry returns the first result instead of being applied
- * again.
- * @returns The command. Decode its result with {@link readCompareAndSet}.
- * @throws InvalidArgumentError unless exactly one of `expectedModRevision` and `expectedValue` is given.
- */
-export function encodeCompareAndSet(request: CompareAndSetRequest, sequence?: SessionSequence): Bytes {
-  parseObject(request, 'request');
-  const { key, value, lease = 0n } = request;
-  return encodeTransaction(
-    {
-      compares: [expectationOf(request)],
-      success: [{ type: 'put', key, value, lease }],
-      failure: [{ type: 'range', key }],
-    },
-    sequence,
-  );
-}
-
-/**
- * Encodes a command that opens a session. A retry opens a second session; the unused one only takes a place in the
- * session table.
- *
- * @returns The command. {@link readSession} returns the session id from its result.
- */
-export function encodeOpenSession(): Bytes {
-  return Uint8Array.of(commandFormat, commandKinds.openSession);
-}
-
-/**
- * Encodes a command that closes a session, which makes space in the session table. Refused with `SESSION_EXPIRED` if
- * the session is not open.
- *
- * @throws InvalidArgumentError when it is not an integer of 1 or more.
- */
-export function encodeCloseSession(session: number): Bytes {
-  shared.clear();
-  shared.u8(commandFormat);
-  shared.u8(commandKinds.closeSession);
-  shared.varint(parseInteger(session, 'session', 1));
-  return shared.copy();
-}
-
-/**
- * Decodes a command, for tools that show the content of a log.
- *
- * @param command - A command encoded by this package.
- * @param limits - Limits to check; defaults apply to omitted ones.
- * @returns The command, without its tag. Its keys and values are views into the input.
- * @throws DecodeError when the bytes are not a valid command, or violate a limit or a rule that does not depend on the
- * state.
- */
-export function decodeCommand(command: Uint8Array, limits: Partial<KvLimits> = {}): Command {
-  parseBytes(command, 'command');
-  return readCommand(splitTag(command).body, resolveLimits(limits));
-}
-
-function expectationOf(request: CompareAndSetRequest): Compare {
-  const { key, expectedModRevision, expectedValue } = request;
-  if (expectedModRevision !== undefined && expectedValue === undefined) {
-    return { key, target: 'modRevision', result: 'equal', value: expectedModRevision };
-  }
-  if (expectedValue !== undefined && expectedModRevision === undefined) {
-    return { key, target: 'value', result: 'equal', value: expectedValue };
-  }
-  throw new InvalidArgumentError('pass exactly one of expectedModRevision and expectedValue');
 }
 
 // `type` is assigned last, because the request may have a `type` field of its own. `{ ...request, type }` would be slow

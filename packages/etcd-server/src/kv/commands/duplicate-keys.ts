@@ -17,7 +17,7 @@ interface Write extends KeyInterval {
 
 /** Returns whether operations that can be executed together put the same key twice, or put and delete it. */
 export function* hasDuplicateKey(transaction: Required<Transaction<Uint8Array>>): Steps<boolean> {
-  return !isSingleOperation(transaction) && (yield* writesOf(transaction)) === undefined;
+  return (yield* writesOf(transaction)) === undefined;
 }
 
 /** Returns whether a transaction is too small to contain a duplicate, which is true of most. */

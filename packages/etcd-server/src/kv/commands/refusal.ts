@@ -1,21 +1,20 @@
-import { type KvLimits, repeatedBytesMax } from '../limits.js';
+/** The reasons for which the store refuses a command. */
+import { kvLimits } from '../limits.js';
 
 /** Reason for refusing a command. */
 export type RefusalCode =
   /** The bytes are not a valid command of this format version. */
   | 'MALFORMED_COMMAND'
-  /** The command is longer than {@link KvLimits.requestBytesMax}. */
+  /** The command is longer than `kvLimits.requestBytesMax`. */
   | 'REQUEST_TOO_LARGE'
   /** A key is empty. */
   | 'KEY_EMPTY'
-  /** A key is longer than {@link KvLimits.keyBytesMax}. */
+  /** A key is longer than `kvLimits.keyBytesMax`. */
   | 'KEY_TOO_LARGE'
-  /** A value is longer than {@link KvLimits.valueBytesMax}. */
-  | 'VALUE_TOO_LARGE'
-  /** There are more compares or operations than {@link KvLimits.operationsMax} permits. */
+  /** There are more compares or operations than `kvLimits.operationsMax` permits. */
   | 'TOO_MANY_OPERATIONS'
   /**
-   * The ranges of a transaction contain more keys than {@link KvLimits.scannedKeysMax}, or their total size exceeds the
+   * The ranges of a transaction contain more keys than `kvLimits.scannedKeysMax`, or their total size exceeds the
    * size of the store by more than 256 MiB.
    */
   | 'TOO_MANY_KEYS'
@@ -25,16 +24,6 @@ export type RefusalCode =
   | 'KEY_NOT_FOUND'
   /** A put or a revocation names a lease that does not exist. */
   | 'LEASE_NOT_FOUND'
-  /**
-   * The session was never opened, or it was closed or evicted. If this is a retry, the first attempt may have been
-   * applied.
-   */
-  | 'SESSION_EXPIRED'
-  /**
-   * A later command of the session was already applied. It is unknown whether this command was applied earlier, but it
-   * will not be applied from now on.
-   */
-  | 'SEQUENCE_STALE'
   /** The revision is no longer in the history. */
   | 'COMPACTED'
   /** The store has not reached the revision. */
@@ -48,28 +37,19 @@ export type RefusalCode =
   /** The metadata does not have the version that the tag requires. */
   | 'METADATA_CHANGED';
 
-/** The explanations, in the order of the codes' numbers in snapshots. Only append to this table. */
-const reasons: Readonly<Record<RefusalCode, string | ((limits: KvLimits) => string)>> = {
-  MALFORMED_COMMAND:
-    'the command cannot be decoded: create it with the encoders of the same version of @synod/etcd-server/kv',
-  REQUEST_TOO_LARGE: (limits) =>
-    `the command is too large: at most ${limits.requestBytesMax} bytes are allowed`,
+/** The explanation of each code. */
+export const refusalReasons: Readonly<Record<RefusalCode, string>> = {
+  MALFORMED_COMMAND: 'the command cannot be decoded: it is damaged, or was created by a later release',
+  REQUEST_TOO_LARGE: `the command is too large: at most ${kvLimits.requestBytesMax} bytes are allowed`,
   KEY_EMPTY: 'a key is empty: it must have at least 1 byte',
-  KEY_TOO_LARGE: (limits) => `a key is too large: at most ${limits.keyBytesMax} bytes are allowed`,
-  VALUE_TOO_LARGE: (limits) => `a value is too large: at most ${limits.valueBytesMax} bytes are allowed`,
-  TOO_MANY_OPERATIONS: (limits) =>
-    `the transaction has too many compares or operations: at most ${limits.operationsMax} are allowed in each list`,
-  TOO_MANY_KEYS: (limits) =>
-    `the transaction would scan too many keys: its ranges may contain at most ${limits.scannedKeysMax} in total, and may repeat at most ${repeatedBytesMax} bytes, so use smaller ranges or read outside a transaction`,
+  KEY_TOO_LARGE: `a key is too large: at most ${kvLimits.keyBytesMax} bytes are allowed`,
+  TOO_MANY_OPERATIONS: `the transaction has too many compares or operations: at most ${kvLimits.operationsMax} are allowed in each list`,
+  TOO_MANY_KEYS: `the transaction would scan too many keys: its ranges may contain at most ${kvLimits.scannedKeysMax} in total, and may repeat at most ${kvLimits.repeatedBytesMax} bytes, so use smaller ranges or read outside a transaction`,
   DUPLICATE_KEY:
     'the transaction puts a key twice, or puts and deletes it: each key may be changed only once',
   KEY_NOT_FOUND:
     'a put uses ignoreValue or ignoreLease, but the key does not exist: put it with a value first',
   LEASE_NOT_FOUND: 'the lease was never granted, or has been revoked: grant a new one',
-  SESSION_EXPIRED:
-    'the session does not exist, was closed or has expired: open a new one; if this is a retry, the first attempt may have been applied',
-  SEQUENCE_STALE:
-    'a later command of the session was already applied: send each command only after the previous one has returned',
   COMPACTED: 'the revision has been compacted: use a later one',
   FUTURE_REVISION: 'the revision is in the future: use the current or an earlier one',
   LEASE_EXISTS: 'a lease with this id exists: use another id',
@@ -77,12 +57,3 @@ const reasons: Readonly<Record<RefusalCode, string | ((limits: KvLimits) => stri
   CORRUPT: 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm',
   METADATA_CHANGED: 'the metadata has changed since the command was created: create the command again',
 };
-
-/** All refusal codes, in the order of their numbers in snapshots. */
-export const refusalCodes = Object.keys(reasons) as readonly RefusalCode[];
-
-/** Returns the explanation of a code. */
-export function refusalReason(code: RefusalCode, limits: KvLimits): string {
-  const reason = reasons[code];
-  return typeof reason === 'string' ? reason : reason(limits);
-}

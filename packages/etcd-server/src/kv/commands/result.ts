@@ -4,9 +4,8 @@
  */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseObject } from '@synod/core/toolkit';
 import type { KeyValue } from '../key-value.js';
-import type { RefusalCode } from './refusal.js';
+import { type RefusalCode, refusalReasons } from './refusal.js';
 
 /** Result of a put. */
 export interface PutResponse {
@@ -44,44 +43,19 @@ export interface RangeResponse {
   readonly count: number;
 }
 
-/** Result of a nested transaction. */
-export interface TransactionResponse {
-  /** Discriminant. */
-  readonly type: 'transaction';
-  /** Revision of the store after the nested transaction's last operation. */
-  readonly revision: number;
-  /** Whether all compares were true, so that the `success` operations were executed instead of `failure`. */
-  readonly succeeded: boolean;
-  /** Results of the executed operations, in their order. */
-  readonly responses: readonly OperationResponse[];
-}
-
 /** Result of one operation in a transaction. */
-export type OperationResponse = PutResponse | DeleteRangeResponse | RangeResponse | TransactionResponse;
+export type OperationResponse = PutResponse | DeleteRangeResponse | RangeResponse | TransactionResult;
 
-/** Result of a transaction, a put or a deletion. */
+/** Result of a transaction, which may be nested in another, or of a command for a put or a deletion. */
 export interface TransactionResult {
   /** Discriminant. */
   readonly type: 'transaction';
   /** Whether all compares were true. `true` when there are none. */
   readonly succeeded: boolean;
-  /** Revision of the store afterwards: one higher if any key changed, otherwise unchanged. */
+  /** Revision of the store after its last operation: one higher than before the command if any key has changed. */
   readonly revision: number;
   /** Results of the executed operations, in their order. */
   readonly responses: readonly OperationResponse[];
-  /**
-   * `true` only for a retry whose first result was larger than {@link KvLimits.sessionResultBytesMax}. The command was
-   * applied once, with this `succeeded` and `revision`, but its responses were not stored.
-   */
-  readonly responsesOmitted: boolean;
-}
-
-/** Result of opening or closing a session. */
-export interface SessionResult {
-  /** Discriminant. */
-  readonly type: 'session';
-  /** The session id: the log index of the command that opened it. */
-  readonly id: number;
 }
 
 /** Result of a command for compaction, leases, alarms or metadata. */
@@ -98,12 +72,12 @@ export interface RefusedResult {
   readonly type: 'refused';
   /** Machine-readable reason. */
   readonly code: RefusalCode;
-  /** Human-readable reason: what was wrong and what would be right. Depends only on the code and the limits. */
+  /** Human-readable reason: what was wrong and what would be right. Depends only on the code. */
   readonly reason: string;
 }
 
 /** Result of {@link KvStateMachine.apply}. */
-export type KvResult = TransactionResult | SessionResult | DoneResult | RefusedResult;
+export type KvResult = TransactionResult | DoneResult | RefusedResult;
 
 /** Result of a compare-and-set. */
 export interface CompareAndSetOutcome {
@@ -117,48 +91,19 @@ export interface CompareAndSetOutcome {
 
 /** A command or query was refused and changed nothing. */
 export class CommandRefusedError extends SynodError {
-  /** Reason for the refusal. */
-  readonly refusal: RefusalCode;
-
   /**
-   * @param refusal - Machine-readable reason; also used as the `code` of the error.
-   * @param reason - Human-readable reason.
+   * @param code - Machine-readable reason.
+   * @param message - Human-readable reason. Default: the general explanation of the code.
    */
-  constructor(refusal: RefusalCode, reason: string) {
-    // With these two refusals, the command may be a retry whose first attempt was applied.
-    const isOfSession = refusal === 'SESSION_EXPIRED' || refusal === 'SEQUENCE_STALE';
-    super({ code: refusal, message: reason, effect: isOfSession ? 'unknown' : 'none' });
-    this.refusal = refusal;
-  }
-}
-
-/**
- * A retried command was applied only once, but its first result was too large to be stored. Code `RESPONSES_OMITTED`.
- */
-export class ResponsesOmittedError extends SynodError {
-  /** Whether all compares of the command were true. */
-  readonly succeeded: boolean;
-  /** Revision of the store immediately after the command. */
-  readonly revision: number;
-
-  /** @param result - The result without responses. */
-  constructor(result: TransactionResult) {
-    super({
-      code: 'RESPONSES_OMITTED',
-      message: `the command was applied once, at revision ${result.revision}, but its result was too large to be stored for a retry: read the keys to see their current values`,
-      effect: 'unknown',
-    });
-    this.succeeded = result.succeeded;
-    this.revision = result.revision;
+  constructor(code: RefusalCode, message = refusalReasons[code]) {
+    super({ code, message, effect: 'none' });
   }
 }
 
 /**
  * Decodes the result of {@link encodePut}.
  *
- * @param result - Result of the replica's `propose`.
- * @throws {@link CommandRefusedError} when the command was refused, {@link ResponsesOmittedError} when its result was
- * not stored.
+ * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readPut(result: KvResult): PutResponse {
   const response = onlyResponse(readTransaction(result));
@@ -169,9 +114,7 @@ export function readPut(result: KvResult): PutResponse {
 /**
  * Decodes the result of {@link encodeDeleteRange}.
  *
- * @param result - Result of the replica's `propose`.
- * @throws {@link CommandRefusedError} when the command was refused, {@link ResponsesOmittedError} when its result was
- * not stored.
+ * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readDeleteRange(result: KvResult): DeleteRangeResponse {
   const response = onlyResponse(readTransaction(result));
@@ -180,11 +123,9 @@ export function readDeleteRange(result: KvResult): DeleteRangeResponse {
 }
 
 /**
- * Decodes the result of {@link encodeCompareAndSet}.
+ * Decodes the result of a transaction that puts a key if its compares are true, and otherwise reads the key.
  *
- * @param result - Result of the replica's `propose`.
- * @throws {@link CommandRefusedError} when the command was refused, {@link ResponsesOmittedError} when its result was
- * not stored.
+ * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readCompareAndSet(result: KvResult): CompareAndSetOutcome {
   const transaction = readTransaction(result);
@@ -198,35 +139,16 @@ export function readCompareAndSet(result: KvResult): CompareAndSetOutcome {
 /**
  * Decodes the result of {@link encodeTransaction}, or of any command that writes.
  *
- * @param result - Result of the replica's `propose`.
- * @returns The same result. If the command may have been a retry, check `responsesOmitted`.
  * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readTransaction(result: KvResult): TransactionResult {
-  parseObject(result, 'result');
   if (result.type === 'transaction') return result;
   throw result.type === 'refused'
     ? new CommandRefusedError(result.code, result.reason)
     : mismatch('transaction', result.type);
 }
 
-/**
- * Decodes the result of {@link encodeOpenSession} or {@link encodeCloseSession}.
- *
- * @param result - Result of the replica's `propose`.
- * @returns The session id.
- * @throws {@link CommandRefusedError} when the command was refused.
- */
-export function readSession(result: KvResult): number {
-  parseObject(result, 'result');
-  if (result.type === 'session') return result.id;
-  throw result.type === 'refused'
-    ? new CommandRefusedError(result.code, result.reason)
-    : mismatch('session', result.type);
-}
-
 function onlyResponse(result: TransactionResult): OperationResponse {
-  if (result.responsesOmitted) throw new ResponsesOmittedError(result);
   const [response] = result.responses;
   if (response !== undefined && result.responses.length === 1) return response;
   throw new InvalidArgumentError(`the result has ${result.responses.length} responses, but 1 is expected`);

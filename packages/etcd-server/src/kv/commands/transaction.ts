@@ -172,42 +172,10 @@ export interface Transaction<Bytes extends ByteSource = ByteSource> {
   readonly failure?: readonly Operation<Bytes>[];
 }
 
-/**
- * Session and sequence number of a command (Raft dissertation §6.3). A command with these numbers is applied at most
- * once: a retry must have the same numbers and returns the first result.
- */
-export interface SessionSequence {
-  /** The session id, from the result of {@link encodeOpenSession}. */
-  readonly session: number;
-  /**
-   * Number of the command in the session: at least 1, and higher than that of every earlier command. Send the next
-   * command only after this one was answered, because a session stores only its last result.
-   */
-  readonly sequence: number;
-}
-
-/** Opens a session. */
-export interface OpenSessionCommand {
-  /** Discriminant. */
-  readonly type: 'openSession';
-}
-
-/** Closes a session. */
-export interface CloseSessionCommand {
-  /** Discriminant. */
-  readonly type: 'closeSession';
-  /** The session id. */
-  readonly session: number;
-}
-
 /** Runs a transaction. */
 export interface TransactionCommand {
   /** Discriminant. */
   readonly type: 'transaction';
-  /**
-   * Session and sequence number; `undefined` for a command without a session, which is applied again if it is retried.
-   */
-  readonly sequence: SessionSequence | undefined;
   /** The transaction; all lists are present. */
   readonly transaction: Required<Transaction<Uint8Array>>;
 }

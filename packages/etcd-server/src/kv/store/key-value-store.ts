@@ -5,18 +5,16 @@
 import type { Steps } from '@synod/core';
 import { isStepFull, unreachable } from '@synod/core/toolkit';
 import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-command.js';
-import { isSingleOperation } from '../commands/duplicate-keys.js';
 import type { RefusalCode } from '../commands/refusal.js';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
-import { isOneKey, type KeyText, successorOf, textOf } from '../key-range.js';
-import type { KvLimits } from '../limits.js';
+import { type KeyText, successorOf } from '../key-range.js';
 import type { BlockStore } from '../versions/segment.js';
 import { VersionedKeys } from '../versions/versioned-keys.js';
 import { LeaseTable } from './lease-table.js';
 import { hashOfText } from './state-digest.js';
-import { chosen, hasOperation, isTrueFor, Planner, refusalOfPut } from './transaction-plan.js';
-import { executePut, TransactionRun } from './transaction-run.js';
+import { hasOperation, Planner } from './transaction-plan.js';
+import { TransactionRun } from './transaction-run.js';
 
 /** Revision of an empty store, as in etcd. */
 export const firstRevision = 1;
@@ -30,7 +28,7 @@ const revocationPage = 256;
 /** Number of bytes that one reclaim step reads. This takes up to about ten milliseconds. */
 export const reclaimStepBytes = 512 * 1024;
 
-/** Holds all data of a `KvStateMachine` except the client sessions. */
+/** Holds all data of a `KvStateMachine`. */
 export class KeyValueStore {
   readonly keys: VersionedKeys;
   readonly leases = new LeaseTable();
@@ -42,8 +40,8 @@ export class KeyValueStore {
   revision = firstRevision;
   readonly #scannedKeysMax: number;
 
-  constructor(limits: KvLimits, blocks: BlockStore) {
-    this.#scannedKeysMax = limits.scannedKeysMax;
+  constructor(blocks: BlockStore, scannedKeysMax: number) {
+    this.#scannedKeysMax = scannedKeysMax;
     this.keys = new VersionedKeys(blocks);
   }
 
@@ -60,29 +58,9 @@ export class KeyValueStore {
     const planner = new Planner(this, before, this.#scannedKeysMax);
     const refusal = yield* planner.plan(transaction);
     if (refusal !== undefined) return refusal;
-    const run = new TransactionRun(this, before, planner.choices);
-    const { succeeded, revision, responses } = yield* run.execute(transaction);
-    if (revision > before) this.revision = revision;
-    return { type: 'transaction', succeeded, revision, responses, responsesOmitted: false };
-  }
-
-  /**
-   * Like {@link execute}, for the most common transactions: at most one compare of one key, and then one put. These
-   * need no plan, and generators would allocate more memory than the work itself.
-   *
-   * @returns `undefined`, without any change, for other transactions and for those that must be refused.
-   */
-  executeSimple(transaction: Required<Transaction<Uint8Array>>): TransactionResult | undefined {
-    const { compares } = transaction;
-    const compare = compares[0];
-    if (this.alarms.length > 0 || !isSingleOperation(transaction)) return undefined;
-    if (compare !== undefined && (compares.length > 1 || !isOneKey(compare))) return undefined;
-    const succeeded =
-      compare === undefined || isTrueFor(this.keys.get(textOf(compare.key), this.revision), compare);
-    const put = chosen(transaction, succeeded)[0];
-    if (put?.type !== 'put' || refusalOfPut(this, put, this.revision) !== undefined) return undefined;
-    const responses = [executePut(this, put, this.revision + 1)];
-    return { type: 'transaction', succeeded, revision: ++this.revision, responses, responsesOmitted: false };
+    const result = yield* new TransactionRun(this, before, planner.choices).execute(transaction);
+    if (result.revision > before) this.revision = result.revision;
+    return result;
   }
 
   /** Executes a control command, or returns the reason to refuse it. */

@@ -1,18 +1,31 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
-import { LargeMap } from '@synod/core/toolkit';
+import type { Steps } from '@synod/core';
+import { invariant, isStepFull, LargeMap } from '@synod/core/toolkit';
 import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
-import type { KeyText } from '../key-range.js';
+import { type KeyText, successorOf } from '../key-range.js';
 import { KeyTree } from '../versions/key-tree.js';
 import { hashOfText } from './state-digest.js';
 
 /** A lease, the log index at which it was granted, and its last checkpoint. */
 export interface GrantedLease extends Lease, LeaseCheckpoint {}
 
+/** A listing of the keys of a lease that has begun and not ended. */
+interface Listing {
+  /** The keys of the lease. */
+  readonly tree: KeyTree;
+  /** The keys that were attached or detached since the listing began: 1 if the lease had the key then, otherwise 0. */
+  readonly moved: KeyTree;
+}
+
+/** Number of keys that a listing looks up at once. */
+const listingPage = 256;
+
 /** All leases, in the order in which they were granted. */
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
   readonly #leases = new LargeMap<GrantedLease & { keys: KeyTree | undefined }>();
+  readonly #listings = new Set<Listing>();
 
   /** The leases by id. */
   get granted(): Omit<LargeMap<GrantedLease>, 'set' | 'delete'> {
@@ -48,11 +61,15 @@ export class LeaseTable {
   /** Moves a key from one lease to another. Ids that are not granted, such as 0, are ignored. */
   move(key: KeyText, from: bigint, to: bigint): void {
     if (from === to) return;
-    if (from !== 0n) this.#leases.get(from)?.keys?.delete(key);
+    const left = from === 0n ? undefined : this.#leases.get(from)?.keys;
     const lease = to === 0n ? undefined : this.#leases.get(to);
-    if (lease === undefined) return;
-    lease.keys ??= new KeyTree();
-    lease.keys.set(key, 0);
+    if (lease !== undefined) lease.keys ??= new KeyTree();
+    left?.delete(key);
+    lease?.keys?.set(key, 0);
+    for (const { tree, moved } of this.#listings) {
+      if ((tree === left || tree === lease?.keys) && moved.get(key) === undefined)
+        moved.set(key, Number(tree === left));
+    }
   }
 
   /** Returns the first `countMax` keys of a lease that are not below `first`, in ascending order. */
@@ -68,6 +85,32 @@ export class LeaseTable {
       return filled < keys.length;
     });
     return keys;
+  }
+
+  /** Returns the keys that a lease has at the first step, in ascending order, whatever happens between the steps. */
+  *keysInSteps(id: bigint): Steps<KeyText[]> {
+    // A revocation leaves this tree as it is.
+    const tree = this.#leases.get(id)?.keys;
+    if (tree === undefined) return [];
+    const keys = new Array<KeyText>(tree.size);
+    const listing = { tree, moved: new KeyTree() };
+    this.#listings.add(listing);
+    try {
+      for (let [filled, first] = [0, '']; filled < keys.length; ) {
+        const rest = { first, end: undefined };
+        const page = [...tree.keysIn(rest, listingPage), ...listing.moved.keysIn(rest, listingPage)].sort();
+        invariant(page.length > 0, 'a key of the lease must be in its tree, or have moved');
+        for (const key of page.slice(0, listingPage)) {
+          // A key can be in both trees.
+          if (key >= first && listing.moved.get(key) !== 0) keys[filled++] = key;
+          first = successorOf(key);
+          if (isStepFull(key.length)) yield;
+        }
+      }
+      return keys;
+    } finally {
+      this.#listings.delete(listing);
+    }
   }
 }
 

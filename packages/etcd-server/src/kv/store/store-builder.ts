@@ -1,7 +1,7 @@
 /** Builds a store from existing versions, for snapshots and migrations. The input is not trusted. */
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
-import { readCommand } from '../commands/command-reader.js';
+import { decodeCommand } from '../commands/command-reader.js';
 import {
   type Alarm,
   encodeCheckpointLeases,
@@ -13,7 +13,6 @@ import {
 } from '../commands/control-command.js';
 import { type KeyText, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
-import { widestKvLimits } from '../limits.js';
 import { firstRevision, type KeyValueStore } from './key-value-store.js';
 
 /** The contents of a store, for {@link KvStateMachine.load}. */
@@ -75,7 +74,7 @@ export class StoreBuilder {
   setUp(record: Uint8Array): void {
     const reader = new ByteReader(record);
     const index = reader.varint();
-    const command = readCommand(reader.raw(reader.remaining), widestKvLimits);
+    const command = decodeCommand(reader.raw(reader.remaining));
     const { type } = command;
     const isSetup =
       type === 'setHistoryLimit' ||

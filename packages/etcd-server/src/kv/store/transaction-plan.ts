@@ -18,7 +18,7 @@ import type {
 } from '../commands/transaction.js';
 import { intervalOf, isOneKey, type KeyInterval, type KeyText, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
-import { repeatedBytesMax } from '../limits.js';
+import { kvLimits } from '../limits.js';
 import { sizeAt, type VersionedKeys, versionAt } from '../versions/versioned-keys.js';
 import type { LeaseTable } from './lease-table.js';
 import { sortsOrFilters } from './range-query.js';
@@ -98,7 +98,7 @@ export class Planner {
 }
 
 /** Returns the reason to refuse a put. No other operation of its transaction changes the same key. */
-export function refusalOfPut(
+function refusalOfPut(
   store: PlannedStore,
   put: PutOperation<Uint8Array>,
   revision: number,
@@ -127,7 +127,7 @@ function* isTrue(keys: VersionedKeys, revision: number, compare: Compare<Uint8Ar
 }
 
 /** Evaluates a compare for one key, which may be absent. */
-export function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
+function isTrueFor(kv: KeyValue | undefined, compare: Compare<Uint8Array>): boolean {
   if (compare.target === 'lease') return isResult(Number((kv?.lease ?? 0n) - compare.value), compare.result);
   if (compare.target !== 'value')
     return isResult((kv?.[compare.target] ?? 0) - compare.value, compare.result);
@@ -180,7 +180,7 @@ class ReadBudget {
     this.#revision = revision;
     this.#keysLeft = scannedKeysMax;
     this.#lookupsLeft = lookupsPerKey * scannedKeysMax;
-    this.#bytesLeft = keys.log.bytes + repeatedBytesMax;
+    this.#bytesLeft = keys.log.bytes + kvLimits.repeatedBytesMax;
   }
 
   get isExceeded(): boolean {

@@ -6,7 +6,7 @@ import type {
   OperationResponse,
   PutResponse,
   RangeResponse,
-  TransactionResponse,
+  TransactionResult,
 } from '../commands/result.js';
 import type {
   DeleteRangeOperation,
@@ -41,7 +41,7 @@ export class TransactionRun {
   }
 
   /** Executes the operations that the plan has chosen. */
-  *execute(transaction: Transaction<Uint8Array>): Steps<TransactionResponse> {
+  *execute(transaction: Transaction<Uint8Array>): Steps<TransactionResult> {
     const succeeded = this.#choices[this.#choicesRead++];
     invariant(succeeded !== undefined, 'the plan must have a choice for every executed transaction');
     const responses: OperationResponse[] = [];
@@ -62,8 +62,12 @@ export class TransactionRun {
   }
 
   #put(put: PutOperation<Uint8Array>): PutResponse {
-    this.#revision = this.#revisionBefore + 1;
-    return executePut(this.#store, put, this.#revision);
+    const revision = this.#revisionBefore + 1;
+    this.#revision = revision;
+    const key = textOf(put.key);
+    const prevKv = this.#store.keys.put(key, (before) => versionAfter(before, put, revision));
+    if (put.ignoreLease !== true) this.#store.leases.move(key, prevKv?.lease ?? 0n, put.lease ?? 0n);
+    return { type: 'put', revision, prevKv: put.prevKv === true ? prevKv : undefined };
   }
 
   *#deleteRange(operation: DeleteRangeOperation<Uint8Array>): Steps<DeleteRangeResponse> {
@@ -80,18 +84,6 @@ export class TransactionRun {
     }
     return { type: 'deleteRange', revision: this.#revision, deleted, prevKvs };
   }
-}
-
-/** Writes the version of a put, at the given revision. */
-export function executePut(
-  store: PlannedStore,
-  put: PutOperation<Uint8Array>,
-  revision: number,
-): PutResponse {
-  const key = textOf(put.key);
-  const prevKv = store.keys.put(key, (before) => versionAfter(before, put, revision));
-  if (put.ignoreLease !== true) store.leases.move(key, prevKv?.lease ?? 0n, put.lease ?? 0n);
-  return { type: 'put', revision, prevKv: put.prevKv === true ? prevKv : undefined };
 }
 
 function versionAfter(

@@ -12,21 +12,8 @@ import {
   encodeSetMetadata,
   type Operation,
   type RangeSort,
-  type SessionSequence,
   type Transaction,
 } from '../../../src/kv/index.js';
-
-/** One step of a client. Sessions are numbered in the order in which they are opened. */
-export type Step =
-  | { readonly type: 'open' }
-  | { readonly type: 'close'; readonly session: number }
-  | {
-      readonly type: 'transaction';
-      readonly session: number | undefined;
-      /** 0 sends a new command, 1 retries the last one, and higher numbers repeat earlier ones. */
-      readonly back: number;
-      readonly transaction: Transaction<Uint8Array>;
-    };
 
 const key = fc
   .constantFrom([0], [97], [97, 0], [97, 98], [98], [99], [255], [255, 255])
@@ -198,45 +185,5 @@ export function encodeControl(command: ControlCommand): Uint8Array {
       return encodeSetAlarm(command.alarm, command.active);
     case 'setMetadata':
       return encodeSetMetadata(command.entries);
-  }
-}
-
-/** Random steps of clients. */
-export const anyStep: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 1, arbitrary: fc.constant({ type: 'open' as const }) },
-  { weight: 1, arbitrary: fc.record({ type: fc.constant('close' as const), session: fc.nat(6) }) },
-  {
-    weight: 12,
-    arbitrary: fc.record({
-      type: fc.constant('transaction' as const),
-      session: fc.option(fc.nat(6), { nil: undefined }),
-      back: fc.constantFrom(0, 0, 0, 1, 1, 2),
-      transaction: anyTransaction,
-    }),
-  },
-);
-
-/** Assigns session ids and sequence numbers to a list of {@link Step}. */
-export class Clients {
-  readonly #sessions: { readonly id: number; readonly sent: Transaction<Uint8Array>[] }[] = [];
-
-  opened(id: number): void {
-    this.#sessions.push({ id, sent: [] });
-  }
-
-  idOf(session: number): number {
-    return this.#sessions[session]?.id ?? 1_000_000 + session;
-  }
-
-  /** Returns the transaction to send, which is an earlier one for a retry, with its session and sequence number. */
-  next(sent: Extract<Step, { type: 'transaction' }>): [Transaction<Uint8Array>, SessionSequence | undefined] {
-    if (sent.session === undefined) return [sent.transaction, undefined];
-    const session = this.#sessions[sent.session];
-    if (session === undefined) return [sent.transaction, { session: this.idOf(sent.session), sequence: 1 }];
-    const again = sent.back === 0 ? undefined : session.sent[session.sent.length - sent.back];
-    if (again !== undefined)
-      return [again, { session: session.id, sequence: session.sent.length - sent.back + 1 }];
-    session.sent.push(sent.transaction);
-    return [sent.transaction, { session: session.id, sequence: session.sent.length }];
   }
 }

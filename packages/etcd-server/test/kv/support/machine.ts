@@ -3,7 +3,6 @@ import { ByteWriter, decodeUtf8 } from '@synod/core';
 import {
   type ByteSource,
   encodeDeleteRange,
-  encodeOpenSession,
   encodePut,
   encodeTransaction,
   type KeyRange,
@@ -11,9 +10,7 @@ import {
   type KvResult,
   KvStateMachine,
   type PutRequest,
-  readSession,
   readTransaction,
-  type SessionSequence,
   type Transaction,
   type TransactionResult,
 } from '../../../src/kv/index.js';
@@ -39,12 +36,8 @@ export class TestStore {
     return readTransaction(this.apply(encodeDeleteRange(range)));
   }
 
-  transact(transaction: Transaction, sequence?: SessionSequence): TransactionResult {
-    return readTransaction(this.apply(encodeTransaction(transaction, sequence)));
-  }
-
-  openSession(): number {
-    return readSession(this.apply(encodeOpenSession()));
+  transact(transaction: Transaction): TransactionResult {
+    return readTransaction(this.apply(encodeTransaction(transaction)));
   }
 
   /** Returns value, createRevision, modRevision and version of a key. */

@@ -2,14 +2,7 @@
  * A simple model of the store, for comparison with the real one: a Map that is copied for every transaction. Shares only
  * types with the real store.
  */
-import type {
-  Command,
-  Compare,
-  ControlCommand,
-  Operation,
-  SessionSequence,
-  Transaction,
-} from '../../../src/kv/index.js';
+import type { Command, Compare, ControlCommand, Operation, Transaction } from '../../../src/kv/index.js';
 
 export interface ModelEntry {
   readonly value: string;
@@ -21,7 +14,6 @@ export interface ModelEntry {
 
 /** Result of a command, without the text of a refusal. */
 export type ModelResult =
-  | { readonly type: 'session'; readonly id: number }
   | { readonly type: 'done'; readonly revision: number }
   | { readonly type: 'refused'; readonly code: string }
   | {
@@ -30,12 +22,6 @@ export type ModelResult =
       readonly revision: number;
       readonly responses: unknown[];
     };
-
-interface ModelSession {
-  readonly id: number;
-  readonly sequence: number;
-  readonly result: ModelResult | undefined;
-}
 
 type Request = Transaction<Uint8Array>;
 
@@ -57,34 +43,14 @@ export class Model {
   readonly leases = new Map<bigint, { ttlSeconds: number; index: number }>();
   readonly metadata = new Map<string, string>();
   readonly #alarms = { NOSPACE: new Set<bigint>(), CORRUPT: new Set<bigint>() };
-  /** Least recently used first. */
-  sessions: ModelSession[] = [];
-  readonly #sessionsMax: number;
-
-  constructor(sessionsMax: number) {
-    this.#sessionsMax = sessionsMax;
-  }
 
   apply(index: number, command: Command): ModelResult {
-    if (command.type === 'openSession') {
-      this.sessions = [...this.sessions, { id: index, sequence: 0, result: undefined }].slice(
-        -this.#sessionsMax,
-      );
-      return { type: 'session', id: index };
-    }
-    if (command.type === 'closeSession') {
-      const wasOpen = this.sessions.some(({ id }) => id === command.session);
-      this.sessions = this.sessions.filter(({ id }) => id !== command.session);
-      return wasOpen ? { type: 'session', id: command.session } : refused('SESSION_EXPIRED');
-    }
     if (command.type !== 'transaction') {
       const code = this.#control(index, command);
       return code === undefined ? { type: 'done', revision: this.revision } : refused(code);
     }
     if (hasDuplicates(command.transaction)) return refused('DUPLICATE_KEY');
-    return command.sequence === undefined
-      ? this.#transact(command.transaction)
-      : this.#inSession(command.sequence, command.transaction);
+    return this.#transact(command.transaction);
   }
 
   keysOf(lease: bigint): string[] {
@@ -122,17 +88,6 @@ export class Model {
       });
     }
     return undefined;
-  }
-
-  #inSession({ session: id, sequence }: SessionSequence, transaction: Request): ModelResult {
-    const session = this.sessions.find((each) => each.id === id);
-    if (session === undefined) return refused('SESSION_EXPIRED');
-    const isNew = sequence > session.sequence;
-    const result = isNew ? this.#transact(transaction) : session.result;
-    const next = isNew ? { id, sequence, result } : session;
-    this.sessions = [...this.sessions.filter((each) => each.id !== id), next];
-    if (sequence < session.sequence || result === undefined) return refused('SEQUENCE_STALE');
-    return result;
   }
 
   #transact(transaction: Request): ModelResult {

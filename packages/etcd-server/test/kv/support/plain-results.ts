@@ -1,12 +1,10 @@
 /** Converts results of the store to the form of the model. */
-import { expect } from 'vitest';
 import type { KeyValue, KvResult, OperationResponse } from '../../../src/kv/index.js';
 import { type ModelResult, text } from './model.js';
 
 export function plain(result: KvResult): ModelResult {
-  if (result.type === 'session' || result.type === 'done') return result;
+  if (result.type === 'done') return result;
   if (result.type === 'refused') return { type: 'refused', code: result.code };
-  expect(result.responsesOmitted).toBe(false);
   const { type, succeeded, revision, responses } = result;
   return { type, succeeded, revision, responses: responses.map(plainResponse) };
 }

@@ -1,6 +1,6 @@
 /**
  * Creates a new cluster from a backup. Its nodes start with the backup as their snapshot. The snapshot keeps its
- * original log index, so revisions and sessions continue from there. The cluster gets a new name and each node a new
+ * original log index, so the log continues from there. The cluster gets a new name and each node a new
  * incarnation (storage directory id), so no node of the old cluster can join by mistake. Each directory already records
  * the incarnations of all other nodes, so the first start needs only a majority of the nodes.
  */
