@@ -14,7 +14,6 @@ import {
 import { etcdError } from './errors.js';
 import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
-import { setFrozen } from './replication/freezing.js';
 import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
 import { ReplicatedKv } from './replication/replicated-kv.js';
@@ -178,7 +177,7 @@ export class EtcdServer {
 
   /** Makes the whole cluster refuse all changes and renewals of leases, so that its data can move; or ends that state. */
   setFrozen(isFrozen: boolean): Promise<void> {
-    return setFrozen(this.#backend.kv, isFrozen);
+    return this.#backend.kv.setFrozen(isFrozen);
   }
 
   /** Whether clients must authenticate as a user. */

@@ -12,7 +12,6 @@ import { entryBytes } from './log.js';
 import type { RequestVote, Vote } from './messages.js';
 import { Progress } from './progress.js';
 import {
-  adoptTerm,
   becomeFollower,
   changeRole,
   ignore,
@@ -270,9 +269,4 @@ export function tickQuorumCheck(state: RaftState): void {
   if (heard !== 'won') {
     becomeFollower(state, undefined, `no quorum responded within ${state.settings.electionTicks} ticks`);
   }
-}
-
-/** Adopts the term of a message if it is higher than this node's term. */
-export function adoptTermOf(state: RaftState, term: number, from: string, type: string): void {
-  if (term > state.term) adoptTerm(state, term, `${from} sent a message (${type}) of term ${term}`);
 }

@@ -32,7 +32,6 @@ import {
 import { invariant, sameMembership, unreachable } from '@synod/core/toolkit';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
-  adoptTermOf,
   campaign,
   diskStalls,
   forgetLeader,
@@ -68,6 +67,7 @@ import { Followers, Progress } from './progress.js';
 import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
 import {
+  adoptTerm,
   answerFollower,
   cloneState,
   createState,
@@ -294,7 +294,7 @@ function receive(state: RaftState, message: RaftMessage): void {
   if (message.type === 'requestVote') return receiveVoteRequest(state, message);
   // A granted pre-vote carries the term of a future election, which must not be adopted.
   const isFutureTerm = message.type === 'vote' && message.preVote && message.granted;
-  if (!isFutureTerm) adoptTermOf(state, message.term, message.from, message.type);
+  if (!isFutureTerm) adoptTermOf(state, message);
   if (message.term < state.term && message.type !== 'vote' && message.type !== 'readAnswer') {
     return answerStale(state, message);
   }
@@ -335,6 +335,11 @@ function receive(state: RaftState, message: RaftMessage): void {
   }
 }
 
+/** Adopts the term of a message if it is higher than this node's term (§5.1). */
+function adoptTermOf(state: RaftState, { term, from, type }: RaftMessage): void {
+  if (term > state.term) adoptTerm(state, term, `${from} sent a message (${type}) of term ${term}`);
+}
+
 function isFromOtherSession(message: RaftMessage, progress: Progress): boolean {
   switch (message.type) {
     case 'appendAccepted':
@@ -365,7 +370,7 @@ function isAccepted(state: RaftState, message: RaftMessage): boolean {
 
 function receiveVoteRequest(state: RaftState, message: Extract<RaftMessage, { type: 'requestVote' }>): void {
   if (hasActiveLeader(state, message)) return refuseForActiveLeader(state, message);
-  if (!message.preVote) adoptTermOf(state, message.term, message.from, message.type);
+  if (!message.preVote) adoptTermOf(state, message);
   receiveRequestVote(state, message);
 }
 

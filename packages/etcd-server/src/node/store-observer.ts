@@ -16,7 +16,7 @@ import { formatAmount, formatBytes } from '@synod/telemetry/internal';
 import type { EtcdServer } from '../etcd-server.js';
 import { RestError, startingError } from '../http/rest-errors.js';
 import type { KvStateMachine } from '../kv/index.js';
-import { isFrozen } from '../replication/freezing.js';
+import { isFrozen } from '../replication/replicated-kv.js';
 import { inSlices } from '../slices.js';
 import { describeCommand } from './command-summary.js';
 

@@ -22,8 +22,7 @@ import { LargeMap, sleep } from '@synod/core/toolkit';
 import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
 import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '../kv/index.js';
-import { checkNotFrozen, isFrozen } from './freezing.js';
-import type { ReplicatedKv } from './replicated-kv.js';
+import { checkNotFrozen, isFrozen, type ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
   readonly id: bigint;

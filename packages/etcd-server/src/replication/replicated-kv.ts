@@ -15,8 +15,15 @@
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
+import { frozenMessage } from '@synod/etcd-client/wire';
 import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
-import { CommandRefusedError, encodeTagged, type KvResult, type KvStateMachine } from '../kv/index.js';
+import {
+  CommandRefusedError,
+  encodeSetMetadata,
+  encodeTagged,
+  type KvResult,
+  type KvStateMachine,
+} from '../kv/index.js';
 
 /** Options of a write. */
 export interface WriteOptions {
@@ -124,6 +131,17 @@ export class ReplicatedKv {
   /** Returns the entry with which the next change of the metadata stops the earlier commands of a user, or of everyone. */
   fence(user: string | undefined): readonly [name: string, value: string] {
     return [fenceOf(user), String(this.machine.metadataVersion + 1)];
+  }
+
+  /**
+   * Freezes the store, or ends that state. A frozen store refuses every change, and neither renews nor expires leases.
+   * Its data can then move to another cluster while clients still run: no write is left behind, no further fencing token
+   * is issued, and each holder of a lock is told of the loss before the copy of its lease can expire.
+   */
+  async setFrozen(frozen: boolean): Promise<void> {
+    // The fence refuses the commands that were checked before this change and are applied after it.
+    const create = () => encodeSetMetadata([['frozen', frozen ? 'true' : undefined], this.fence(undefined)]);
+    await this.write(create, { freesSpace: true });
   }
 
   /** Waits briefly if changes of the metadata have outdated other nodes' commands, so that these cannot be starved. */
@@ -262,6 +280,20 @@ export class ReplicatedKv {
     this.#pendingBytes -= pending?.bytes ?? 0;
     return pending;
   }
+}
+
+/** Returns whether the store is frozen, as far as this node knows. */
+export function isFrozen(machine: KvStateMachine): boolean {
+  return machine.metadata.has('frozen');
+}
+
+/** Throws if the store is frozen. */
+export function checkNotFrozen(machine: KvStateMachine): void {
+  if (isFrozen(machine))
+    throw new SynodError({
+      code: 'FROZEN',
+      message: `${frozenMessage}: connect to etcd, or run "synod export --unfreeze"`,
+    });
 }
 
 function fenceOf(user: string | undefined): string {

@@ -14,8 +14,7 @@ import {
   type KvStateMachine,
 } from '../kv/index.js';
 import type { ClusterMembers } from '../members/cluster-members.js';
-import { checkNotFrozen } from '../replication/freezing.js';
-import type { ReplicatedKv } from '../replication/replicated-kv.js';
+import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
 import { inSlices, Slots, startSteps } from '../slices.js';
 import { ChangeFeed } from '../watch/change-feed.js';
 

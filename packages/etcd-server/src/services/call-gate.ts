@@ -89,7 +89,7 @@ export class CallGate {
 
   #admit(call: Call): void {
     if (this.#isClosed) throw etcdError('stopped');
-    if (!this.#hasLeader() && requiresLeader(call)) throw etcdError('noLeader');
+    if (requiresLeader(call) && !this.#hasLeader()) throw etcdError('noLeader');
   }
 }
 

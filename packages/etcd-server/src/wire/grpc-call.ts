@@ -12,9 +12,8 @@ import {
 } from '@synod/etcd-client/wire';
 import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './http2-stream.js';
-import { encodeFrameInSteps, type Pieces } from './large-messages.js';
+import { borrowCopy, encodeFrameInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
-import { borrowCopy } from './spare-buffers.js';
 
 const responseHeaders = { ':status': '200', 'content-type': 'application/grpc' };
 const encodedResponseHeaders = encodeHeaders(responseHeaders);

@@ -1,6 +1,6 @@
 /** Frames of HTTP/2 (RFC 9113 §4, §6), and a writer that sends many of them in one system call. */
 import type { Socket } from 'node:net';
-import { borrow, borrowedBytesMin, recycle } from './spare-buffers.js';
+import { borrow, borrowedBytesMin, recycle } from './large-messages.js';
 
 /** Frame types (§6). */
 export const frameTypes = {

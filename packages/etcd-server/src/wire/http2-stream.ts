@@ -1,7 +1,7 @@
 /** One HTTP/2 stream of a server: its response, under flow control (RFC 9113 §5). */
 import type { HeaderList } from './hpack.js';
 import { errorCodes, type FrameWriter, frameTypes } from './http2-frames.js';
-import { borrowedBytesMin } from './spare-buffers.js';
+import { borrowedBytesMin } from './large-messages.js';
 
 /** The part of a session that its streams use. */
 export interface StreamOwner {

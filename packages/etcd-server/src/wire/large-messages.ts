@@ -1,4 +1,7 @@
-/** Encodes a large message in steps and in pieces, with the ordinary encoders applied to parts of its lists. */
+/**
+ * Encodes a large message in steps and in pieces, with the ordinary encoders applied to parts of its lists, and reuses
+ * the buffers of these pieces.
+ */
 import type { Steps } from '@synod/core';
 import {
   encodeFrame,
@@ -9,7 +12,6 @@ import {
   prefixBytes,
 } from '@synod/etcd-client/wire';
 import { encodeJson } from './json.js';
-import { borrowCopy } from './spare-buffers.js';
 
 /** The encoding so far. */
 export class Pieces {
@@ -124,4 +126,49 @@ function only(field: Field, values: unknown[]): Message {
 
 function varintOf(value: number): number[] {
   return value < 128 ? [value] : [(value % 128) + 128, ...varintOf(Math.floor(value / 128))];
+}
+
+// Allocating the buffer of a large response costs more than filling it: new memory causes page faults, and V8 starts a
+// full garbage collection for every 64 MiB of it.
+
+/** Node's own pool serves shorter buffers. */
+export const borrowedBytesMin = 4096;
+const borrowedBytesMax = 512 * 1024;
+const spareBytesMax = 16 * 1024 * 1024;
+
+/** The unused buffers by their size, which is a power of two. */
+const spares = new Map<number, ArrayBufferLike[]>();
+let spareBytes = 0;
+const borrowed = new WeakSet<ArrayBufferLike>();
+
+/** Returns an uninitialized buffer. If it is never passed to {@link recycle}, it is garbage-collected. */
+export function borrow(length: number): Buffer {
+  if (length < borrowedBytesMin || length > borrowedBytesMax) return Buffer.allocUnsafe(length);
+  const size = 1 << (32 - Math.clz32(length - 1));
+  let buffer = spares.get(size)?.pop();
+  if (buffer !== undefined) spareBytes -= size;
+  else if (spareBytes + size > spareBytesMax) {
+    // Makes room for the sizes that are needed now.
+    spares.clear();
+    spareBytes = 0;
+  }
+  buffer ??= Buffer.allocUnsafeSlow(size).buffer;
+  borrowed.add(buffer);
+  return Buffer.from(buffer, 0, length);
+}
+
+/** Copies bytes into a borrowed buffer. Write the copy to only one HTTP/2 stream, which then recycles it. */
+export function borrowCopy(bytes: Uint8Array): Buffer {
+  const copy = borrow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
+/** Takes back the whole buffer of a view, if it was borrowed. No part of it may be used afterwards. */
+export function recycle({ buffer }: Uint8Array): void {
+  if (!borrowed.delete(buffer) || spareBytes + buffer.byteLength > spareBytesMax) return;
+  const unused = spares.get(buffer.byteLength) ?? [];
+  unused.push(buffer);
+  spares.set(buffer.byteLength, unused);
+  spareBytes += buffer.byteLength;
 }

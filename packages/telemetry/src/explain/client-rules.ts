@@ -4,7 +4,6 @@
  */
 import type { Finding, Load } from '../documents/explain-documents.js';
 import {
-  costOf,
   formatAmount,
   formatBytes,
   formatDuration,
@@ -12,6 +11,7 @@ import {
   formatShare,
   limits,
 } from '../signals/quantities.js';
+import { costOf } from '../signals/recent-traffic.js';
 import type { ClusterView, Observed, Symptom } from './cluster-view.js';
 import { factsOf } from './history.js';
 

@@ -128,6 +128,7 @@ export class NodeSignals {
   }
 
   #saved(durationMs: number): void {
+    if (durationMs <= limits.syncMs) return this.#disk.saved(durationMs);
     // The time for which this process did not run says nothing about the disk.
     const syncMs = Math.max(0, durationMs - this.#process.lateMsSince(performance.now() - durationMs));
     this.#disk.saved(syncMs);

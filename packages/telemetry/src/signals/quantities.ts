@@ -47,11 +47,6 @@ export function isFilling({ freeBytes = 0, totalBytes = 0 }: DiskSignals): boole
   return freeBytes < Math.min(totalBytes / 20, 2 ** 30);
 }
 
-/** Estimates the work for requests, in units of a small request. */
-export function costOf(requests: number, bytes: number): number {
-  return requests + bytes / 4096;
-}
-
 /** Returns the lower median; `undefined` for an empty list. */
 export function median(values: readonly number[]): number | undefined {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1];

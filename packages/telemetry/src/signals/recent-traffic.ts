@@ -5,7 +5,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { Load, TrafficSignals } from '../documents/explain-documents.js';
 import { Occurrences } from './occurrences.js';
-import { costOf, limits } from './quantities.js';
+import { limits } from './quantities.js';
 
 /** A request that has been answered, or one message of a stream. */
 export interface Exchange {
@@ -146,6 +146,11 @@ export class RecentTraffic {
     this.#period = period;
     return this.#current;
   }
+}
+
+/** Estimates the work for requests, in units of a small request. */
+export function costOf(requests: number, bytes: number): number {
+  return requests + bytes / 4096;
 }
 
 function newPeriod(): Period {
