@@ -1,9 +1,9 @@
 /** The connection of one client, as its node sees it: answers its calls and reads, and serves its watches. */
 
 import { once } from 'node:events';
-import { setImmediate } from 'node:timers/promises';
 import { isSynodError, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseInteger } from '@synod/core/toolkit';
+import { systemScheduler } from '@synod/node/system';
 import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
 import { checkDecodedSize } from '../machine/input-size.js';
@@ -183,7 +183,7 @@ export class ServedClient {
         'value',
         await reads.read((state) => view?.(state, noticeData(input)), options),
       ]);
-      await setImmediate();
+      await systemScheduler.wait();
     });
   }
 
