@@ -62,12 +62,15 @@ async function release(folder, name, kind) {
     fs.cpSync(path.join(root, file), path.join(copy, file));
   fs.writeFileSync(path.join(copy, '.changeset/trial.md'), `---\n'${name}': ${kind}\n---\n\nA change.\n`);
   await promisify(execFile)(process.execPath, [changesets, 'version'], { cwd: copy });
-  return new Map(
+  const released = new Map(
     published
       .map(({ directory }) => readJson(path.join(copy, directory, 'package.json')))
       .filter((manifest) => manifest.version !== versionOf(manifest.name))
       .map((manifest) => [manifest.name, manifest.version]),
   );
+  // Jest would take the copied manifests for packages.
+  fs.rmSync(copy, { recursive: true });
+  return released;
 }
 
 function versionOf(name) {
