@@ -59,7 +59,7 @@ export {
   decodeUtf8,
   encodeUtf8,
 } from './encoding/bytes.js';
-export { type Fingerprint, FingerprintBuilder, type FingerprintView } from './encoding/fingerprint.js';
+export { type Fingerprint, FingerprintBuilder } from './encoding/fingerprint.js';
 export { EffectExecutor, type EffectHandlers, type PendingSave } from './engine/effect-executor.js';
 export type {
   ConsensusEngine,

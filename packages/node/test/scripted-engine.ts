@@ -142,10 +142,6 @@ export class ScriptedEngine implements ConsensusEngine<Note> {
     };
   }
 
-  clone(): ConsensusEngine<Note> {
-    throw new Error('a scripted engine cannot be cloned');
-  }
-
   fingerprint(): string {
     return '0000000000000000';
   }

@@ -8,7 +8,7 @@ import {
 } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createMultiPaxosEngine, type MultiPaxosMessage } from '../src/index.js';
+import { createMultiPaxosEngine, type MultiPaxosMessage, restoreMultiPaxosEngine } from '../src/index.js';
 
 /** Random inputs; a receipt stands for the oldest pending save. */
 type Step = EngineInput<MultiPaxosMessage> | { readonly type: 'takeEffects' } | { readonly type: 'receipt' };
@@ -173,35 +173,32 @@ function pairs(steps: fc.Arbitrary<Step>) {
 }
 
 describe('fingerprint', () => {
-  it.each([
-    ['whole', step, {}],
-    ['untimed', untimedStep, { untimed: true }],
-  ] as const)('engines with equal %s fingerprints behave the same from then on', (_, steps, view) => {
+  it('engines with equal fingerprints behave the same from then on', () => {
     let compared = 0;
     fc.assert(
-      fc.property(pairs(steps), ({ before, left, right, after }) => {
+      fc.property(pairs(step), ({ before, left, right, after }) => {
         const first = new Driven();
         const second = new Driven();
         behaviour(first, [...before, ...left, { type: 'takeEffects' }]);
         behaviour(second, [...before, ...right, { type: 'takeEffects' }]);
-        if (first.engine.fingerprint(view) !== second.engine.fingerprint(view)) return;
+        if (first.engine.fingerprint() !== second.engine.fingerprint()) return;
         if (first.pending !== second.pending) return;
         compared++;
         const further: Step[] = after.flatMap((given) => [given, { type: 'takeEffects' }]);
         expect(behaviour(second, further)).toEqual(behaviour(first, further));
-        expect(second.engine.fingerprint(view)).toBe(first.engine.fingerprint(view));
+        expect(second.engine.fingerprint()).toBe(first.engine.fingerprint());
       }),
       { numRuns: 3000 },
     );
     expect(compared).toBeGreaterThan(300);
   });
 
-  it('a copy has the same fingerprint, and does not change with the original', () => {
+  it('an engine from a checkpoint has the same fingerprint, and does not change with the original', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), step, (steps, last) => {
         const driven = new Driven();
         behaviour(driven, steps);
-        const copy = driven.engine.clone();
+        const copy = restoreMultiPaxosEngine(driven.engine.checkpoint?.() ?? new Uint8Array());
         const seen = driven.engine.fingerprint();
         expect(copy.fingerprint()).toBe(seen);
         driven.give(last);

@@ -10,7 +10,6 @@ import {
   type DurableWrite,
   type Entry,
   type FingerprintBuilder,
-  type FingerprintView,
   InvariantViolation,
   type LogIndex,
   type LogPosition,
@@ -62,19 +61,6 @@ export class RaftLog {
     }
     this.#durableIndex = this.lastIndex;
     this.#unsavedFrom = this.lastIndex + 1;
-  }
-
-  /** Returns a copy that shares only the entries, which are immutable. */
-  clone(): RaftLog {
-    const copy = new RaftLog(this.#discarded, this.#entries);
-    copy.#durableIndex = this.#durableIndex;
-    copy.#unsavedFrom = this.#unsavedFrom;
-    copy.#truncateFrom = this.#truncateFrom;
-    copy.#discardThrough = this.#discardThrough;
-    copy.#savesUnderWay = this.#savesUnderWay.clone();
-    copy.#saveSequence = this.#saveSequence;
-    copy.#unsavedBytes = this.#unsavedBytes;
-    return copy;
   }
 
   /** Returns the total size of the entries. */
@@ -327,11 +313,8 @@ export class RaftLog {
     }
   }
 
-  /**
-   * Adds all state that affects the log's behaviour to the fingerprint. For untimed fingerprints, save numbers are
-   * relative to the latest save.
-   */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  /** Adds all state that affects the log's behaviour to the fingerprint. */
+  addTo(digest: FingerprintBuilder): void {
     digest.number(this.#discarded.index).number(this.#discarded.term);
     digest.number(this.#durableIndex).number(this.#unsavedFrom);
     digest.number(this.#truncateFrom ?? -1);
@@ -341,10 +324,9 @@ export class RaftLog {
       digest.number(term).text(kind).bytes(data);
       digest.boolean(proposal !== undefined).number(proposal ?? 0);
     }
-    const countedFrom = view.untimed === true ? this.#saveSequence : 0;
-    digest.number(this.#saveSequence - countedFrom).number(this.#savesUnderWay.length);
+    digest.number(this.#saveSequence).number(this.#savesUnderWay.length);
     for (let save = 0; save < this.#savesUnderWay.length; save++)
-      digest.number(this.#savesUnderWay.first(save) - countedFrom).number(this.#savesUnderWay.second(save));
+      digest.number(this.#savesUnderWay.first(save)).number(this.#savesUnderWay.second(save));
   }
 
   #distrustFrom(from: LogIndex): void {

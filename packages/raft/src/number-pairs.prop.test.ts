@@ -22,14 +22,12 @@ function pairsOf(queue: NumberPairs): readonly Pair[] {
 }
 
 describe('NumberPairs', () => {
-  it('has the same content as an array, and copies are independent', () => {
+  it('has the same content as an array', () => {
     fc.assert(
       fc.property(fc.array(anyChange, { maxLength: 80 }), (changes) => {
         const queue = new NumberPairs();
         let list: Pair[] = [];
         for (const [change, first, second] of changes) {
-          const copy = queue.clone();
-          const before = [...list];
           if (change === 'push') {
             queue.push(first, second);
             list.push([first, second]);
@@ -44,7 +42,6 @@ describe('NumberPairs', () => {
             list = list.map((pair, position) => (position === first ? [pair[0], second] : pair));
           }
           expect(pairsOf(queue)).toEqual(list);
-          expect(pairsOf(copy)).toEqual(before);
         }
         expect([queue.first(list.length), queue.second(list.length)]).toEqual([0, 0]);
       }),

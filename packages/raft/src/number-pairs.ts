@@ -14,15 +14,6 @@ export class NumberPairs {
   #oldest = 0;
   #length = 0;
 
-  /** Returns an independent copy. */
-  clone(): NumberPairs {
-    const copy = new NumberPairs();
-    copy.#ring = [...this.#ring];
-    copy.#oldest = this.#oldest;
-    copy.#length = this.#length;
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#ring = visit(this.#ring);

@@ -4,7 +4,7 @@
  * waiting for answers. In `snapshot` it waits until a snapshot has been delivered.
  */
 
-import type { FingerprintBuilder, FingerprintView, LogIndex, NodeId } from '@synod/core';
+import type { FingerprintBuilder, LogIndex, NodeId } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { NumberPairs } from './number-pairs.js';
@@ -48,14 +48,6 @@ export class Progress {
     this.session = session;
   }
 
-  clone(): Progress {
-    const copy = new Progress(this.id, this.nextIndex, this.session);
-    Object.assign(copy, this);
-    copy.#inFlight = this.#inFlight.clone();
-    copy.#inFlightBytes = this.#inFlightBytes;
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#inFlight = visit(this.#inFlight);
@@ -63,11 +55,11 @@ export class Progress {
   }
 
   /** Adds this follower's replication state to the fingerprint. */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder): void {
     digest.text(this.state).number(this.matchIndex).number(this.nextIndex);
     digest.boolean(this.probeSent).boolean(this.sendingRequestedSnapshot);
     digest.number(this.sentCommit).number(this.answeredRound).number(this.matchAtHeartbeat);
-    if (view.untimed !== true) digest.boolean(this.heard).number(this.silentTicks);
+    digest.boolean(this.heard).number(this.silentTicks);
     digest.number(this.session ?? -1).number(this.#inFlight.length);
     for (let each = 0; each < this.#inFlight.length; each++) digest.number(this.#inFlight.first(each));
     for (let each = 0; each < this.#inFlight.length; each++) digest.number(this.#inFlight.second(each));
@@ -152,12 +144,6 @@ export class Followers {
   readonly #byId = new Map<NodeId, Progress>();
   /** The same followers as an array, because iterating over a map allocates an array for each entry. */
   #all: Progress[] = [];
-
-  clone(): Followers {
-    const copy = new Followers();
-    for (const progress of this.#all) copy.add(progress.clone());
-    return copy;
-  }
 
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {

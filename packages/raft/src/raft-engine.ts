@@ -11,7 +11,6 @@ import {
   type EngineInput,
   type EngineStatus,
   type Fingerprint,
-  type FingerprintView,
   InvariantViolation,
   logStart,
   MajorityQuorum,
@@ -66,16 +65,7 @@ import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
 import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
-import {
-  adoptTerm,
-  answerFollower,
-  cloneState,
-  createState,
-  ignore,
-  type RaftState,
-  report,
-  takeSave,
-} from './state.js';
+import { adoptTerm, answerFollower, createState, ignore, type RaftState, report, takeSave } from './state.js';
 import { fingerprintOf, statusOf } from './status.js';
 import {
   advanceTransfer,
@@ -206,10 +196,6 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
     return statusOf(this.#state);
   }
 
-  clone(): ConsensusEngine<RaftMessage> {
-    return new RaftEngine(cloneState(this.#state));
-  }
-
   checkpoint(): Bytes {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorum: undefined }, this.logBytes());
   }
@@ -218,8 +204,8 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
     return this.#state.log.logBytes();
   }
 
-  fingerprint(view: FingerprintView = {}): Fingerprint {
-    return fingerprintOf(this.#state, view);
+  fingerprint(): Fingerprint {
+    return fingerprintOf(this.#state);
   }
 }
 

@@ -196,23 +196,6 @@ export function createState(options: RaftOptions): RaftState {
   return state;
 }
 
-/** Returns an independent copy of the state. */
-export function cloneState(state: RaftState): RaftState {
-  return {
-    ...state,
-    random: state.random.clone(),
-    log: state.log.clone(),
-    memberships: state.memberships.clone(),
-    lease: state.lease?.clone(),
-    transfer: state.transfer === undefined ? undefined : { ...state.transfer },
-    votes: new Map(state.votes),
-    progress: state.progress.clone(),
-    reads: state.reads.clone(),
-    dropped: new Map(state.dropped),
-    outbox: state.outbox.clone(),
-  };
-}
-
 /**
  * Returns the next durable write, or `undefined` when nothing changed. It holds at most `saveBytesMax` bytes of
  * entries, but at least one entry. The saved commit index never exceeds the last saved entry, because a restart

@@ -1,17 +1,10 @@
-import {
-  createMembership,
-  type FingerprintView,
-  logStart,
-  MajorityQuorum,
-  type NodeId,
-  Random,
-} from '@synod/core';
+import { createMembership, logStart, MajorityQuorum, type NodeId, Random } from '@synod/core';
 import { Lease, Outbox, ReadBarriers } from '@synod/core/engine-parts';
 import { describe, expect, it } from 'vitest';
 import type { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';
 import { Progress } from './progress.js';
-import { cloneState, createState, type RaftState } from './state.js';
+import { createState, type RaftState } from './state.js';
 import { fingerprintOf } from './status.js';
 
 type Change<Subject> = (subject: Subject) => void;
@@ -166,17 +159,6 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
     state.outbox.answer({ context: 1, index: 1 });
   },
 };
-
-/** Fields that matter only when time passes. */
-const timed: readonly (keyof RaftState)[] = [
-  'random',
-  'electionElapsed',
-  'heartbeatElapsed',
-  'electionTimeout',
-  'ticksSinceLeader',
-  'stalledSave',
-  'stalledTicks',
-];
 
 /** Changes for all fields of a follower's progress, including private ones. */
 const progressChanges: Readonly<Record<string, Change<Progress>>> = {
@@ -342,7 +324,6 @@ function digests<Subject>(
   make: () => Subject,
   addTo: (state: RaftState, subject: Subject) => void,
   changes: Readonly<Record<string, Change<Subject>>>,
-  view: FingerprintView = {},
 ): string[] {
   const unchanged: Change<Subject> = () => undefined;
   return [unchanged, ...Object.values(changes)].map((change) => {
@@ -350,27 +331,23 @@ function digests<Subject>(
     const subject = make();
     change(subject);
     addTo(state, subject);
-    return fingerprintOf(state, view);
+    return fingerprintOf(state);
   });
 }
 
 describe('fingerprint', () => {
-  it('is equal for a state, its copy, and a state with the same history', () => {
+  it('is equal for states with the same history', () => {
     const state = newState();
-    expect(fingerprintOf(cloneState(state), {})).toBe(fingerprintOf(state, {}));
-    expect(fingerprintOf(newState(), {})).toBe(fingerprintOf(state, {}));
+    expect(fingerprintOf(newState())).toBe(fingerprintOf(state));
   });
 
   it.each(Object.entries(stateChanges))('changes with %s, unless the field is derived', (field, change) => {
     const state = newState();
-    const changed = cloneState(state);
+    const changed = newState();
     if (field === 'random') mutable(changed).random = new Random(8);
     change(changed);
     const isDerived = derived.some((name) => name === field);
-    expect(fingerprintOf(changed, {}) === fingerprintOf(state, {})).toBe(isDerived);
-    const isTimed = timed.some((name) => name === field);
-    const view = { untimed: true };
-    expect(fingerprintOf(changed, view) === fingerprintOf(state, view)).toBe(isDerived || isTimed);
+    expect(fingerprintOf(changed) === fingerprintOf(state)).toBe(isDerived);
   });
 
   it('differs for all different states of a log', () => {
@@ -454,7 +431,7 @@ describe('fingerprint', () => {
       Object.values(changes).map((change) => {
         const state = newState();
         change(state);
-        return fingerprintOf(state, {});
+        return fingerprintOf(state);
       }),
     );
     expect(new Set(all).size).toBe(all.length);
@@ -476,15 +453,10 @@ describe('fingerprint', () => {
     expect(new Set(all).size).toBe(all.length);
   });
 
-  it('without time does not depend on the number of saves, but on whether a save is pending', () => {
+  it('depends on the number of saves', () => {
     const savedOften = newState();
     savedOften.log.saved(savedOften.log.takeUnsaved().receipt);
-    const saving = cloneState(savedOften);
-    saving.log.takeUnsaved();
-    const view = { untimed: true };
-    expect(fingerprintOf(savedOften, {})).not.toBe(fingerprintOf(newState(), {}));
-    expect(fingerprintOf(savedOften, view)).toBe(fingerprintOf(newState(), view));
-    expect(fingerprintOf(saving, view)).not.toBe(fingerprintOf(savedOften, view));
+    expect(fingerprintOf(savedOften)).not.toBe(fingerprintOf(newState()));
   });
 
   it('does not depend on the order in which votes arrived', () => {
@@ -497,23 +469,6 @@ describe('fingerprint', () => {
       ['n3', false],
       ['n2', true],
     ]);
-    expect(fingerprintOf(right, {})).toBe(fingerprintOf(left, {}));
-  });
-
-  it('with renamed ids is equal to that of the node in the same position', () => {
-    const swap = (id: NodeId) => (id === 'n1' ? 'n2' : id === 'n2' ? 'n1' : id);
-    const playing = (id: NodeId, other: NodeId) => {
-      const state = newState(id);
-      state.votedFor = other;
-      state.leader = other;
-      state.votes.set(other, true);
-      state.progress.add(new Progress(other, 2));
-      state.reads.waiting.push({ type: 'follower', id: other, startNumber: 1, request: 1 });
-      return state;
-    };
-    const rename = (id: NodeId) => id;
-    const seen = fingerprintOf(playing('n2', 'n1'), { rename: swap });
-    expect(seen).toBe(fingerprintOf(playing('n1', 'n2'), { rename }));
-    expect(seen).not.toBe(fingerprintOf(playing('n2', 'n3'), { rename: swap }));
+    expect(fingerprintOf(right)).toBe(fingerprintOf(left));
   });
 });

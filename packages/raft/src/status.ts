@@ -4,7 +4,6 @@ import {
   type EngineStatus,
   type Fingerprint,
   FingerprintBuilder,
-  type FingerprintView,
   type Membership,
   majority,
   type NodeId,
@@ -82,24 +81,22 @@ function explain(state: RaftState): string {
  * Returns a digest of all state that can affect the engine's future behaviour. Derived fields (quorum, peers) are left
  * out. Each class adds its own fields; a new field of the state must be added here.
  */
-export function fingerprintOf(state: RaftState, view: FingerprintView): Fingerprint {
+export function fingerprintOf(state: RaftState): Fingerprint {
   const digest = new FingerprintBuilder();
-  const name = view.rename ?? ownName;
-  digest.text(name(state.id));
+  digest.text(state.id);
   for (const limit of Object.values(state.settings)) digest.plain(limit);
   digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
   digest.number(state.memberships.known.length);
   for (const { index, membership } of state.memberships.known)
-    addMembership(digest.number(index), membership, view);
+    addMembership(digest.number(index), membership);
   digest.text(state.role).number(state.term);
-  digest.text(state.votedFor === undefined ? undefined : name(state.votedFor));
-  digest.text(state.leader === undefined ? undefined : name(state.leader));
-  state.log.addTo(digest, view);
+  digest.text(state.votedFor).text(state.leader);
+  state.log.addTo(digest);
   digest.number(state.commitIndex).number(state.emittedIndex).number(state.appliedIndex);
   digest.boolean(state.snapshot !== undefined);
   if (state.snapshot !== undefined) {
     digest.number(state.snapshot.index).number(state.snapshot.term);
-    addMembership(digest, state.snapshot.membership, view);
+    addMembership(digest, state.snapshot.membership);
   }
   if (state.notMemberAt > 0) digest.number(state.notMemberAt);
   digest
@@ -107,69 +104,40 @@ export function fingerprintOf(state: RaftState, view: FingerprintView): Fingerpr
     .boolean(state.hardStateChanged)
     .number(state.savedCommit)
     .number(state.uncommittedBytes);
-  if (view.untimed !== true) {
-    digest.number(state.electionElapsed).number(state.heartbeatElapsed).number(state.electionTimeout);
-    digest.number(state.ticksSinceLeader).number(state.stalledTicks);
-    digest.boolean(state.stalledSave === state.log.oldestSave);
-    for (const word of state.random.state()) digest.number(word);
-  }
-  addLeadership(digest, state, view);
+  digest.number(state.electionElapsed).number(state.heartbeatElapsed).number(state.electionTimeout);
+  digest.number(state.ticksSinceLeader).number(state.stalledTicks);
+  digest.boolean(state.stalledSave === state.log.oldestSave);
+  for (const word of state.random.state()) digest.number(word);
+  addLeadership(digest, state);
   digest.number(state.votes.size);
-  for (const [id, granted] of named(state.votes, name)) digest.text(id).boolean(granted);
+  for (const [id, granted] of byId(state.votes)) digest.text(id).boolean(granted);
   digest.number(state.progress.size);
   const followers = state.progress.all.map((progress) => [progress.id, progress] as const);
-  for (const [id, progress] of named(followers, name)) progress.addTo(digest.text(id), view);
-  state.reads.addTo(digest, view);
+  for (const [id, progress] of byId(followers)) progress.addTo(digest.text(id));
+  state.reads.addTo(digest);
   digest.number(state.dropped.size);
   for (const [index, { term, proposal }] of state.dropped) digest.number(index).number(term).number(proposal);
   state.outbox.addTo(digest);
   return digest.digest();
 }
 
-function addLeadership(digest: FingerprintBuilder, state: RaftState, view: FingerprintView): void {
+function addLeadership(digest: FingerprintBuilder, state: RaftState): void {
   const { lease, transfer, changeProposal, sessions, ticks } = state;
   digest.number(sessions).boolean(lease !== undefined);
-  lease?.addTo(digest, ticks, view);
+  lease?.addTo(digest, ticks);
   digest.boolean(changeProposal !== undefined).number(changeProposal ?? 0);
   digest.boolean(transfer !== undefined);
   if (transfer === undefined) return;
-  digest
-    .text(view.rename === undefined ? transfer.to : view.rename(transfer.to))
-    .boolean(transfer.targetAsked);
-  if (view.untimed !== true) digest.number(transfer.ticks);
+  digest.text(transfer.to).boolean(transfer.targetAsked).number(transfer.ticks);
 }
 
-function ownName(id: NodeId): string {
-  return id;
+/** Sorts values by their node ids, because the order in which answers arrived does not matter. */
+function byId<Value>(values: Iterable<readonly [NodeId, Value]>): readonly (readonly [NodeId, Value])[] {
+  return [...values].sort(([left], [right]) => (left < right ? -1 : 1));
 }
 
-/**
- * Renames the node ids and returns the values sorted by the new ids, because the order in which votes arrived
- * does not matter.
- */
-function named<Value>(
-  values: Iterable<readonly [NodeId, Value]>,
-  name: (id: NodeId) => string,
-): readonly (readonly [string, Value])[] {
-  const renamed = [...values].map(([id, value]) => [name(id), value] as const);
-  return renamed.sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
-/**
- * Adds a membership to the fingerprint. The members' ordinals are left out when nodes are renamed, because they would
- * reveal the original ids and do not affect Raft's behaviour.
- */
-function addMembership(
-  digest: FingerprintBuilder,
-  { members, outgoingVoters }: Membership,
-  { rename }: FingerprintView,
-): void {
+function addMembership(digest: FingerprintBuilder, { members, outgoingVoters }: Membership): void {
   digest.number(members.length).number(outgoingVoters.length);
-  if (rename === undefined) {
-    for (const { id, ordinal, role } of members) digest.text(id).number(ordinal).text(role);
-    for (const id of outgoingVoters) digest.text(id);
-    return;
-  }
-  for (const member of members.map(({ id, role }) => `${role} ${rename(id)}`).sort()) digest.text(member);
-  for (const id of outgoingVoters.map(rename).sort()) digest.text(id);
+  for (const { id, ordinal, role } of members) digest.text(id).number(ordinal).text(role);
+  for (const id of outgoingVoters) digest.text(id);
 }

@@ -25,8 +25,7 @@ function withBug(inner: Engine, change: Bug[1]): Engine {
     step: (input) => inner.step(input),
     takeEffects: () => inner.takeEffects(),
     status: () => inner.status(),
-    clone: () => withBug(inner.clone(), change),
-    fingerprint: (view) => inner.fingerprint(view),
+    fingerprint: () => inner.fingerprint(),
     ...change(inner),
   };
 }
@@ -81,7 +80,6 @@ const bugs: readonly Bug[] = [
       committed: committed.map(({ proposal: _, ...entry }) => entry),
     })),
   ],
-  ['returns itself as its copy', (inner) => ({ clone: () => inner })],
   ['always has the same fingerprint', () => ({ fingerprint: () => '0' })],
   [
     'accepts any timing',

@@ -1,6 +1,6 @@
 import { createMembership, encodeUtf8, logStart } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { createRaftEngine } from '../src/index.js';
+import { createRaftEngine, restoreRaftEngine } from '../src/index.js';
 import { TestCluster } from './test-cluster.js';
 
 describe('§8 and dissertation §6.4: linearizable reads', () => {
@@ -282,13 +282,13 @@ describe('a snapshot that a follower requests', () => {
 });
 
 describe('determinism', () => {
-  it('a clone behaves exactly like the original', () => {
+  it('an engine that is restored from a checkpoint behaves exactly like the original', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');
     cluster.propose('n1', 'x');
     cluster.deliverAll();
     const original = cluster.node('n1').engine;
-    const copy = original.clone();
+    const copy = restoreRaftEngine(original.checkpoint?.() ?? new Uint8Array());
     expect(copy.fingerprint()).toBe(original.fingerprint());
     for (let ticks = 0; ticks < 50; ticks++) {
       original.step({ type: 'tick' });

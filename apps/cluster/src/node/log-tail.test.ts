@@ -19,7 +19,6 @@ function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<Eng
     id: 'n1',
     step: unused,
     status: unused,
-    clone: unused,
     fingerprint: unused,
     takeEffects: (): Effects<EngineMessage> | undefined => {
       const committed = batches.shift();

@@ -102,7 +102,7 @@ export class Simulation {
     if (ticking === undefined) return this.#deliverNext();
     if (ticking.stopped !== undefined) return;
     // With election timeouts disabled, a tick that would start an election is skipped.
-    if (this.#setup.hasTimeouts || !campaignsAtNextTick(this.#cluster.node(ticking.id).engine))
+    if (this.#setup.hasTimeouts || !campaignsAtNextTick(this.#setup, this.#cluster.node(ticking.id).engine))
       this.#step(ticking, { type: 'tick' });
     this.#finishStep(ticking);
   }
@@ -259,8 +259,9 @@ function createEngine({ engine, hasTimeouts }: Setup, start: EngineStart): Conse
   });
 }
 
-function campaignsAtNextTick(engine: ConsensusEngine<Message>): boolean {
-  const trial = engine.clone();
+function campaignsAtNextTick(setup: Setup, engine: ConsensusEngine<Message>): boolean {
+  invariant(engine.checkpoint !== undefined, 'both engines have checkpoints');
+  const trial = protocols[setup.engine].restore(engine.checkpoint());
   trial.step({ type: 'tick' });
   return (
     trial.takeEffects()?.events.some((event) => event.type === 'campaignStarted' && event.preVote) === true

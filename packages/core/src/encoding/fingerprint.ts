@@ -3,25 +3,9 @@
  * bits) over numbers, strings and bytes.
  */
 import { isBytes } from '../checks/arguments.js';
-import type { NodeId } from '../ids.js';
 
 /** Digest of the protocol state: 16 lower-case hexadecimal digits, equal for equal states. */
 export type Fingerprint = string;
-
-/** Options for computing a {@link Fingerprint}. By default it covers the whole state with the original node ids. */
-export interface FingerprintView {
-  /**
-   * Leaves out state that only matters as time passes: clocks, the random numbers for timeouts, and the number of
-   * saves. Engines with equal digests then behave the same until a timeout expires, although their receipts may have
-   * different sequence numbers. Intended for model checkers, which control when timeouts expire.
-   */
-  readonly untimed?: boolean;
-  /**
-   * Maps a node id to the id that is hashed in its place. Intended for model checkers that treat states as equal if
-   * they differ only by a permutation of the nodes. Encoded memberships and untaken effects keep the original ids.
-   */
-  readonly rename?: (id: NodeId) => string;
-}
 
 /**
  * Computes a {@link Fingerprint} from a sequence of values. Equal sequences give equal digests, and order matters.

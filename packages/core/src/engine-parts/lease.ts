@@ -14,7 +14,7 @@
  * - ticks that the process missed while it was suspended count too (the field `missed` of a tick input).
  */
 
-import type { FingerprintBuilder, FingerprintView } from '../encoding/fingerprint.js';
+import type { FingerprintBuilder } from '../encoding/fingerprint.js';
 import type { FieldVisitor } from '../encoding/plain-values.js';
 import type { EngineStatus } from '../engine/status.js';
 import type { LeaseBound } from './options.js';
@@ -44,24 +44,14 @@ export class Lease {
   ended = false;
   #sent: SentRounds[] = [];
 
-  /** Returns an independent copy. Used when an engine is cloned. */
-  clone(): Lease {
-    const copy = new Lease();
-    copy.since = this.since;
-    copy.ended = this.ended;
-    copy.#sent = [...this.#sent];
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#sent = visit(this.#sent);
   }
 
   /** Adds the lease to the fingerprint, with ticks relative to the current one. */
-  addTo(digest: FingerprintBuilder, ticks: number, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder, ticks: number): void {
     digest.boolean(this.ended).boolean(this.since === undefined);
-    if (view.untimed === true) return;
     digest.number(this.since === undefined ? 0 : ticks - this.since).number(this.#sent.length);
     for (const { round, tick } of this.#sent) digest.number(round).number(ticks - tick);
   }

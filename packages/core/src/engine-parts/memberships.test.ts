@@ -46,12 +46,6 @@ describe('memberships of a log', () => {
     expect(memberships.at(3)).toBeUndefined();
     expect(memberships.known).toHaveLength(2);
   });
-
-  it('a copy is independent of the original', () => {
-    const memberships = three();
-    memberships.clone().truncate(1);
-    expect(memberships.latest.membership).toEqual(third);
-  });
 });
 
 describe('a membership as bytes', () => {

@@ -33,13 +33,6 @@ export class Memberships {
     this.#known = [first];
   }
 
-  /** Returns an independent copy. Used when an engine is cloned. */
-  clone(): Memberships {
-    const copy = new Memberships(this.latest);
-    copy.#known = [...this.#known];
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#known = visit(this.#known);

@@ -54,19 +54,6 @@ export class Outbox<Message extends EngineMessage> {
     this.events = withItem(this.events, event);
   }
 
-  /** Returns an independent copy. Used when an engine is cloned. */
-  clone(): Outbox<Message> {
-    const copy = new Outbox<Message>();
-    copy.sendNow = this.sendNow?.slice();
-    copy.sendAfterSave = this.sendAfterSave?.slice();
-    copy.committed = this.committed?.slice();
-    copy.reads = this.reads?.slice();
-    copy.refused = this.refused?.slice();
-    copy.snapshots = this.snapshots?.slice();
-    copy.events = this.events?.slice();
-    return copy;
-  }
-
   /** Removes unsent messages that wait for the current save. */
   removeUnsent(isObsolete: (message: Message) => boolean): void {
     const kept = this.sendAfterSave?.filter((message) => !isObsolete(message));

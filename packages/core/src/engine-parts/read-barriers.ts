@@ -6,7 +6,7 @@
  * also carries the follower's restart counter (`startNumber`).
  */
 
-import type { FingerprintBuilder, FingerprintView } from '../encoding/fingerprint.js';
+import type { FingerprintBuilder } from '../encoding/fingerprint.js';
 import type { FieldVisitor } from '../encoding/plain-values.js';
 import type { ReadContext } from '../engine/engine.js';
 import { invariant } from '../errors.js';
@@ -51,18 +51,6 @@ export class ReadBarriers {
   #forwarded: ForwardedReads[] = [];
   #requests = 0;
 
-  /** Returns an independent copy. Used when an engine is cloned. */
-  clone(): ReadBarriers {
-    const copy = new ReadBarriers();
-    copy.round = this.round;
-    copy.waiting = [...this.waiting];
-    copy.batches = [...this.batches];
-    copy.unforwarded = [...this.unforwarded];
-    copy.#forwarded = this.#forwarded.map((reads) => ({ ...reads }));
-    copy.#requests = this.#requests;
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#forwarded = visit(this.#forwarded);
@@ -70,19 +58,18 @@ export class ReadBarriers {
   }
 
   /** Adds all state that affects the answering of reads to the fingerprint. */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder): void {
     digest.number(this.round).number(this.#requests);
-    addReaders(digest, this.waiting, view);
+    addReaders(digest, this.waiting);
     digest.number(this.batches.length);
     for (const { round, index, readers } of this.batches) {
       digest.number(round).number(index);
-      addReaders(digest, readers, view);
+      addReaders(digest, readers);
     }
     addNumbers(digest, this.unforwarded);
     digest.number(this.#forwarded.length);
     for (const { request, contexts, silentTicks } of this.#forwarded) {
-      digest.number(request);
-      if (view.untimed !== true) digest.number(silentTicks);
+      digest.number(request).number(silentTicks);
       addNumbers(digest, contexts);
     }
   }
@@ -163,13 +150,13 @@ export class ReadBarriers {
   }
 }
 
-function addReaders(digest: FingerprintBuilder, readers: readonly Reader[], view: FingerprintView): void {
+function addReaders(digest: FingerprintBuilder, readers: readonly Reader[]): void {
   digest.number(readers.length);
   for (const reader of readers) {
     digest.text(reader.type);
     if (reader.type === 'local') digest.number(reader.context);
     else {
-      digest.text(view.rename === undefined ? reader.id : view.rename(reader.id));
+      digest.text(reader.id);
       digest.number(reader.startNumber).number(reader.request);
     }
   }

@@ -6,7 +6,6 @@ const required = () => ({
   step: vi.fn(),
   takeEffects: vi.fn(),
   status: vi.fn(),
-  clone: vi.fn(),
   fingerprint: vi.fn(),
 });
 

@@ -11,7 +11,7 @@
 import { parseFunctions, parseKnown } from '../checks/arguments.js';
 import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
 import type { ByteReader, Bytes, ByteWriter } from '../encoding/bytes.js';
-import type { Fingerprint, FingerprintView } from '../encoding/fingerprint.js';
+import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { Effect } from '../errors.js';
 import type { EngineKind, LogIndex, NodeId } from '../ids.js';
 import type { EngineLimits } from './engine-limits.js';
@@ -276,11 +276,6 @@ export interface ConsensusEngine<Message extends EngineMessage> {
   /** Returns the engine's view of itself and its peers, for people and programs. */
   status(): EngineStatus;
   /**
-   * Returns an independent copy, for model checkers and time-travel debugging. Effects that were not taken are copied
-   * too.
-   */
-  clone(): ConsensusEngine<Message>;
-  /**
    * Encodes the complete in-memory state, so that a recording can be replayed from this step on. Only engines with this
    * method can be recorded. The encoding can change between versions.
    */
@@ -290,10 +285,8 @@ export interface ConsensusEngine<Message extends EngineMessage> {
   /**
    * Returns a digest of everything that can influence the engine's future behaviour, including effects that were not
    * taken. Engines with equal digests behave the same for the same inputs.
-   *
-   * @param view - Parts to leave out and node ids to rename. Default: includes everything, under the original ids.
    */
-  fingerprint(view?: FingerprintView): Fingerprint;
+  fingerprint(): Fingerprint;
 }
 
 /** Encodes and decodes an engine's messages. Provided by each engine package. */
@@ -347,7 +340,7 @@ export interface EngineStart {
 
 /**
  * Returns an engine that forwards all calls to `engine`, except for those that `overrides` replaces. Wrappers can be
- * nested in any order. `clone` returns a copy without the wrapper.
+ * nested in any order.
  *
  * @param overrides - Replacement methods. Each must call the method of `engine` that it replaces.
  */
@@ -355,7 +348,7 @@ export function wrapEngine<Message extends EngineMessage>(
   engine: ConsensusEngine<Message>,
   overrides: Partial<Pick<ConsensusEngine<Message>, 'step' | 'takeEffects'>>,
 ): ConsensusEngine<Message> {
-  parseFunctions(engine, 'engine', ['step', 'takeEffects', 'status', 'clone', 'fingerprint']);
+  parseFunctions(engine, 'engine', ['step', 'takeEffects', 'status', 'fingerprint']);
   parseKnown(overrides, 'overrides', ['step', 'takeEffects']);
   return {
     kind: engine.kind,
@@ -363,7 +356,6 @@ export function wrapEngine<Message extends EngineMessage>(
     step: overrides.step ?? engine.step.bind(engine),
     takeEffects: overrides.takeEffects ?? engine.takeEffects.bind(engine),
     status: engine.status.bind(engine),
-    clone: engine.clone.bind(engine),
     fingerprint: engine.fingerprint.bind(engine),
     ...(engine.checkpoint && { checkpoint: engine.checkpoint.bind(engine) }),
     ...(engine.logBytes && { logBytes: engine.logBytes.bind(engine) }),

@@ -41,7 +41,6 @@ function listener(initial = '', id = 'n1', fatal = 'bad'): ConsensusEngine<Word>
     },
     takeEffects: () => undefined,
     status: () => expect.unreachable(),
-    clone: () => listener(heard, id, fatal),
     checkpoint: () => encodeUtf8(heard),
     fingerprint: () => new FingerprintBuilder().text(heard).digest(),
   };

@@ -11,7 +11,6 @@ import {
   type EngineInput,
   type EngineStatus,
   type Fingerprint,
-  type FingerprintView,
   InvariantViolation,
   logStart,
   type NodeId,
@@ -74,7 +73,7 @@ import { ignore, quorumsOf } from './roles.js';
 import { SlotRanges } from './slot-ranges.js';
 import { Slots } from './slots.js';
 import { receiveInstallSnapshot, receiveSnapshotSent, snapshotSaved } from './snapshots.js';
-import { cloneState, createState } from './start.js';
+import { createState } from './start.js';
 import type { PaxosState } from './state.js';
 import { fingerprintOf, statusOf } from './status.js';
 import { advanceTransfer, stepDownAndTransfer, tickTransfer, transferLeadership } from './transfer.js';
@@ -209,10 +208,6 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     return statusOf(this.#state);
   }
 
-  clone(): ConsensusEngine<MultiPaxosMessage> {
-    return new MultiPaxosEngine(cloneState(this.#state));
-  }
-
   checkpoint(): Bytes {
     return writeCheckpoint(checkpointFormat, { ...this.#state, quorums: undefined }, this.logBytes());
   }
@@ -221,8 +216,8 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     return this.#state.slots.logBytes();
   }
 
-  fingerprint(view: FingerprintView = {}): Fingerprint {
-    return fingerprintOf(this.#state, view);
+  fingerprint(): Fingerprint {
+    return fingerprintOf(this.#state);
   }
 }
 

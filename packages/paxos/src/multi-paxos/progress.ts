@@ -4,7 +4,7 @@
  * a snapshot has been delivered.
  */
 
-import type { FingerprintBuilder, FingerprintView, LogIndex, Term } from '@synod/core';
+import type { FingerprintBuilder, LogIndex, Term } from '@synod/core';
 import type { FieldVisitor } from '@synod/core/engine-parts';
 import { SlotRanges } from './slot-ranges.js';
 
@@ -42,15 +42,6 @@ export class Progress {
   #inFlight: Sent[] = [];
   #inFlightBytes = 0;
 
-  clone(): Progress {
-    const copy = new Progress();
-    Object.assign(copy, this);
-    copy.#accepted = this.#accepted.clone();
-    copy.#inFlight = [...this.#inFlight];
-    copy.#inFlightBytes = this.#inFlightBytes;
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#accepted = visit(this.#accepted);
@@ -59,11 +50,11 @@ export class Progress {
   }
 
   /** Adds this acceptor's replication state and counted votes to the fingerprint. */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder): void {
     digest.text(this.state).number(this.decided).number(this.nextIndex).number(this.sentDecided);
     digest.number(this.answeredRound).number(this.promisedAbove);
     digest.number(this.markedRound).number(this.markedThrough);
-    if (view.untimed !== true) digest.number(this.silentTicks);
+    digest.number(this.silentTicks);
     digest.number(this.#accepted.ranges.length);
     for (const { from, through } of this.#accepted.ranges) digest.number(from).number(through);
     digest.number(this.#inFlight.length);

@@ -1,5 +1,5 @@
 /** Quorum reads of one node: waiting reads, and rounds of requests in progress. */
-import type { FingerprintBuilder, FingerprintView, LogIndex, NodeId, ReadContext } from '@synod/core';
+import type { FingerprintBuilder, LogIndex, NodeId, ReadContext } from '@synod/core';
 
 /** Reads that share one round of requests to the voters. */
 export interface QuorumRound {
@@ -24,21 +24,13 @@ export class QuorumReads {
   rounds: QuorumRound[] = [];
   requests = 0;
 
-  clone(): QuorumReads {
-    const copy = new QuorumReads();
-    copy.waiting = [...this.waiting];
-    copy.rounds = this.rounds.map((round) => ({ ...round, answers: new Map(round.answers) }));
-    copy.requests = this.requests;
-    return copy;
-  }
-
   /** Number of pending reads. */
   get pending(): number {
     return this.rounds.reduce((sum, { contexts }) => sum + contexts.length, this.waiting.length);
   }
 
   /** Adds all state that affects the answering of reads to the fingerprint. */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder): void {
     digest.number(this.requests).plain(this.waiting).number(this.rounds.length);
     for (const { request, contexts, answers, membershipIndex, through, ticks } of this.rounds) {
       digest
@@ -46,8 +38,8 @@ export class QuorumReads {
         .plain(contexts)
         .number(membershipIndex)
         .number(through ?? -1);
-      if (view.untimed !== true) digest.number(ticks);
-      const named = [...answers].map(([id, last]) => `${view.rename?.(id) ?? id} ${last}`);
+      digest.number(ticks);
+      const named = [...answers].map(([id, last]) => `${id} ${last}`);
       digest.plain(named.sort());
     }
   }

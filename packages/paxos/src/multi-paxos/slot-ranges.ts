@@ -16,12 +16,6 @@ export interface SlotRange {
 export class SlotRanges {
   #ranges: SlotRange[] = [];
 
-  clone(): SlotRanges {
-    const copy = new SlotRanges();
-    copy.#ranges = [...this.#ranges];
-    return copy;
-  }
-
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#ranges = visit(this.#ranges);

@@ -7,7 +7,6 @@
 import {
   type Entry,
   type FingerprintBuilder,
-  type FingerprintView,
   InvariantViolation,
   type LogIndex,
   type LogPosition,
@@ -93,21 +92,6 @@ export class Slots {
       if (again > entry.term) this.#votedAgainThrough = entry.index;
     }
     this.#advanceDurable();
-  }
-
-  /** Returns a copy that shares only the entries, which are immutable. */
-  clone(): Slots {
-    const copy = new Slots(this.#discarded, [], []);
-    copy.#slots = this.#slots.map((slot) => (slot === undefined ? undefined : { ...slot }));
-    copy.#durableIndex = this.#durableIndex;
-    copy.#unsaved = [...this.#unsaved];
-    copy.#votedAgain = this.#votedAgain;
-    copy.#votedAgainThrough = this.#votedAgainThrough;
-    copy.#discardThrough = this.#discardThrough;
-    copy.#savesUnderWay = [...this.#savesUnderWay];
-    copy.#saves = this.#saves;
-    copy.#durableSave = this.#durableSave;
-    return copy;
   }
 
   /** Returns the total size of the entries. */
@@ -375,18 +359,14 @@ export class Slots {
     this.#advanceDurable();
   }
 
-  /**
-   * Adds all state that affects the behaviour of the slots to the fingerprint. For untimed fingerprints, save numbers
-   * are relative to the latest save.
-   */
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
-    const countedFrom = view.untimed === true ? this.#saves : 0;
+  /** Adds all state that affects the behaviour of the slots to the fingerprint. */
+  addTo(digest: FingerprintBuilder): void {
     digest.number(this.#discarded.index).number(this.#discarded.term).number(this.#durableIndex);
     digest.number(this.#discardThrough?.index ?? -1).number(this.#discardThrough?.term ?? -1);
     digest.boolean(this.#votedAgain).number(this.#votedAgainThrough);
-    digest.number(this.#saves - countedFrom).number(this.#durableSave - countedFrom);
+    digest.number(this.#saves).number(this.#durableSave);
     digest.number(this.#savesUnderWay.length);
-    for (const sequence of this.#savesUnderWay) digest.number(sequence - countedFrom);
+    for (const sequence of this.#savesUnderWay) digest.number(sequence);
     digest.number(this.#unsaved.length);
     for (const index of ascending(this.#unsaved)) digest.number(index);
     digest.number(this.#slots.length);
@@ -398,7 +378,7 @@ export class Slots {
       digest.boolean(proposal !== undefined).number(proposal ?? 0);
       const isDurable = this.#isSaved(slot);
       digest.number(isDurable ? 0 : slot.save === notTaken ? 1 : 2);
-      if (!isDurable && slot.save !== notTaken) digest.number(slot.save - countedFrom);
+      if (!isDurable && slot.save !== notTaken) digest.number(slot.save);
     }
   }
 

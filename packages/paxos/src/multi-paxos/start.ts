@@ -104,31 +104,3 @@ function recoverMemberships(state: PaxosState): void {
   }
   Object.assign(state, membershipInEffect(state));
 }
-
-/** Returns an independent copy of the state. */
-export function cloneState(state: PaxosState): PaxosState {
-  const { proposer } = state;
-  return {
-    ...state,
-    random: state.random.clone(),
-    slots: state.slots.clone(),
-    memberships: state.memberships.clone(),
-    probed: new Map(state.probed),
-    acknowledgements: state.acknowledgements.clone(),
-    offered: new Map(state.offered),
-    proposer: {
-      ...proposer,
-      promisers: new Map([...proposer.promisers].map(([id, promiser]) => [id, { ...promiser }])),
-      refusers: new Set(proposer.refusers),
-      adopted: new Map(proposer.adopted),
-      queue: [...proposer.queue],
-    },
-    progress: new Map([...state.progress].map(([id, progress]) => [id, progress.clone()])),
-    lease: state.lease?.clone(),
-    transfer: state.transfer === undefined ? undefined : { ...state.transfer },
-    reads: state.reads.clone(),
-    quorumReads: state.quorumReads.clone(),
-    replaced: new Map(state.replaced),
-    outbox: state.outbox.clone(),
-  };
-}

@@ -4,7 +4,6 @@ import {
   type EngineStatus,
   type Fingerprint,
   FingerprintBuilder,
-  type FingerprintView,
   type Membership,
   type NodeId,
   type PeerProgress,
@@ -80,23 +79,21 @@ function explain(state: PaxosState): string {
 }
 
 /** Returns a digest of all state that can affect the engine's future behaviour. Derived fields are left out. */
-export function fingerprintOf(state: PaxosState, view: FingerprintView): Fingerprint {
+export function fingerprintOf(state: PaxosState): Fingerprint {
   const digest = new FingerprintBuilder();
-  const name = view.rename ?? ownName;
-  const nameOf = (id: NodeId | undefined) => (id === undefined ? undefined : name(id));
-  digest.text(name(state.id));
+  digest.text(state.id);
   for (const limit of Object.values(state.settings)) digest.plain(limit);
   digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
   digest.number(state.memberships.known.length);
   for (const { index, membership } of state.memberships.known)
-    addMembership(digest.number(index), membership, view);
-  digest.text(state.role).number(state.promised).number(state.highestSeen).text(nameOf(state.leader));
-  state.slots.addTo(digest, view);
+    addMembership(digest.number(index), membership);
+  digest.text(state.role).number(state.promised).number(state.highestSeen).text(state.leader);
+  state.slots.addTo(digest);
   digest.number(state.commitIndex).number(state.emittedIndex).number(state.appliedIndex);
   digest.boolean(state.snapshot !== undefined);
   if (state.snapshot !== undefined) {
     digest.number(state.snapshot.index).number(state.snapshot.term);
-    addMembership(digest, state.snapshot.membership, view);
+    addMembership(digest, state.snapshot.membership);
   }
   digest.boolean(state.hardStateChanged).number(state.savedDecided).number(state.uncommittedBytes);
   digest
@@ -106,35 +103,29 @@ export function fingerprintOf(state: PaxosState, view: FingerprintView): Fingerp
   digest.boolean(state.votersKnow).boolean(state.yielded).boolean(state.answerDue).number(state.probe);
   digest.number(state.acknowledgements.ranges.length);
   for (const { from, through } of state.acknowledgements.ranges) digest.number(from).number(through);
-  if (view.untimed !== true) {
-    digest.number(state.electionElapsed).number(state.heartbeatElapsed).number(state.electionTimeout);
-    digest.number(state.ticksSinceLeader).number(state.stalledTicks);
-    digest.number(state.learnPause).number(state.raisePause);
-    digest.boolean(state.stalledSave === state.slots.oldestSave);
-    for (const word of state.random.state()) digest.number(word);
-  } else digest.boolean(state.learnPause > 0);
-  addProposer(digest, state, name);
-  addLeadership(digest, state, view);
+  digest.number(state.electionElapsed).number(state.heartbeatElapsed).number(state.electionTimeout);
+  digest.number(state.ticksSinceLeader).number(state.stalledTicks);
+  digest.number(state.learnPause).number(state.raisePause);
+  digest.boolean(state.stalledSave === state.slots.oldestSave);
+  for (const word of state.random.state()) digest.number(word);
+  addProposer(digest, state);
+  addLeadership(digest, state);
   digest.number(state.progress.size);
-  for (const [id, progress] of named(state.progress, name)) progress.addTo(digest.text(id), view);
-  state.reads.addTo(digest, view);
-  state.quorumReads.addTo(digest, view);
+  for (const [id, progress] of byId(state.progress)) progress.addTo(digest.text(id));
+  state.reads.addTo(digest);
+  state.quorumReads.addTo(digest);
   digest.number(state.replaced.size);
   for (const [index, { term, proposal }] of state.replaced)
     digest.number(index).number(term).number(proposal);
   digest.number(state.offered.size);
-  for (const [id, index] of named(state.offered, name)) digest.text(id).number(index);
+  for (const [id, index] of byId(state.offered)) digest.text(id).number(index);
   state.outbox.addTo(digest);
   return digest.digest();
 }
 
-function addProposer(
-  digest: FingerprintBuilder,
-  { proposer, probed, slots }: PaxosState,
-  name: (id: NodeId) => string,
-): void {
+function addProposer(digest: FingerprintBuilder, { proposer, probed, slots }: PaxosState): void {
   digest.number(probed.size);
-  for (const [id, { willing, decided, last }] of named(probed, name))
+  for (const [id, { willing, decided, last }] of byId(probed))
     digest.text(id).boolean(willing).number(decided).number(last);
   digest
     .number(proposer.ballot)
@@ -144,10 +135,10 @@ function addProposer(
     .number(proposer.adoptedThrough);
   digest.boolean(proposer.mustRequestPromises).number(proposer.nextSlot).number(proposer.stopSign);
   digest.number(proposer.promisers.size);
-  for (const [id, { position, complete, decided }] of named(proposer.promisers, name))
+  for (const [id, { position, complete, decided }] of byId(proposer.promisers))
     digest.text(id).number(position).boolean(complete).number(decided);
   digest.number(proposer.refusers.size);
-  for (const id of [...proposer.refusers].map(name).sort()) digest.text(id);
+  for (const id of [...proposer.refusers].sort()) digest.text(id);
   digest.number(proposer.adopted.size);
   const adopted = [...proposer.adopted.values()].sort((left, right) => left.entry.index - right.entry.index);
   for (const { entry, ballot } of adopted) digest.number(ballot).plain(entry);
@@ -155,41 +146,22 @@ function addProposer(
   for (const { kind, proposal, data } of proposer.queue) digest.text(kind).number(proposal).bytes(data);
 }
 
-function addLeadership(digest: FingerprintBuilder, state: PaxosState, view: FingerprintView): void {
+function addLeadership(digest: FingerprintBuilder, state: PaxosState): void {
   const { lease, transfer, ticks } = state;
   digest.boolean(lease !== undefined);
-  lease?.addTo(digest, ticks, view);
+  lease?.addTo(digest, ticks);
   digest.boolean(transfer !== undefined);
   if (transfer === undefined) return;
-  digest
-    .text(view.rename === undefined ? transfer.to : view.rename(transfer.to))
-    .boolean(transfer.targetAsked);
-  if (view.untimed !== true) digest.number(transfer.ticks);
+  digest.text(transfer.to).boolean(transfer.targetAsked).number(transfer.ticks);
 }
 
-function ownName(id: NodeId): string {
-  return id;
+/** Sorts values by their node ids, because the order in which answers arrived does not matter. */
+function byId<Value>(values: Iterable<readonly [NodeId, Value]>): readonly (readonly [NodeId, Value])[] {
+  return [...values].sort(([left], [right]) => (left < right ? -1 : 1));
 }
 
-/**
- * Renames the node ids and returns the values sorted by the new ids, because the order in which answers
- * arrived does not matter.
- */
-function named<Value>(
-  values: ReadonlyMap<NodeId, Value>,
-  name: (id: NodeId) => string,
-): readonly (readonly [string, Value])[] {
-  const renamed = [...values].map(([id, value]) => [name(id), value] as const);
-  return renamed.sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
-/** Adds a membership to the fingerprint. Ordinals are kept even if nodes are renamed, because ballots contain them. */
-function addMembership(
-  digest: FingerprintBuilder,
-  { members, outgoingVoters }: Membership,
-  { rename = ownName }: FingerprintView,
-): void {
+function addMembership(digest: FingerprintBuilder, { members, outgoingVoters }: Membership): void {
   digest.number(members.length).number(outgoingVoters.length);
-  for (const { id, ordinal, role } of members) digest.text(rename(id)).number(ordinal).text(role);
-  for (const id of outgoingVoters) digest.text(rename(id));
+  for (const { id, ordinal, role } of members) digest.text(id).number(ordinal).text(role);
+  for (const id of outgoingVoters) digest.text(id);
 }

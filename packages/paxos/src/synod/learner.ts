@@ -2,7 +2,7 @@
  * The learner (Paxos Made Simple §2.3): a value is chosen when a phase-2 quorum has voted for it in the same ballot.
  * Votes of different ballots are never added up, even if they are for the same value.
  */
-import type { FingerprintBuilder, FingerprintView, NodeId, Term } from '@synod/core';
+import type { FingerprintBuilder, NodeId, Term } from '@synod/core';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { SynodVote } from './messages.js';
 
@@ -21,8 +21,8 @@ export class Learner {
     return copy;
   }
 
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
-    digest.plain(this.#counted).plain(namedInOrder(this.#votes, view));
+  addTo(digest: FingerprintBuilder): void {
+    digest.plain(this.#counted).plain([...this.#votes].sort());
   }
 
   /** Starts to count votes for a ballot and its value. */
@@ -42,9 +42,4 @@ export class Learner {
     this.#votes.add(from);
     return quorums.isPhase2Quorum(this.#votes) ? this.#counted.value : undefined;
   }
-}
-
-/** Returns the names of nodes in a fingerprint view, in ascending order. */
-export function namedInOrder(nodes: Iterable<NodeId>, { rename }: FingerprintView): readonly string[] {
-  return Array.from(nodes, (id) => rename?.(id) ?? id).sort();
 }

@@ -2,9 +2,8 @@
  * The proposer (Paxos Made Simple §2.2). Once a phase-1 quorum has promised its ballot, the proposer may propose one
  * value in that ballot: the value of the highest vote that was reported, or its own value if there was no vote.
  */
-import type { FingerprintBuilder, FingerprintView, NodeId, Random, Term } from '@synod/core';
+import type { FingerprintBuilder, NodeId, Random, Term } from '@synod/core';
 import type { QuorumSystem } from '../quorum-system.js';
-import { namedInOrder } from './learner.js';
 import type { SynodVote } from './messages.js';
 
 /**
@@ -65,17 +64,16 @@ export class Proposer {
     return copy;
   }
 
-  addTo(digest: FingerprintBuilder, view: FingerprintView): void {
+  addTo(digest: FingerprintBuilder, isTimed: boolean): void {
     digest
       .text(this.phase)
       .number(this.ballot)
       .plain(this.value)
       .plain(this.proposed)
       .boolean(this.learnsAgain);
-    const promises = Array.from(this.#promises, ([id, vote]) => [view.rename?.(id) ?? id, vote] as const);
-    promises.sort(([left], [right]) => (left < right ? -1 : 1));
-    digest.plain(promises).plain(namedInOrder(this.#refusals, view));
-    if (view.untimed === true) return;
+    const promises = [...this.#promises].sort(([left], [right]) => (left < right ? -1 : 1));
+    digest.plain(promises).plain([...this.#refusals].sort());
+    if (!isTimed) return;
     this.#clock.addTo(digest);
     digest.plain(this.#random.state());
   }

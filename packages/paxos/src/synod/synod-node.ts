@@ -11,7 +11,6 @@ import {
   checkMembership,
   type Fingerprint,
   FingerprintBuilder,
-  type FingerprintView,
   InvalidArgumentError,
   type Member,
   type NodeId,
@@ -325,18 +324,20 @@ export class SynodNode {
   /**
    * Returns a digest of all state that can affect the node's future behaviour.
    *
-   * @param view - What to leave out and how to rename nodes. Default: the complete state with the original names.
+   * @param options - With `untimed`, the timers, the random numbers and the number of saves are left out. Nodes with equal
+   * digests then behave the same until a timeout expires, which a model checker controls.
    */
-  fingerprint(view: FingerprintView = {}): Fingerprint {
+  fingerprint(options: { readonly untimed?: boolean } = {}): Fingerprint {
     const digest = new FingerprintBuilder();
+    const isTimed = options.untimed !== true;
     const { acceptor, proposer, learner } = this.#parts;
     digest.number(acceptor.promised).plain(acceptor.vote).plain(this.#decided);
     digest.number(this.#highestSeenBallot).boolean(this.#isDirty);
-    if (view.untimed !== true) digest.number(this.#sequence);
+    if (isTimed) digest.number(this.#sequence);
     digest.number(this.#sequence - this.#savedThrough);
     digest.plain(this.#ownAnswers.map(({ sequence, message }) => [this.#sequence - sequence, message]));
-    proposer.addTo(digest, view);
-    learner.addTo(digest, view);
+    proposer.addTo(digest, isTimed);
+    learner.addTo(digest);
     return digest.plain([this.#sendNow, this.#sendAfterSave, this.#outcomes]).digest();
   }
 

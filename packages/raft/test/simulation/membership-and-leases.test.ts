@@ -36,8 +36,7 @@ const onHiddenLeases: typeof registersOnRaft = {
           const { leaseTicksLeft: _, ...shown } = engine.status();
           return shown;
         },
-        clone: () => engine.clone(),
-        fingerprint: (view) => engine.fingerprint(view),
+        fingerprint: () => engine.fingerprint(),
       };
     },
   },

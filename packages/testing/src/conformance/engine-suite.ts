@@ -133,26 +133,8 @@ const effectCases: EngineCases = {
   },
 };
 
-/** Cases about cloning, fingerprints, ticks and decoding. */
+/** Cases about fingerprints, ticks and decoding. */
 const inputCases: EngineCases = {
-  'has independent copies': (engine) => {
-    const cluster = clusterWithLeader(engine);
-    const original = cluster.node('n1').engine;
-    original.step({ type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] });
-    const copy = original.clone();
-    const before = original.fingerprint();
-    assert(copy.fingerprint() === before, 'a copy has the fingerprint of the original');
-    copy.takeEffects();
-    for (let ticks = 0; ticks < 50; ticks++) copy.step({ type: 'tick' });
-    assert(original.fingerprint() === before, 'changes of a copy do not affect the original');
-    const twin = original.clone();
-    for (const each of [original, twin]) {
-      each.takeEffects();
-      for (let ticks = 0; ticks < 50; ticks++) each.step({ type: 'tick' });
-    }
-    assert(original.fingerprint() === twin.fingerprint(), 'a copy behaves like the original');
-  },
-
   'has equal fingerprints for equal histories only': (engine) => {
     const [left, right] = [clusterWithLeader(engine), clusterWithLeader(engine)];
     assert(digestOf(left) === digestOf(right), 'equal histories lead to equal fingerprints');
@@ -161,19 +143,11 @@ const inputCases: EngineCases = {
       { type: 'read', context: 1, mode: 'index' },
     ];
     for (const input of inputs) {
-      const moved = left.node('n1').engine.clone();
+      const moved = clusterWithLeader(engine).node('n1').engine;
       const before = moved.fingerprint();
       moved.step(input);
       assert(moved.fingerprint() !== before, `${input.type} changes the fingerprint of a leader`);
     }
-    const { engine: follower } = left.node('n2');
-    const untimed = follower.fingerprint({ untimed: true });
-    follower.step({ type: 'tick' });
-    assert(
-      follower.fingerprint({ untimed: true }) === untimed,
-      'a tick without other effects does not change the untimed fingerprint',
-    );
-    follower.fingerprint({ rename: (id) => `other ${id}` });
   },
 
   'does not start an election because its process was suspended': (engine) => {

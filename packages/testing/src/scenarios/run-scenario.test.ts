@@ -48,10 +48,6 @@ class Usurper implements ConsensusEngine<EngineMessage> {
     };
   }
 
-  clone(): Usurper {
-    return new Usurper(this.id);
-  }
-
   fingerprint(): string {
     return '';
   }
