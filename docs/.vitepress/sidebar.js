@@ -97,7 +97,6 @@ const tasks = [
     guide('Raft and Multi-Paxos compared', 'raft-and-paxos'),
     guide('Write-ahead log', 'storage'),
     guide('The key-value store', 'key-value-store'),
-    guide('Many groups in one process', 'many-groups'),
     guide('How Synod is tested', 'how-synod-is-tested'),
   ]),
   section('Contribute', [

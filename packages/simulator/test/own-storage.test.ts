@@ -8,13 +8,14 @@ import { type OpenStorage, simulate } from '../src/index.js';
 async function findingWith(storage: OpenStorage) {
   const engine = { create: createRaftEngine, codec: raftMessageCodec };
   const options = { engine, workload: registerWorkload(), storage, seconds: 5, shrinks: false };
-  return (await simulate(options)).failure?.finding;
+  // All nodes restart together, so that they reuse the indexes of the lost log. Other faults violate other rules first.
+  return (await simulate({ ...options, faults: ['powerLosses'] })).failure?.finding;
 }
 
 it('detects a storage that loses its data at a restart', async () => {
   expect(
     await findingWith(async () => new MemoryNodeStorage('00112233445566778899aabbccddeeff')),
-  ).toMatchObject({ rule: 'history' });
+  ).toMatchObject({ rule: 'equal commands' });
 });
 
 it('detects a storage that refuses an intact disk', async () => {

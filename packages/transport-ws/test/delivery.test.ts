@@ -55,7 +55,7 @@ describe('payloads', () => {
     const frameBytesMax = 4096;
     const { a, b } = await startPair({ limits: { frameBytesMax } });
     const largest = a.transport.payloadBytesMax;
-    expect(largest).toBe(frameBytesMax - 16 - 1 - 5 - 2);
+    expect(largest).toBe(frameBytesMax - 16 - 1 - 1 - 2);
     expect(a.transport.send('b', new Uint8Array(0))).toBe(true);
     expect(a.transport.send('b', new Uint8Array(largest))).toBe(true);
     for (const peer of ['b', 'nobody'])
@@ -69,7 +69,7 @@ describe('payloads', () => {
   it('can be as large as the default frame limit allows', async () => {
     const { a, b } = await startPair();
     const large = new Uint8Array(a.transport.payloadBytesMax).fill(7);
-    expect(large.length).toBe(4 * 1024 * 1024 - 26);
+    expect(large.length).toBe(4 * 1024 * 1024 - 22);
     let intact = false;
     b.recorder.beforePayload = (payload) => {
       intact = Buffer.from(payload).equals(large);

@@ -20,7 +20,7 @@ export interface StoredSnapshot {
   readonly bytes: Uint8Array;
 }
 
-/** Durable state of one group on one node, with the bytes of its snapshot and with what the checks ask about it. */
+/** Durable state of one node, with the bytes of its snapshot and with what the checks ask about it. */
 export class SimulatedDisk extends DiskModel {
   /** The newest snapshot with its bytes. */
   stored: StoredSnapshot | undefined;
