@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { parseInteger } from './checks/arguments.js';
 import { InvalidArgumentError } from './errors.js';
-import { isIncarnation, isNodeId, parseInteger, parseNodeId } from './ids.js';
+import { isIncarnation, isNodeId, parseNodeId } from './ids.js';
 
 describe('a node id', () => {
   it('has 1 to 64 of the allowed characters', () => {

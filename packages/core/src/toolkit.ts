@@ -8,6 +8,7 @@
 
 export * from './abort-listeners.js';
 export * from './checks/arguments.js';
+export { parseInteger } from './checks/arguments.js';
 export * from './checks/callback-guard.js';
 export { CheckedStateMachine } from './checks/checked-state-machine.js';
 export * from './checks/describe-value.js';
@@ -18,7 +19,7 @@ export { type EngineSizes, entryDataBytesMax, resolveSizes } from './engine/engi
 export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
-export { parseInteger, parseNodeId } from './ids.js';
+export { parseNodeId } from './ids.js';
 export * from './large-map.js';
 export * from './promises.js';
 export { mixBits, naturalLogarithm } from './random.js';

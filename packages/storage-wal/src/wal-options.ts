@@ -55,8 +55,6 @@ export interface WalOptions extends WalSettings {
 
 /** An event of a storage. */
 export type WalEvent =
-  /** A batch became durable: `entries` entries in `writes` writes, `bytes` on disk. */
-  | { readonly type: 'synced'; readonly writes: number; readonly entries: number; readonly bytes: number }
   /** The log continues in a new segment. */
   | { readonly type: 'segmentCreated'; readonly file: string }
   /** A segment was deleted, because nothing in it is needed any more. */

@@ -29,14 +29,14 @@ describe('group commit', () => {
 
   it('limits the size of a batch', async () => {
     const disk = newDrive();
-    const synced: number[] = [];
-    const onEvent = (event: WalEvent) => {
-      if (event.type === 'synced') synced.push(event.bytes);
-    };
-    const storage = await openOn(disk, { batchBytesMax: 2000, onEvent });
-    await Promise.all(
-      Array.from({ length: 20 }, (_, index) => storage.save(writeOf([entryOf(index + 1, 1, 500)]))),
+    const storage = await openOn(disk, { batchBytesMax: 2000 });
+    // The saves of a batch resolve together, before the next batch is counted.
+    const totals = await Promise.all(
+      Array.from({ length: 20 }, (_, index) =>
+        storage.save(writeOf([entryOf(index + 1, 1, 500)])).then(() => storage.stats().bytes),
+      ),
     );
+    const synced = [...new Set(totals)].map((total, at, all) => total - (all[at - 1] ?? 0));
     expect(synced.length).toBeGreaterThan(4);
     expect(Math.max(...synced)).toBeLessThan(2600);
     await storage.close();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { timerDelayMs, timerDelayMsMax } from '../contracts/clock.js';
 import { ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from '../encoding/bytes.js';
 import { InvalidArgumentError } from '../errors.js';
-import { parseInteger, parseNodeId } from '../ids.js';
+import { parseNodeId } from '../ids.js';
 import { ManualClock } from '../memory/scheduling.js';
 import { Random } from '../random.js';
 import {
@@ -12,6 +12,7 @@ import {
   parseBytes,
   parseFunction,
   parseFunctions,
+  parseInteger,
   parseKnown,
   parseNumber,
   parseObject,

@@ -85,6 +85,27 @@ export function parseString(value: unknown, subject: string): string {
 }
 
 /**
+ * Checks that a number is a safe integer within a range.
+ *
+ * @param subject - Name of the value, for the message.
+ * @param most - Maximum; default 2^53 - 1.
+ * @returns The same number.
+ * @throws {@link InvalidArgumentError} when it is not an integer or outside the range.
+ */
+export function parseInteger(
+  value: unknown,
+  subject: string,
+  least: number,
+  most: number = Number.MAX_SAFE_INTEGER,
+): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= least && value <= most)
+    return value;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(value)}: it must be an integer from ${least} to ${most}`,
+  );
+}
+
+/**
  * Checks that a value is a function.
  *
  * @param subject - Name of the value, for the message.

@@ -4,9 +4,8 @@
  * remaining bytes before it reads or allocates anything, so a malicious peer cannot cause large allocations with a
  * short message.
  */
-import { parseBytes, parseString } from '../checks/arguments.js';
+import { parseBytes, parseInteger, parseString } from '../checks/arguments.js';
 import { DecodeError } from '../errors.js';
-import { parseInteger } from '../ids.js';
 
 /**
  * Bytes that Synod returns: a `Uint8Array<ArrayBuffer>`, which `Blob`, `fetch` and WebCrypto accept. A view into bytes

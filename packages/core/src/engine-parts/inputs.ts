@@ -8,6 +8,7 @@ import {
   parseArray,
   parseBytes,
   parseChoice,
+  parseInteger,
   parseKnown,
   parseObject,
   parseString,
@@ -18,7 +19,7 @@ import type { EngineInput, EngineMessage, MembershipChange, ProposedCommand } fr
 import { type Entry, entryKinds } from '../engine/entry.js';
 import { checkMembership } from '../engine/membership.js';
 import { InvalidArgumentError } from '../errors.js';
-import { type LogPosition, parseInteger } from '../ids.js';
+import type { LogPosition } from '../ids.js';
 
 /** For each type of a union, a check of each of its fields. A check throws an `InvalidArgumentError`. */
 export type FieldChecks<Union extends { readonly type: string }, Checked extends string = 'from' | 'to'> = {

@@ -1,8 +1,7 @@
 /** Options that all engines have: timing and limits, with their ranges, defaults and reasons. */
-import { parseKnown } from '../checks/arguments.js';
+import { parseInteger, parseKnown } from '../checks/arguments.js';
 import type { EngineTiming } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
-import { parseInteger } from '../ids.js';
 import type { Random } from '../random.js';
 
 /** The limit on clock drift that leader leases assume. */

@@ -3,8 +3,8 @@
  * checks commands before it accepts them, because an accepted entry can no longer be refused.
  */
 
+import { parseInteger } from '../checks/arguments.js';
 import { InvalidArgumentError } from '../errors.js';
-import { parseInteger } from '../ids.js';
 import { entryBytes } from './entry.js';
 
 /** Limits of storage, transport and runtime, in bytes. Entries are counted by {@link entryBytes}. */

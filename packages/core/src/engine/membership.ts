@@ -1,9 +1,9 @@
 /** The members of a group: voters decide, learners only receive the log. Stored in entries and snapshots. */
-import { parseArray, parseObject } from '../checks/arguments.js';
+import { parseArray, parseInteger, parseObject } from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
-import { isNodeId, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { isNodeId, type NodeId, parseNodeId } from '../ids.js';
 
 /** One member of a group. */
 export interface Member {

@@ -2,13 +2,13 @@
  * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before they
  * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
  */
-import { parseFunction, parseKnown } from '../checks/arguments.js';
+import { parseFunction, parseInteger, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
 import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
 import type { Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
-import { type Incarnation, type NodeId, parseInteger, parseNodeId } from '../ids.js';
+import { type Incarnation, type NodeId, parseNodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
 
 /** Options of a {@link MemoryNetwork}. */

@@ -1,6 +1,6 @@
 /** Records every step of an engine without changing its behaviour. */
 
-import { parseFunctions, parseKnown } from '../checks/arguments.js';
+import { parseFunctions, parseInteger, parseKnown } from '../checks/arguments.js';
 import { type Bytes, ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,
@@ -11,7 +11,7 @@ import {
   wrapEngine,
 } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
-import { type LogIndex, parseInteger } from '../ids.js';
+import type { LogIndex } from '../ids.js';
 import { beginBlock, endBlock } from './blocks.js';
 import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 

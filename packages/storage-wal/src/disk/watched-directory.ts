@@ -7,7 +7,7 @@
  * lead to files that belong to another storage.
  */
 import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { join } from 'node:path';
 import type { FileHandle, FileSystem } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { hasCode, StorageLostError } from '../errors.js';
@@ -190,7 +190,7 @@ export class WatchedDirectory implements FileSystem {
 
   #stat(path: string): Stats | undefined {
     try {
-      return statSync(this.#directory + sep + path);
+      return statSync(join(this.#directory, path));
     } catch (error) {
       if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE')) return undefined;
       throw error;

@@ -294,7 +294,7 @@ export class GroupCommit {
 
   async #append(writer: ByteWriter): Promise<void> {
     try {
-      await this.#compactor.rotateIfFull(writer.length);
+      if (!this.#chain.hasRoomFor(writer.length)) await this.#compactor.rotate();
       await this.#chain.append(writer);
     } catch (error) {
       if (!(error instanceof StorageFullError) || !(await this.releaseReserve(writer.length))) throw error;
@@ -312,12 +312,6 @@ export class GroupCommit {
     this.#writes += writes.length;
     this.#entries += batch.entries;
     this.#bytes += writer.length;
-    this.#limits.emit({
-      type: 'synced',
-      writes: writes.length,
-      entries: batch.entries,
-      bytes: writer.length,
-    });
   }
 
   #reuse(writer: ByteWriter): void {

@@ -124,6 +124,11 @@ export class SegmentChain {
     return bytes;
   }
 
+  /** Returns whether a batch of this length belongs into the last segment. An empty segment takes any batch. */
+  hasRoomFor(batchBytes: number): boolean {
+    return this.lastIsEmpty || this.#last.lengthBytes + batchBytes <= this.#init.limits.segmentBytesMax;
+  }
+
   /**
    * Makes a batch durable at the end of the log.
    *

@@ -57,14 +57,8 @@ export class SegmentCompactor {
     this.locations = init.locations;
   }
 
-  /**
-   * Starts a new segment if a batch does not fit into the current one.
-   *
-   * @param batchBytes - Length of the batch in bytes.
-   */
-  async rotateIfFull(batchBytes: number): Promise<void> {
-    const chain = this.#chain;
-    if (chain.lastIsEmpty || chain.lastBytes + batchBytes <= this.#init.limits.segmentBytesMax) return;
+  /** Starts a new segment, and removes the old ones that are no longer needed. */
+  async rotate(): Promise<void> {
     await this.#roll();
     if (this.#shouldMoveEntries()) await this.#moveEntries();
     await this.#removeOldSegments();

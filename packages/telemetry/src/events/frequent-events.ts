@@ -12,8 +12,6 @@ const routine: ReadonlySet<string> = new Set([
   // Runtime events.
   'saved',
   'applied',
-  // Storage events.
-  'synced',
   // Transport events, which the runtime also reports.
   'connecting',
   'retrying',
