@@ -3,10 +3,10 @@
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 
-const require = createRequire(import.meta.url);
+const load = createRequire(import.meta.url);
 const program = findProgram();
 if (program === undefined) {
-  const name = `@synod/cluster@${require('../package.js').version}`;
+  const name = `@synod/cluster@${load('../package.json').version}`;
   console.error(
     `The program synod is a separate package: run "npm install --save-dev ${name}" and try again, or use "npx ${name}".`,
   );
@@ -18,10 +18,10 @@ if (program === undefined) {
 /** Looks beside this package, and then in the current project, because npx may have put this package into its cache. */
 function findProgram(): URL | undefined {
   try {
-    const manifest = require.resolve('@synod/cluster/package.json', {
+    const manifest = load.resolve('@synod/cluster/package.json', {
       paths: [import.meta.dirname, process.cwd()],
     });
-    return new URL(require(manifest).bin.synod, pathToFileURL(manifest));
+    return new URL(load(manifest).bin.synod, pathToFileURL(manifest));
   } catch {
     return undefined;
   }
