@@ -49,7 +49,7 @@ export function formatTimeOfDay(timeMs: number): string {
 }
 
 /** Formats a count with its noun: `1 entry`, `3 entries`. */
-export function formatAmount(value: number, one: string, many: string): string {
+export function formatAmount(value: number, one: string, many = `${one}s`): string {
   return `${formatCount(value)} ${value === 1 ? one : many}`;
 }
 
@@ -57,11 +57,6 @@ export function formatAmount(value: number, one: string, many: string): string {
 export function shorten(text: string, charactersMax: number): string {
   const characters = [...text];
   return characters.length <= charactersMax ? text : `${characters.slice(0, charactersMax - 1).join('')}…`;
-}
-
-/** Returns the message of a thrown value. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Formats a term with its noun: `term 5`, or `ballot 3.1` for round 3 of the first member. */

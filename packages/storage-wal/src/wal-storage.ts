@@ -129,7 +129,7 @@ export class NodeWal implements WalStorage {
 
   /** See {@link NodeStorage.recover}. */
   recover(): RecoveredState {
-    const state = this.#unread?.take();
+    const state = this.#unread?.recover();
     if (state === undefined)
       throw new InvalidArgumentError(
         'the storage was already recovered or written: call recover() only once, before the first save()',

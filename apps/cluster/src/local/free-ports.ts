@@ -22,11 +22,7 @@ export interface ClusterPorts {
   readonly peers: readonly number[];
 }
 
-/** Returns whether a port is free. */
-async function isFree(host: string, port: number): Promise<boolean> {
-  return (await tryPort(host, port)) === undefined;
-}
-
+/** Returns why a port cannot be used, or `undefined` if it is free. */
 async function tryPort(host: string, port: number): Promise<Error | undefined> {
   return await new Promise((resolve) => {
     const probe = net.createServer();
@@ -73,8 +69,8 @@ function portsAfter(gateway: number, nodes: number): ClusterPorts {
 
 async function areFree({ clients, peers }: ClusterPorts): Promise<boolean> {
   if (peers.some((port) => port > 65_535)) return false;
-  const free = await Promise.all([...clients, ...peers].map((port) => isFree('127.0.0.1', port)));
-  return free.every((each) => each);
+  const problems = await Promise.all([...clients, ...peers].map((port) => tryPort('127.0.0.1', port)));
+  return !problems.some(Boolean);
 }
 
 /** Chooses ports at random, so that two clusters that start at the same time rarely try the same ports. */
@@ -82,7 +78,7 @@ async function anyPorts(host: string, nodes: number): Promise<ClusterPorts> {
   const found = new Set<number>();
   for (let attempt = 0; attempt < attemptsMax && found.size < 1 + 2 * nodes; attempt++) {
     const port = lowestPort + Math.floor(Math.random() * (highestPort - lowestPort));
-    if (!found.has(port) && (await isFree(host, port)) && (await isFree('127.0.0.1', port))) found.add(port);
+    if (!(await tryPort(host, port)) && !(await tryPort('127.0.0.1', port))) found.add(port);
   }
   const [gateway, ...others] = found;
   if (gateway === undefined || others.length < 2 * nodes) {

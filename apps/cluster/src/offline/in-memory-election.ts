@@ -30,7 +30,6 @@ export interface CommittedLog {
 /** Runs engines in memory until one of them can answer a linearizable read, or the tick limit is reached. */
 export class InMemoryElection<Message extends EngineMessage> {
   readonly #nodes: ReadonlyMap<NodeId, Participant<Message>>;
-  readonly #messages: Message[] = [];
 
   /** @param engines - One newly created engine for each node whose disk is available. */
   constructor(engines: readonly ConsensusEngine<Message>[]) {
@@ -51,7 +50,7 @@ export class InMemoryElection<Message extends EngineMessage> {
       const witness = nodes.find((node) => !node.isForeign && node.appliedIndex >= barrier);
       if (witness !== undefined) return witness.committed(true);
       for (const node of nodes) {
-        node.step({ type: 'tick' });
+        node.engine.step({ type: 'tick' });
         node.askToRead();
         this.#settle();
       }
@@ -74,10 +73,9 @@ export class InMemoryElection<Message extends EngineMessage> {
 
   #settle(): void {
     for (;;) {
-      for (const node of this.#nodes.values()) this.#messages.push(...node.execute());
-      const messages = this.#messages.splice(0);
+      const messages = [...this.#nodes.values()].flatMap((node) => node.execute());
       if (messages.length === 0) return;
-      for (const message of messages) this.#nodes.get(message.to)?.step({ type: 'receive', message });
+      for (const message of messages) this.#nodes.get(message.to)?.engine.step({ type: 'receive', message });
     }
   }
 }
@@ -86,7 +84,7 @@ export class InMemoryElection<Message extends EngineMessage> {
  * One engine with a simulated disk that completes writes immediately, and a state machine that only records entries.
  */
 class Participant<Message extends EngineMessage> {
-  readonly #engine: ConsensusEngine<Message>;
+  readonly engine: ConsensusEngine<Message>;
   readonly #executor: EffectExecutor<Message>;
   /** Messages of the current turn. */
   readonly #sent: Message[] = [];
@@ -95,13 +93,13 @@ class Participant<Message extends EngineMessage> {
   /** Whether a snapshot was received from another node. The contents of such a snapshot are not on this node's disk. */
   isForeign = false;
   #started = false;
-  #applied = 0;
+  appliedIndex: LogIndex = 0;
   #isAsking = false;
   /** Read barrier for the read on this node. This index covers every write that was acknowledged earlier. */
   barrier: LogIndex | undefined;
 
   constructor(engine: ConsensusEngine<Message>) {
-    this.#engine = engine;
+    this.engine = engine;
     this.#executor = new EffectExecutor<Message>({
       step: (input) => engine.step(input),
       send: (messages) => this.#sent.push(...messages),
@@ -118,7 +116,7 @@ class Participant<Message extends EngineMessage> {
       },
       apply: (entries) => {
         this.#entries.push(...entries);
-        this.#appliedThrough(entries.at(-1)?.index ?? this.#applied);
+        this.#appliedThrough(entries.at(-1)?.index ?? this.appliedIndex);
       },
       answer: (reads) => {
         this.barrier = reads.at(-1)?.index;
@@ -126,31 +124,23 @@ class Participant<Message extends EngineMessage> {
     });
   }
 
-  get appliedIndex(): LogIndex {
-    return this.#applied;
-  }
-
   /** Requests a linearizable read as soon as this node leads. */
   askToRead(): void {
-    if (this.#isAsking || this.#engine.status().role !== 'leader') return;
+    if (this.#isAsking || this.engine.status().role !== 'leader') return;
     this.#isAsking = true;
-    this.#engine.step({ type: 'read', context: 1, mode: 'index' });
-  }
-
-  step(input: Parameters<ConsensusEngine<Message>['step']>[0]): void {
-    this.#engine.step(input);
+    this.engine.step({ type: 'read', context: 1, mode: 'index' });
   }
 
   committed(confirmed: boolean): CommittedLog {
-    return { id: this.#engine.id, snapshot: this.#snapshot, entries: this.#entries, confirmed };
+    return { id: this.engine.id, snapshot: this.#snapshot, entries: this.#entries, confirmed };
   }
 
   /** Executes all effects of the engine and returns the messages to send. */
   execute(): readonly Message[] {
     for (
-      let effects = this.#engine.takeEffects();
+      let effects = this.engine.takeEffects();
       effects !== undefined;
-      effects = this.#engine.takeEffects()
+      effects = this.engine.takeEffects()
     ) {
       this.#executor.execute(effects);
       if (effects.refused.length > 0) this.#isAsking = false;
@@ -160,7 +150,7 @@ class Participant<Message extends EngineMessage> {
   }
 
   #appliedThrough(through: LogIndex): void {
-    this.#applied = through;
-    this.#engine.step({ type: 'applied', through });
+    this.appliedIndex = through;
+    this.engine.step({ type: 'applied', through });
   }
 }

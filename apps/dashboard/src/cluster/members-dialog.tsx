@@ -6,7 +6,7 @@ import { Refusal, TextField } from '../components/fields.js';
 import { formatAmount } from '../formatting.js';
 import { hasKeys } from '../gateway/cluster-view.js';
 import type { ClusterDocument, MemberDocument, MembersDocument } from '../gateway/documents.js';
-import { type RequestProblem, send } from '../gateway/gateway-requests.js';
+import { send } from '../gateway/gateway-requests.js';
 
 type Role = MemberDocument['role'] | 'leader';
 type Action = Exclude<MemberChange['type'], 'add'>;
@@ -211,8 +211,8 @@ function Confirmation({
     >
       {type === 'remove' ? (
         <p>
-          The cluster will have {formatAmount(voters, 'voter', 'voters')} and tolerate{' '}
-          {formatAmount(failures, 'failure', 'failures')}.
+          The cluster will have {formatAmount(voters, 'voter')} and tolerate{' '}
+          {formatAmount(failures, 'failure')}.
         </p>
       ) : (
         <label>
@@ -285,18 +285,20 @@ function useMembers(isOpen: boolean): MembersState {
   async function change(request: MemberChange, index: number): Promise<void> {
     isStopped.current = false;
     setProgress({ state: 'sent', text: 'The change is in progress…' });
-    const result = await changeMembers(request, index, (reason) => {
-      setProgress({ state: 'waiting', text: `Waiting: ${reason}` });
-      return !isStopped.current;
-    });
-    if (result === undefined) setProgress({ state: 'ended', text: 'Stopped. The voters have not changed.' });
-    else if ('type' in result) {
-      const effect = result.effect === 'unknown' ? ' The change may have taken effect: check the list.' : '';
-      setProgress({ state: 'failed', text: `${result.code}: ${result.message}${effect}` });
-    } else {
-      setView(result);
-      setProgress({ state: 'ended', text: describeResult(request) });
+    // The request is repeated while a new voter catches up.
+    let sent = await sendChange(request, index);
+    while (sent.type === 'response' && sent.body.waitsFor !== undefined) {
+      if (isStopped.current)
+        return setProgress({ state: 'ended', text: 'Stopped. The voters have not changed.' });
+      setProgress({ state: 'waiting', text: `Waiting: ${sent.body.waitsFor}` });
+      sent = await sendChange(request, sent.body.index);
     }
+    if (sent.type === 'problem') {
+      const effect = sent.effect === 'unknown' ? ' The change may have taken effect: check the list.' : '';
+      return setProgress({ state: 'failed', text: `${sent.code}: ${sent.message}${effect}` });
+    }
+    setView(sent.body);
+    setProgress({ state: 'ended', text: describeResult(request) });
   }
 
   function stopWaiting(): void {
@@ -322,37 +324,13 @@ function describeResult(change: MemberChange): string {
   }
 }
 
-// Reads and changes the members of the cluster through the gateway. Like all requests of the page, these never reject.
-
 /** A change of the member `id`. */
 type MemberChange =
   | { readonly type: 'add'; readonly id: string; readonly peerUrl: string }
   | { readonly type: 'replace'; readonly id: string; readonly by: string }
   | { readonly type: 'promote' | 'remove' | 'transfer'; readonly id: string };
 
-/**
- * Makes a change, and repeats the request while a new voter catches up.
- *
- * @param index - Log index of the membership that the user saw. The change is refused if the members have
- * changed since.
- * @param onWaiting - Called with the reason why the change is not complete yet. Returns whether to continue.
- * @returns The new members or a problem; `undefined` when `onWaiting` has ended the wait.
- */
-async function changeMembers(
-  change: MemberChange,
-  index: number,
-  onWaiting: (reason: string) => boolean,
-): Promise<MembersDocument | RequestProblem | undefined> {
-  for (let ifIndex = index; ; ) {
-    const sent = await sendChange(change, ifIndex);
-    if (sent.type === 'problem') return sent;
-    const { waitsFor } = sent.body;
-    if (waitsFor === undefined) return sent.body;
-    if (!onWaiting(waitsFor)) return undefined;
-    ifIndex = sent.body.index;
-  }
-}
-
+/** The change is refused if the members have changed since the log index `ifIndex`. */
 function sendChange(change: MemberChange, ifIndex: number): ReturnType<typeof send<MembersDocument>> {
   const id = encodeURIComponent(change.type === 'replace' ? change.by : change.id);
   const put = (fields: object) =>

@@ -6,8 +6,8 @@ import { Checkbox, TextField } from '../components/fields.js';
 import { formatCount, formatLatency, shorten } from '../formatting.js';
 import type { ExplainDocument } from '../gateway/documents.js';
 import {
+  type KeyValueAnswer,
   type KeyValueResult,
-  type KeyValueSuccess,
   type Operation,
   type RequestProblem,
   requestKey,
@@ -79,46 +79,31 @@ function Result({ result }: { readonly result: KeyValueResult | undefined }) {
   if (result === undefined)
     return <p class="empty">A put succeeds when a majority of the nodes has stored it.</p>;
   if (result.type === 'problem') return <Problem problem={result} />;
-  if (result.type === 'missing') {
-    return (
-      <>
-        <p class="outcome">
-          Key not found: <code>{shorten(result.key, 40)}</code>
-        </p>
-        <Facts facts={[answeredBy(result.node), formatLatency(result.latencyMs)]} />
-      </>
-    );
-  }
-  const revision = result.revision === undefined ? undefined : `revision ${formatCount(result.revision)}`;
-  const changed =
-    result.modRevision === undefined ? undefined : `changed at ${formatCount(result.modRevision)}`;
+  const { revision, modRevision, node, latencyMs } = result;
+  const facts = [
+    revision !== undefined && `revision ${formatCount(revision)}`,
+    modRevision !== undefined && `changed at ${formatCount(modRevision)}`,
+    node !== undefined && `answered by ${node}`,
+    formatLatency(latencyMs),
+  ];
   return (
     <>
       <Outcome result={result} />
-      <Facts facts={[revision, changed, answeredBy(result.node), formatLatency(result.latencyMs)]} />
+      <p class="facts">{facts.filter(Boolean).join(' · ')}</p>
     </>
   );
 }
 
-function Outcome({ result }: { readonly result: KeyValueSuccess }) {
+function Outcome({ result }: { readonly result: KeyValueAnswer }) {
   const key = <code>{shorten(result.key, 40)}</code>;
-  if (result.operation === 'delete') {
-    return <p class="outcome">{result.deleted === 0 ? <>Key not found: {key}</> : <>Deleted {key}</>}</p>;
-  }
+  if (result.type === 'missing' || result.deleted === 0) return <p class="outcome">Key not found: {key}</p>;
+  if (result.operation === 'delete') return <p class="outcome">Deleted {key}</p>;
   return (
     <p class="outcome">
       {result.operation === 'put' ? 'Put' : 'Got'} {key} ={' '}
       <code title={result.value}>{shorten(result.value ?? '', 120)}</code>
     </p>
   );
-}
-
-function Facts({ facts }: { readonly facts: readonly (string | undefined)[] }) {
-  return <p class="facts">{facts.filter((fact) => fact !== undefined).join(' · ')}</p>;
-}
-
-function answeredBy(node: string | undefined): string | undefined {
-  return node === undefined ? undefined : `answered by ${node}`;
 }
 
 function Problem({ problem }: { readonly problem: RequestProblem }) {

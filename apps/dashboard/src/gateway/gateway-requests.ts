@@ -2,35 +2,23 @@
  * Functions that send requests to the gateway. They never reject: every problem is returned as a value that says
  * whether the operation may have taken effect.
  */
-import type { ErrorDocument, ReadDocument } from './documents.js';
+import type { DeleteDocument, ErrorDocument, ReadDocument } from './documents.js';
 
 /** Result of a request for a key. */
-export type KeyValueResult = KeyValueSuccess | KeyMissing | RequestProblem;
+export type KeyValueResult = KeyValueAnswer | RequestProblem;
 
-/** The operation succeeded. */
-export interface KeyValueSuccess {
-  readonly type: 'done';
+/** The operation succeeded, or its key is `missing`. That is a result, not an error. */
+export interface KeyValueAnswer extends Partial<Pick<KeyDocument, 'revision' | 'modRevision' | 'deleted'>> {
+  readonly type: 'done' | 'missing';
   readonly operation: Operation;
   readonly key: string;
   /** Value that was written or read. */
-  readonly value: string | undefined;
-  /** Revision of the store at that moment. */
-  readonly revision: number | undefined;
-  /** Revision of the last change of the key. Only for reads. */
-  readonly modRevision: number | undefined;
-  /** Number of keys that a delete removed. */
-  readonly deleted: number | undefined;
-  readonly node: string | undefined;
+  readonly value?: string | undefined;
+  readonly node?: string | undefined;
   readonly latencyMs: number;
 }
 
-/** The key does not exist. This is a result, not an error. */
-export interface KeyMissing {
-  readonly type: 'missing';
-  readonly key: string;
-  readonly node: string | undefined;
-  readonly latencyMs: number;
-}
+type KeyDocument = ReadDocument & DeleteDocument;
 
 /** The operation failed, or its outcome is unknown. */
 export interface RequestProblem {
@@ -63,33 +51,20 @@ const methods = { put: 'PUT', get: 'GET', delete: 'DELETE' } as const;
 
 /** Puts, gets or deletes a key. */
 export async function requestKey(request: KeyValueRequest): Promise<KeyValueResult> {
-  const path = keyPath(request.key);
-  if (path === undefined) return unaddressableKey(request.key);
-  const stale = request.operation === 'get' && request.consistency === 'stale';
-  const sent = await send<Partial<ReadDocument & { deleted: number }>>(
-    `v1/kv/${path}${stale ? '?consistency=stale' : ''}`,
-    {
-      method: methods[request.operation],
-      ...(request.operation === 'put' ? { body: request.value ?? '' } : {}),
-    },
-  );
-  if (sent.type === 'problem') {
-    return sent.code === 'KEY_NOT_FOUND'
-      ? { ...sent, type: 'missing', key: request.key, node: sent.node }
-      : sent;
-  }
+  const { operation, key, consistency } = request;
+  const path = keyPath(key);
+  if (path === undefined) return unaddressableKey(key);
+  const query = operation === 'get' && consistency === 'stale' ? '?consistency=stale' : '';
+  const written = operation === 'put' ? (request.value ?? '') : undefined;
+  const sent = await send<Partial<KeyDocument>>(`v1/kv/${path}${query}`, {
+    method: methods[operation],
+    body: written ?? null,
+  });
+  if (sent.type === 'problem')
+    return sent.code === 'KEY_NOT_FOUND' ? { ...sent, type: 'missing', operation, key } : sent;
   const { body, node, latencyMs } = sent;
-  return {
-    type: 'done',
-    operation: request.operation,
-    key: request.key,
-    value: request.operation === 'put' ? (request.value ?? '') : (body.value ?? `base64 ${body.valueBase64}`),
-    revision: body.revision,
-    modRevision: body.modRevision,
-    deleted: body.deleted,
-    node,
-    latencyMs,
-  };
+  const value = written ?? body.value ?? `base64 ${body.valueBase64}`;
+  return { ...body, type: 'done', operation, key, value, node, latencyMs };
 }
 
 /** Changes the load balancing strategy for reads. Returns `undefined` on success, otherwise the error. */

@@ -1,8 +1,7 @@
 /** The playground: runs a cluster in the page and shows it in the viewer. The user can change the run at any step. */
 
-import { parseInteger } from '@synod/core/toolkit';
+import { describeThrown, parseInteger } from '@synod/core/toolkit';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { messageOf } from '../formatting.js';
 import { protocols } from '../viewer/protocols.js';
 import { type Editor, flightsAt, indexAt, type Step, stateAt, stepsAround } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
@@ -84,7 +83,7 @@ function useScene(): SceneControl {
       try {
         setState({ scene: next(), earlier: [...earlier, formatLink(scene)] });
       } catch (error) {
-        setState({ scene, earlier, problem: `This change is not possible: ${messageOf(error)}` });
+        setState({ scene, earlier, problem: `This change is not possible: ${describeThrown(error)}` });
       }
     },
     undo: () => setState({ scene: openLink(earlier.at(-1) ?? ''), earlier: earlier.slice(0, -1) }),
@@ -96,7 +95,7 @@ function stateOfAddress(): State {
   try {
     return { scene: openLink(location.hash), earlier: [] };
   } catch (error) {
-    return { scene: openLink(''), earlier: [], problem: `The link is not valid: ${messageOf(error)}` };
+    return { scene: openLink(''), earlier: [], problem: `The link is not valid: ${describeThrown(error)}` };
   }
 }
 

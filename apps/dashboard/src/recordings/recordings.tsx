@@ -1,6 +1,8 @@
 /** The page that loads recordings from files or from the running cluster, and shows them in the viewer. */
+
+import { describeThrown } from '@synod/core/toolkit';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { formatCount, messageOf } from '../formatting.js';
+import { formatCount } from '../formatting.js';
 import type { Step } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
 import {
@@ -152,7 +154,7 @@ function useRecording(): RecordingControl {
     loading.current = new AbortController();
     const { signal } = loading.current;
     load(source, untilUs, signal, setState).catch((error: unknown) => {
-      if (!signal.aborted) setState({ type: 'empty', problem: messageOf(error) });
+      if (!signal.aborted) setState({ type: 'empty', problem: describeThrown(error) });
     });
   }
 

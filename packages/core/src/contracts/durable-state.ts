@@ -35,18 +35,13 @@ export class DurableState {
   }
 
   /** Applies a write. Its entries are kept, not copied. */
-  apply({ discardThrough, truncateFrom, entries, hardState, identity }: DurableWrite): void {
-    if (discardThrough !== undefined && discardThrough.index > this.#discarded.index) {
+  apply({ discardThrough, truncateFrom, entries, hardState, identity }: Omit<DurableWrite, 'receipt'>): void {
+    if (discardThrough !== undefined && discardThrough.index >= this.#discarded.index) {
       this.#discarded = discardThrough;
       this.#entries = this.#entries.slice(this.#positionOf(discardThrough.index + 1));
     }
     if (truncateFrom !== undefined) this.#entries.length = this.#positionOf(truncateFrom);
-    for (const entry of entries) {
-      const position = this.#positionOf(entry.index);
-      if (position === this.#entries.length) this.#entries.push(entry);
-      else if (this.#entries[position]?.index === entry.index) this.#entries[position] = entry;
-      else this.#entries.splice(position, 0, entry);
-    }
+    this.#put(entries);
     if (hardState !== undefined) this.#hardState = new Uint8Array(hardState);
     if (identity !== undefined) this.#identity = identity;
   }
@@ -61,6 +56,22 @@ export class DurableState {
       ...(this.snapshot && { snapshot: this.snapshot }),
       ...(this.#identity && { identity: this.#identity }),
     };
+  }
+
+  /** Merges all entries at once, because a log can hold many old entries after newer ones. */
+  #put(added: readonly Entry[]): void {
+    const [first, last] = [added[0], added.at(-1)];
+    if (first === undefined || last === undefined) return;
+    const entries = this.#entries;
+    const start = this.#positionOf(first.index);
+    if (start === entries.length) {
+      for (const entry of added) entries.push(entry);
+      return;
+    }
+    const end = this.#positionOf(last.index + 1);
+    const byIndex = new Map([...entries.slice(start, end), ...added].map((entry) => [entry.index, entry]));
+    const merged = [...byIndex.values()].sort((left, right) => left.index - right.index);
+    this.#entries = entries.slice(0, start).concat(merged, entries.slice(end));
   }
 
   /** Returns the array position of the first entry with at least this index. */

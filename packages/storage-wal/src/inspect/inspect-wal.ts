@@ -268,7 +268,7 @@ export function isBefore(place: SegmentPosition, other: SegmentPosition | undefi
 }
 
 function inspectedLog(recovered: RecoveredEntries): InspectedLog {
-  const { discarded, entries, hardState, identity } = recovered.take();
+  const { discarded, entries, hardState, identity } = recovered.recover();
   const [first] = entries;
   const last = entries.at(-1);
   return {

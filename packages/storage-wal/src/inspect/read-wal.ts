@@ -61,7 +61,7 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
   const log = await recoverLog(fileSystem, identity.own);
   const { newest } = await recoverSnapshots(fileSystem);
   checkCovered(log.locations.discarded, newest);
-  const state = { ...log.entries.take(), ...(newest && { snapshot: newest }) };
+  const state = { ...log.entries.recover(), ...(newest && { snapshot: newest }) };
   const openSnapshot = async () => newest && (await openSnapshotFile(fileSystem, snapshotPath(newest)));
   const marks = await readMarks(fileSystem, names);
   return { identity, retired: await readRetired(fileSystem, names), marks, state, openSnapshot };

@@ -12,7 +12,7 @@ describe('recovered entries', () => {
     recovered.apply({ entries: [entry(6, 2), entry(7, 2)] });
     recovered.apply({ entries: [entry(1, 3), entry(2, 3)] });
     recovered.apply({ entries: [entry(8, 4)] });
-    expect(recovered.take().entries.map(({ index, term }) => [index, term])).toEqual([
+    expect(recovered.recover().entries.map(({ index, term }) => [index, term])).toEqual([
       [1, 3],
       [2, 3],
       [5, 1],
@@ -34,7 +34,7 @@ describe('recovered entries', () => {
       hardState: source.subarray(0, 2),
     });
     source.fill(0);
-    const { entries, hardState } = recovered.take();
+    const { entries, hardState } = recovered.recover();
     expect(entries[0]?.data).toEqual(new Uint8Array(10).fill(7));
     expect(entries[1]?.data).toEqual(new Uint8Array(9000).fill(7));
     expect(hardState).toEqual(Uint8Array.of(7, 7));
@@ -51,6 +51,6 @@ describe('recovered entries', () => {
     recovered.apply({ entries: [], discardThrough: { index: 2, term: 1 } });
     recovered.apply({ entries: [entry(1, 2), entry(2, 2)] });
     recovered.apply({ entries: [], discardThrough: { index: 1, term: 1 } });
-    expect(recovered.take()).toEqual({ discarded: { index: 2, term: 1 }, entries: [entry(3, 1)] });
+    expect(recovered.recover()).toEqual({ discarded: { index: 2, term: 1 }, entries: [entry(3, 1)] });
   });
 });

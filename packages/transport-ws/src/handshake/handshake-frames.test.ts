@@ -45,13 +45,6 @@ describe('handshake frames', () => {
     expect(Buffer.from(sealWelcome()).subarray(16).toString('hex')).toBe('02');
   });
 
-  it('of version 1 contain no nonce and are accepted', () => {
-    const first = { ...hello, versions: { least: 1, greatest: 1 }, nonce: new Uint8Array(0) };
-    const bytes = sealHello(first);
-    expect(bytes.length).toBe(sealHello(hello).length - 33);
-    expect(openHandshakeFrame(bytes)).toEqual({ type: 'hello', hello: first });
-  });
-
   it('contain only nonces and proofs of the required length', () => {
     const wrong = { ...hello, nonce: new Uint8Array(31) };
     expect(() => openHandshakeFrame(sealHello(wrong))).toThrow(

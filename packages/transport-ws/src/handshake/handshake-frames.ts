@@ -4,11 +4,11 @@
  *
  * ```text
  * 1 hello    varint least version, varint greatest version, string cluster, string id, string wanted id,
- *            string incarnation, from version 2 bytes nonce (empty without a token), then anything a later version adds
+ *            string incarnation, bytes nonce (empty without a token), then anything a later version adds
  * 2 welcome  varint heartbeat milliseconds, varint frame size limit (both optional), then anything a later version adds
  * 3 refuse   string code, string reason, then anything a later version adds
  * 4 batch    items up to the end, each: u8 0, varint length, payload
- * 5 proof    bytes proof, from version 2 and only between nodes that have a token
+ * 5 proof    bytes proof, only between nodes that have a token
  * 6 probe    string incarnation that the sender has recorded for the wanted id, then the fields of a hello
  * ```
  *
@@ -58,14 +58,8 @@ export interface VersionRange {
   readonly greatest: number;
 }
 
-/**
- * Protocol versions that this code supports. Version 2 added nonces and proofs; without a token both versions are the
- * same.
- */
-export const supportedVersions: VersionRange = { least: 1, greatest: 2 };
-
-/** First version whose hello carries a nonce. */
-const nonceVersion = 2;
+/** Protocol versions that this code supports. */
+export const supportedVersions: VersionRange = { least: 1, greatest: 1 };
 
 /** The first frame of each side: who it is and what it supports. */
 export interface Hello {
@@ -111,7 +105,7 @@ export function sealHello(hello: Hello): Uint8Array {
     writer.string(hello.id);
     writer.string(hello.wantedId);
     writer.string(hello.incarnation);
-    if (hello.versions.greatest >= nonceVersion) writer.bytes(hello.nonce);
+    writer.bytes(hello.nonce);
   });
 }
 
@@ -197,7 +191,7 @@ function readHello(reader: ByteReader): Hello {
   const id = reader.string();
   const wantedId = reader.string();
   const incarnation = reader.string();
-  const nonce = greatest >= nonceVersion ? reader.bytes().slice() : new Uint8Array(0);
+  const nonce = reader.bytes().slice();
   if (least > greatest) throw new DecodeError(`the version range ${least} to ${greatest} is empty`);
   if (!isNodeId(id) || !isNodeId(wantedId)) throw new DecodeError('the hello contains an invalid node id');
   if (!isIncarnation(incarnation)) throw new DecodeError('the hello contains an invalid incarnation');

@@ -194,7 +194,7 @@ describe('two handshakes with tokens', () => {
 });
 
 describe('two versions', () => {
-  it('agree on the newest version that both support, also with a peer that supports only version 1', () => {
+  it('agree on the newest version that both support', () => {
     const b = new Handshake(listener);
     const old = {
       versions: { least: 1, greatest: 1 },
@@ -210,10 +210,10 @@ describe('two versions', () => {
     const young = new Handshake(listener);
     young.receive(sealHello({ ...old, versions: { least: 1, greatest: 9 } }));
     young.decide(undefined);
-    expect(young.receive(sealWelcome())).toMatchObject({ type: 'up', version: 2 });
+    expect(young.receive(sealWelcome())).toMatchObject({ type: 'up', version: 1 });
   });
 
-  it('cannot be downgraded: with a token, a peer of version 1 is refused', () => {
+  it('cannot be downgraded: with a token, a peer without a nonce is refused', () => {
     const b = new Handshake({
       ...listener,
       authentication: new TokenProof(parseTokens('a token of enough bytes')),

@@ -301,7 +301,7 @@ function checkToken(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefin
   const [withToken, withoutToken] = ours ? [terms.id, hello.id] : [hello.id, terms.id];
   return {
     code: 'UNAUTHENTICATED',
-    reason: `${withToken} has a cluster token and ${withoutToken} has none, or its release does not support tokens: configure the same token on all nodes`,
+    reason: `${withToken} has a cluster token and ${withoutToken} has none: configure the same token on all nodes`,
   };
 }
 
