@@ -1,5 +1,6 @@
+import { urlOf } from '@synod/etcd-server/http';
 import { describe, expect, it } from 'vitest';
-import { parseHostPort, parseNodeAddresses, parseUrl, urlOf } from './addresses.js';
+import { parseHostPort, parseNodeAddresses, parseUrl } from './addresses.js';
 
 describe('addresses on the command line', () => {
   it('accept HOST:PORT, [IPV6]:PORT and PORT', () => {

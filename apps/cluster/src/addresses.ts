@@ -38,23 +38,6 @@ export function parseHostPort(text: string, option: string): HostPort {
 }
 
 /**
- * Formats a host and port as a base URL.
- *
- * @param host - Host name or IP address, without brackets.
- */
-export function urlOf(scheme: Scheme, host: string, port: number): string {
-  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
-}
-
-/**
- * Returns the host under which other processes reach a server that is bound to `host`. A wildcard address is replaced
- * by the loopback address, because clients cannot connect to a wildcard.
- */
-export function reachableHost(host: string): string {
-  return host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
-}
-
-/**
  * Parses a list such as `n1=URL,n2=URL`.
  *
  * @param option - Name of the option, for error messages.

@@ -96,9 +96,9 @@ async function startMembers(engine: string) {
     });
     const options = await readEtcdOptions(flags);
     const node = await startNode(options);
-    onTestFinished(() => node.close());
-    await node.etcd.publish(`m${n}`, [node.clientUrl]);
-    return { ID: String(numericIdOf(options.id)), name: `m${n}`, url: node.clientUrl };
+    onTestFinished(() => node.host.close());
+    await node.host.publish(`m${n}`, node.clientUrls);
+    return { ID: String(numericIdOf(options.id)), name: `m${n}`, url: node.clientUrls[0] ?? '' };
   };
   return await Promise.all(numbers.map(start));
 }

@@ -27,12 +27,12 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   );
   onTestFinished(async () => {
     vi.restoreAllMocks();
-    await Promise.all(nodes.map((node) => node.close()));
+    await Promise.all(nodes.map((node) => node.host.close()));
     await cleanUp();
   });
   const urlWhere = (target: string, pattern: RegExp, init?: RequestInit) =>
     waitFor(`${pattern} at ${target}`, async () => {
-      for (const { clientUrl } of nodes)
+      for (const clientUrl of nodes.flatMap(({ clientUrls }) => clientUrls))
         if (pattern.test(await (await fetch(`${clientUrl}${target}`, init)).text())) return clientUrl;
       return undefined;
     });
@@ -43,7 +43,7 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
     });
   // A new cluster writes metadata first. All nodes must have applied that, so that the next command is the put.
   await put('first');
-  for (const { clientUrl } of nodes)
+  for (const clientUrl of nodes.flatMap(({ clientUrls }) => clientUrls))
     await expect.poll(async () => (await fetch(`${clientUrl}/v1/kv/first`)).status).toBe(200);
   // The first node that applies the command loses it.
   const { apply } = KvStateMachine.prototype;

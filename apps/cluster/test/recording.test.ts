@@ -92,9 +92,9 @@ describe('recordings of real nodes', () => {
 });
 
 async function serve(handler: HttpRoute['handler']): Promise<string> {
-  const server = new HttpServer([{ method: 'GET', path: '/v1/recording', handler }]);
+  const server = new HttpServer([{ method: 'GET', path: '/v1/recording', access: 'client', handler }]);
   onTestFinished(() => server.close(0));
-  return `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`;
+  return `http://127.0.0.1:${await server.listen({ host: '127.0.0.1', port: 0 })}`;
 }
 
 /** Serves a short recording. All nodes but n3 close the connection within the last block. */

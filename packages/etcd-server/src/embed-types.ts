@@ -3,6 +3,7 @@ import type { Client, ClientOptions } from '@synod/etcd-client';
 import type { SettingOptions, StoreSettings } from '@synod/node';
 import type { ApplicationOptions } from '@synod/node/system';
 import type { ApplicationNode, MonitoringOptions } from './http/application-node.js';
+import type { PortTls } from './http/client-access.js';
 
 /** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */
 export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSettings> {
@@ -22,12 +23,11 @@ export interface ServeOptions {
   readonly host?: string;
   /** URL that the member list shows to clients. Default: `host` and `port`; for a wildcard, the host of this node's address. */
   readonly url?: string;
-  /** Key and certificate of the port, in PEM. With `ca`, clients must present a certificate that this authority has signed. */
-  readonly tls?: {
-    readonly key: string | Buffer;
-    readonly cert: string | Buffer;
-    readonly ca?: string | Buffer;
-  };
+  /**
+   * Key and certificate of the port. With `ca`, clients must present a certificate that this authority has signed. Each
+   * is PEM, or the path of a PEM file, which is read again when it changes.
+   */
+  readonly tls?: PortTls;
   /**
    * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
    * `etcdctl` cannot send it, so use `tls.ca` for that program.

@@ -17,7 +17,7 @@ import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
  * ```
  */
 export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
-  // Loaded here, so that `startEtcd` does not pay for the write-ahead log and the telemetry.
-  const { openEmbeddedStore } = await import('./node/embedded-store.js');
+  // Loaded here, so that `startEtcd` does not pay for the telemetry.
+  const { openEmbeddedStore } = await import('./host/embedded-store.js');
   return await openEmbeddedStore(options);
 }

@@ -1,6 +1,5 @@
 /** Composes etcd's services on one node, and runs their periodic work. */
 
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
 import { parseKnown, parseObject, sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
@@ -27,7 +26,7 @@ import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
 import { maintenanceService } from './services/maintenance-service.js';
 import { MemoryAlarm } from './services/memory-alarm.js';
-import { handleProbe, healthProblemOf } from './services/probes.js';
+import { healthProblemOf } from './services/probes.js';
 import { WatchService } from './services/watch-service.js';
 import { quotaBytesDefault } from './settings.js';
 
@@ -41,6 +40,13 @@ export interface EtcdServerOptions {
   readonly settings?: SettingOptions<StoreSettings>;
   /** Names and peer URLs of members, for the time until they have published them. Default: none. */
   readonly initialMembers?: readonly NamedMember[];
+}
+
+/** A running node with its store and etcd's services. */
+export interface OpenStore {
+  readonly node: ClusterNode<KvResult>;
+  readonly machine: KvStateMachine;
+  readonly server: EtcdServer;
 }
 
 const tickMs = 100;
@@ -65,7 +71,8 @@ export class EtcdServer {
   readonly checked: Promise<void>;
   /** @internal */
   readonly watchService: WatchService;
-  readonly #backend: Backend;
+  /** @internal */
+  readonly backend: Backend;
   readonly #stopAnswering: () => void;
   readonly #expiry: LeaseExpiry;
   readonly #compactor: AutoCompactor | undefined;
@@ -96,7 +103,7 @@ export class EtcdServer {
     this.checked.then(passed, () => {});
     this.members = new ClusterMembers(kv, initialMembers, settings.strictReconfigCheck, settings.learnersMax);
     const backend = new Backend(kv, this.members, settings);
-    this.#backend = backend;
+    this.backend = backend;
     this.store = new GuardedStore(backend);
     this.#expiry = new LeaseExpiry(kv, settings);
     this.watchService = new WatchService(backend);
@@ -127,7 +134,7 @@ export class EtcdServer {
 
   /** The settings, with all defaults filled in. */
   get settings(): StoreSettings {
-    return this.#backend.settings;
+    return this.backend.settings;
   }
 
   /** Number of open watches on this node. */
@@ -140,7 +147,7 @@ export class EtcdServer {
    * `keepsHistory`. Rejects when the server is closed or the replica fails.
    */
   async ready(): Promise<void> {
-    const { kv, machine, settings } = this.#backend;
+    const { kv, machine, settings } = this.backend;
     await this.#repeat(async () => {
       await kv.barrier();
       if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
@@ -157,32 +164,23 @@ export class EtcdServer {
     await this.ready();
     await this.#repeat(async () => {
       await this.members.publish(name, clientURLs);
-      return !this.members.awaitsVote(this.#backend.kv.node.id);
+      return !this.members.awaitsVote(this.backend.kv.node.id);
     });
   }
 
   /** Returns whether no alarm is active and a linearizable read succeeds within one second. */
   async health(): Promise<boolean> {
-    return (await healthProblemOf(this.#backend)) === undefined;
-  }
-
-  /**
-   * Serves `/version`, `/health`, `/livez` and `/readyz`.
-   *
-   * @returns `false` for any other path. The caller must then handle the request.
-   */
-  handleHttp(request: IncomingMessage, response: ServerResponse): boolean {
-    return handleProbe(this.#backend, request, response);
+    return (await healthProblemOf(this.backend)) === undefined;
   }
 
   /** Makes the whole cluster refuse all changes and renewals of leases, so that its data can move; or ends that state. */
   setFrozen(isFrozen: boolean): Promise<void> {
-    return this.#backend.kv.setFrozen(isFrozen);
+    return this.backend.kv.setFrozen(isFrozen);
   }
 
   /** Whether clients must authenticate as a user. */
   get isAuthEnabled(): boolean {
-    return this.#backend.access.accounts.isEnabled;
+    return this.backend.access.accounts.isEnabled;
   }
 
   /** Ends all streams and pending writes. The node stays open. */
@@ -192,12 +190,12 @@ export class EtcdServer {
     this.#stopAnswering();
     this.#gate.close();
     this.#expiry.close();
-    this.#backend.kv.close();
+    this.backend.kv.close();
   }
 
   /** Repeats a step until it returns `true`, also after errors that pass. The step must be idempotent. */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
-    const { ended } = this.#backend.kv.node;
+    const { ended } = this.backend.kv.node;
     for (; ; ended.throwIfAborted()) {
       try {
         if (await step()) return;
@@ -211,7 +209,7 @@ export class EtcdServer {
   #tick(): void {
     this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
     const nowMs = this.#clock.now();
-    const { kv, machine, settings } = this.#backend;
+    const { kv, machine, settings } = this.backend;
     kv.tick(nowMs);
     this.#expiry.tick();
     this.watchService.tick(nowMs);
@@ -230,23 +228,23 @@ export class EtcdServer {
    * middle of a step.
    */
   #handleEvent({ event }: NodeEvent): void {
-    if (event.type === 'termChanged') this.#backend.term = event.to;
-    else if (event.type === 'storageFull') this.#backend.isDiskFull = true;
-    else if (event.type === 'storageHasSpace') this.#backend.isDiskFull = false;
+    if (event.type === 'termChanged') this.backend.term = event.to;
+    else if (event.type === 'storageFull') this.backend.isDiskFull = true;
+    else if (event.type === 'storageHasSpace') this.backend.isDiskFull = false;
     else if (event.type === 'stateDiverged') queueMicrotask(() => this.#handleDivergence(event.differing));
     else if (event.type === 'leaderChanged') {
-      this.#backend.term = event.term;
+      this.backend.term = event.term;
       this.#expiry.reset();
       queueMicrotask(() => this.#expiry.tick());
     }
   }
 
   #handleDivergence(differing: readonly NodeId[]): void {
-    const { kv, members, settings } = this.#backend;
+    const { kv, members, settings } = this.backend;
     if (differing.includes(kv.node.id)) this.#gate.endStreams(etcdError('corrupt'));
     if (!settings.corruptAlarm) return;
     // If raising the alarm fails, the next comparison of the replicas' states tries again.
-    for (const node of differing) this.#backend.setAlarm('CORRUPT', true, members.idOf(node)).catch(() => {});
+    for (const node of differing) this.backend.setAlarm('CORRUPT', true, members.idOf(node)).catch(() => {});
   }
 }
 

@@ -8,11 +8,13 @@
 export type * from '@synod/etcd-client';
 export { connect, EtcdError } from '@synod/etcd-client';
 export { type EtcdServices, type MethodName, RpcError, status } from '@synod/etcd-client/wire';
-export { mayEnableAuth } from './auth/accounts.js';
 export { embed } from './embed.js';
 export type * from './embed-types.js';
 export { type EtcdErrorName, etcdError } from './errors.js';
 export { EtcdServer, type EtcdServerOptions } from './etcd-server.js';
+export type { ApplicationNode, Members, MonitoringOptions } from './http/application-node.js';
+export type { PortTls } from './http/client-access.js';
+export type { HandlerOptions, RequestHandler } from './http/request-handler.js';
 export type { ClusterMembers, EtcdMember, NamedMember } from './members/cluster-members.js';
 export {
   deriveClusterName,
@@ -22,7 +24,6 @@ export {
   parseEtcdUrl,
   transportAddressOf,
 } from './members/member-addresses.js';
-export { type CallInterceptor, deferredServices } from './services/call-gate.js';
 export type { GuardedStore, StoreCaller } from './services/guarded-store.js';
 export { type SizeLimits, sizeLimits } from './settings.js';
 export {

@@ -1,11 +1,14 @@
 /**
- * The store on a node and its observer, for the program `synod`. Not a public interface: it can change in any release.
+ * The host of the store and its observer, for the program `synod`. Not a public interface: it can change in any release.
  *
  * @packageDocumentation
  */
-export { countCalls } from './node/call-traffic.js';
-export { describeCommand, preview } from './node/command-summary.js';
-export { type OpenStore, openStore } from './node/open-store.js';
-export { type LiveStore, liveBackup, StoreObserver } from './node/store-observer.js';
-export { fitQuota } from './settings.js';
+export type { OpenStore } from './etcd-server.js';
+export { appliedFiles } from './host/applied-files.js';
+export { describeCommand, preview } from './host/command-summary.js';
+export { credentialsOf, throwAsRestError } from './host/root-login.js';
+export { StoreHost } from './host/store-host.js';
+export { StoreObserver } from './host/store-observer.js';
+export { MemberNames, namesNote } from './members/member-names.js';
+export type { CallInterceptor } from './services/call-gate.js';
 export { storeOf } from './start-etcd.js';

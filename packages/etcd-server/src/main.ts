@@ -75,7 +75,7 @@ function runCommand(command: string, commandArguments: string[], endpoints: stri
 }
 
 function describe({ code, message, path }: NodeJS.ErrnoException): string {
-  if (code === 'EADDRINUSE') return `${message}: choose another port with --port`;
+  if (code === 'LISTEN_FAILED') return message.replace(/with port$/, 'with --port');
   if (code === 'ENOENT') return `the command ${path} was not found`;
   if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') return `${message.split('. ')[0]}\n\n${help}`;
   return message;

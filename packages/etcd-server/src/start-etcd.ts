@@ -15,10 +15,10 @@ import {
   type StoreSettings,
 } from '@synod/node';
 import { systemScheduler } from '@synod/node/system';
+import type { OpenStore } from './etcd-server.js';
+import { directChannel } from './host/direct-channel.js';
+import { StoreHost } from './host/store-host.js';
 import type { NamedMember } from './members/cluster-members.js';
-import { ClientPort } from './node/client-port.js';
-import { directChannel } from './node/direct-channel.js';
-import { type OpenStore, openStore } from './node/open-store.js';
 
 /** Options of {@link startEtcd}. */
 export interface StartEtcdOptions extends SettingOptions<StoreSettings> {
@@ -71,6 +71,8 @@ export interface EtcdNode {
 }
 
 const loopback = '127.0.0.1';
+/** The default of `synod etcd`, because each client and each JSON watch keeps a connection open. */
+const connectionsMax = 16_384;
 const leaderTimeoutMs = 10_000;
 
 /**
@@ -78,7 +80,7 @@ const leaderTimeoutMs = 10_000;
  * files and no processes. For durable data and TLS, use {@link embed} or the command `synod etcd`.
  *
  * @param options - Number of nodes, port and settings.
- * @throws InvalidArgumentError when an option is wrong, and Node's `EADDRINUSE` error when `port` is in use.
+ * @throws InvalidArgumentError when an option is wrong, and a SynodError with the code `LISTEN_FAILED` when `port` is in use.
  * @example
  * ```ts
  * await using etcd = await startEtcd({ nodes: 3 });
@@ -91,7 +93,10 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   const { nodes = 1, port = 0 } = options;
   parseInteger(nodes, 'nodes', 1, 9);
   parseInteger(port, 'port', 0, 65_536 - nodes);
-  const cluster = new Cluster(nodes, port, settings);
+  const cluster = new Cluster(nodes, port, {
+    ...settings,
+    connectionsMax: options.connectionsMax ?? connectionsMax,
+  });
   try {
     await cluster.open();
     return cluster;
@@ -194,10 +199,8 @@ class Cluster implements Etcd {
 class Node implements EtcdNode {
   readonly id: NodeId;
   readonly name: string;
-  running: OpenStore | undefined;
   readonly #cluster: Cluster;
-  readonly #clientPort = new ClientPort();
-  readonly #port: number;
+  readonly #host: StoreHost;
   #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'));
   /** Ensures that calls of `start` and `stop` run one at a time. */
   #lastChange: Promise<void> = Promise.resolve();
@@ -206,11 +209,22 @@ class Node implements EtcdNode {
     this.#cluster = cluster;
     this.id = id;
     this.name = name;
-    this.#port = port;
+    const addresses = [{ host: loopback, port, option: 'port' }] as const;
+    const { settings, founders: names } = cluster;
+    this.#host = new StoreHost({
+      id,
+      settings,
+      names,
+      port: { addresses, security: { refusesWebPages: true } },
+    });
   }
 
   get endpoint(): string {
-    return this.#clientPort.url;
+    return this.#host.port?.urls[0] ?? '';
+  }
+
+  get running(): OpenStore | undefined {
+    return this.#host.store;
   }
 
   start(): Promise<void> {
@@ -220,7 +234,7 @@ class Node implements EtcdNode {
   }
 
   stop(): Promise<void> {
-    this.#lastChange = this.#lastChange.then(() => this.#stop());
+    this.#lastChange = this.#lastChange.then(() => this.#host.stop());
     return this.#lastChange;
   }
 
@@ -231,36 +245,24 @@ class Node implements EtcdNode {
 
   async close(): Promise<void> {
     await this.stop();
-    await this.#clientPort.close();
+    await this.#host.close();
   }
 
   async #open(): Promise<void> {
-    const { founders, settings, network, isClosed } = this.#cluster;
+    const { founders, network, isClosed } = this.#cluster;
     if (isClosed) throw new ClosedError('the cluster');
     if (this.running !== undefined) return;
-    await this.#clientPort.listen(loopback, this.#port);
+    await this.#host.port?.listen();
     this.#storage = this.#storage.reopen();
     const platform = { ...memoryPlatform(this.id, network, this.#storage), scheduler: systemScheduler };
-    this.running = await openStore(
-      {
-        id: this.id,
-        platform,
-        founders: founders.map(({ id }) => id),
-        onEvent: ({ event }) => {
-          if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
-            this.#cluster.newest = event;
-        },
+    await this.#host.open({
+      platform,
+      founders: founders.map(({ id }) => id),
+      onEvent: ({ event }) => {
+        if (event.type === 'membershipChanged' && event.index >= (this.#cluster.newest?.index ?? 0))
+          this.#cluster.newest = event;
       },
-      { settings, initialMembers: founders },
-    );
-    this.#clientPort.serve(this.running.server);
-  }
-
-  async #stop(): Promise<void> {
-    const { running } = this;
-    this.running = undefined;
-    this.#clientPort.stopServing();
-    await running?.node.stop();
+    });
   }
 }
 

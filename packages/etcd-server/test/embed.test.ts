@@ -146,7 +146,7 @@ describe('a single node', () => {
       [{ serve: { port, host: '0.0.0.0' } }, 'UNPROTECTED', 'serve.token'],
       [{ serve: { port, host: '', token: [] } }, 'UNPROTECTED', 'serve.token'],
       [{ serve: { port, token: 'short' } }, 'INVALID_ARGUMENT', 'serve.token'],
-      [{ serve: { port, tls: { key: 'key.pem', cert: 'cert.pem' } } }, 'INVALID_ARGUMENT', 'not their paths'],
+      [{ serve: { port, tls: { key: 'key.pem', cert: 'cert.pem' } } }, 'INVALID_ARGUMENT', 'serve.tls.key'],
       [{ settings: { electionTimeoutMs: 100 } }, 'INVALID_ARGUMENT', 'write electionTimeoutMs directly'],
       [{ client: { timeout: 1 } }, 'INVALID_ARGUMENT', 'timeoutMs'],
       [{ peer: {} }, 'INVALID_ARGUMENT', 'peers'],

@@ -2,15 +2,15 @@
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { memoryPlatform, parseSettings } from '@synod/node';
 import { expect, it, onTestFinished } from 'vitest';
-import { openStore } from '../src/node/open-store.js';
+import { StoreHost } from '../src/host/store-host.js';
 
 it('refuses a write that was admitted before the store was frozen, until it is thawed', async () => {
   const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
   const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
-  const { node, machine, server } = await openStore(
-    { id: 'n1', platform },
-    { settings: parseSettings({}, 'store') },
-  );
+  const { node, machine, server } = await new StoreHost({
+    id: 'n1',
+    settings: parseSettings({}, 'store'),
+  }).open({ platform });
   onTestFinished(() => node.stop());
   const call = {
     metadata: () => undefined,

@@ -19,7 +19,7 @@ describe('startEtcd', () => {
   test('frees its port, and names wrong options', async () => {
     const etcd = await started();
     const port = Number(new URL(etcd.endpoint).port);
-    await expect(startEtcd({ port })).rejects.toThrow('EADDRINUSE');
+    await expect(startEtcd({ port })).rejects.toThrow('is in use');
     await etcd[Symbol.asyncDispose]();
     await expect(fetch(`${etcd.endpoint}/health`)).rejects.toThrow();
     await expect(startEtcd({ nodes: 0 })).rejects.toThrow('nodes');
@@ -30,7 +30,7 @@ describe('startEtcd', () => {
     const etcd = await started();
     await etcd.nodes[0]?.stop();
     await expect(fetch(`${etcd.endpoint}/health`)).rejects.toThrow();
-    await expect(startEtcd({ port: Number(new URL(etcd.endpoint).port) })).rejects.toThrow('EADDRINUSE');
+    await expect(startEtcd({ port: Number(new URL(etcd.endpoint).port) })).rejects.toThrow('is in use');
     await etcd.nodes[0]?.start();
     expect(await jsonClient(etcd)('kv/put', { key })).toHaveProperty('header.revision', '2');
   });

@@ -14,6 +14,7 @@ import { startIntroductions } from './members/introductions.js';
 import { answerJoin, joinCluster } from './members/joining.js';
 import { type NodeEvent, type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { PeerCalls } from './peer-calls.js';
+import { closePlatform } from './platform.js';
 import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from './replica/index.js';
 import { PeerProblems } from './waiting-report.js';
 
@@ -91,6 +92,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     const node = new ClusterNode({ options, settings, host, replica, peers, addresses, events, problems });
     opened = { close: () => node.stop() };
     network?.onJoin((request) => answerJoin(node, addresses, request, options.joinNeedsAdd === true));
+    node.ended.addEventListener('abort', () => platform.certificates?.close());
     startIntroductions(node, addresses);
     // This node must run first, because the election of a leader, or the change of its address, may need its vote.
     if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
@@ -102,7 +104,8 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     );
     return node;
   } catch (error) {
-    await (opened?.close() ?? Promise.all([platform.transport.close(), storage.close()]));
+    platform.certificates?.close();
+    await (opened?.close() ?? closePlatform(platform));
     throw error;
   }
 }

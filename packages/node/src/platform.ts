@@ -16,9 +16,10 @@ import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
 import { systemClock, systemDefer } from './replica/index.js';
 import { Scheduler } from './scheduler.js';
+import type { CertificateEvent, CertificatesInUse } from './system/certificates-in-use.js';
 
-/** An event of the storage or the transport. */
-export type PlatformEvent = TransportEvent | WalEvent;
+/** An event of the storage, the transport or the certificates. */
+export type PlatformEvent = TransportEvent | WalEvent | CertificateEvent;
 
 /** The environment of one node, from its start until it is closed. The node closes the storage and the transport. */
 export interface Platform {
@@ -38,6 +39,10 @@ export interface Platform {
   readonly network?: PeerNetwork;
   /** Absent if the node must not depend on the memory of the real process, as in a simulation. */
   readonly memory?: MemoryGauge;
+  /** The data directory. Absent if the node has no files. */
+  readonly directory?: string;
+  /** Reloads certificates, and warns before they expire. Absent if the node has no sockets. */
+  readonly certificates?: CertificatesInUse;
   /** Sets the receiver of the events of storage and transport. It also gets those from before this call. */
   onEvent?(listener: (event: PlatformEvent) => void): void;
 }
@@ -86,4 +91,10 @@ export function memoryPlatform(id: NodeId, network: MemoryNetwork, storage: Node
     scheduler: new Scheduler(systemClock, systemDefer),
     random: new Random(crypto.randomUUID()),
   };
+}
+
+/** Closes a platform that no node has taken over. */
+export async function closePlatform({ transport, storage, certificates }: Platform): Promise<void> {
+  certificates?.close();
+  await Promise.all([transport.close(), storage.close()]);
 }

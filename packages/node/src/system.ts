@@ -3,6 +3,8 @@
  *
  * @module system
  */
+
+export { closePlatform } from './platform.js';
 export { type NodeCaller, withAdvice } from './system/advice.js';
 export {
   type ApplicationOptions,

@@ -107,7 +107,7 @@ export class NodeObserver {
   /** @internal */
   readonly events = new EventFeed(Date.now());
   /** @internal */
-  traffic = new RecentTraffic();
+  readonly traffic = new RecentTraffic();
   /** @internal */
   recorder: NodeRecording | undefined;
   readonly #options: ObserverOptions;
@@ -208,7 +208,7 @@ export class NodeObserver {
       uptimeMs: Math.round(performance.now()),
       ...describeNode(this.#node),
       members: this.#node && this.#withUrls(this.#node.members.known()).members,
-      certificates: [],
+      certificates: this.#node?.platform.certificates?.certificates() ?? [],
       clients: { connections: 0, refusals: Object.fromEntries(this.traffic.totals) },
       signals: this.#signals?.document(withClients),
     };

@@ -49,24 +49,32 @@ describe('a request to a server', () => {
     ],
     ['that requires a client certificate', { ca }],
   ])('%s has no effect', async (_name, security) => {
-    const route = { method: 'PUT', path: '/*', handler: () => json({}) } as const;
+    const route = { method: 'PUT', path: '/*', access: 'client', handler: () => json({}) } as const;
     const server = new HttpServer([route], {}, { tls: { ...issue(), ca } });
     resources.push({ close: () => server.close(0) });
-    const client = new NodeClient(`https://localhost:${await server.listen('localhost', 0)}`, 2, security);
+    const client = new NodeClient(
+      `https://localhost:${await server.listen({ host: 'localhost', port: 0 })}`,
+      2,
+      security,
+    );
     resources.push(client);
     await expect(client.send(put)).rejects.toMatchObject({ code: 'NODE_UNREACHABLE', effect: 'none' });
   });
 
   it('uses a renewed client certificate, and keeps the old one if the new one is invalid', async () => {
     const next = createAuthority({ name: 'next', days: 1 });
-    const route = { method: 'PUT', path: '/*', handler: () => json({}) } as const;
+    const route = { method: 'PUT', path: '/*', access: 'client', handler: () => json({}) } as const;
     const own = issue();
     const server = new HttpServer([route], {}, { tls: { ...own, ca } });
     resources.push({ close: () => server.close(0) });
-    const client = new NodeClient(`https://localhost:${await server.listen('localhost', 0)}`, 2, {
-      ca,
-      ...issue(),
-    });
+    const client = new NodeClient(
+      `https://localhost:${await server.listen({ host: 'localhost', port: 0 })}`,
+      2,
+      {
+        ca,
+        ...issue(),
+      },
+    );
     resources.push(client);
     const send = async () => (await client.send(put)).status;
     expect(await send()).toBe(200);
@@ -120,8 +128,8 @@ describe('a request to a node', () => {
 
   it('reuses the connection of the previous one', async () => {
     let connections = 0;
-    const server = new HttpServer([{ method: 'GET', path: '/', handler: () => json({}) }]);
-    const port = await server.listen('127.0.0.1', 0);
+    const server = new HttpServer([{ method: 'GET', path: '/', access: 'client', handler: () => json({}) }]);
+    const port = await server.listen({ host: '127.0.0.1', port: 0 });
     const proxy = await listen((socket) => {
       connections += 1;
       socket.pipe(net.connect(port, '127.0.0.1')).pipe(socket);
@@ -143,9 +151,9 @@ it.each(['stalls', 'is reset'])('a download that %s fails without an uncaught ex
     outgoing.write('first');
     return 'streamed';
   };
-  const server = new HttpServer([{ method: 'GET', path: '/', handler }]);
+  const server = new HttpServer([{ method: 'GET', path: '/', access: 'client', handler }]);
   onTestFinished(() => server.close(0));
-  const client = new NodeClient(`http://127.0.0.1:${await server.listen('127.0.0.1', 0)}`);
+  const client = new NodeClient(`http://127.0.0.1:${await server.listen({ host: '127.0.0.1', port: 0 })}`);
   const incoming = await client.send({ method: 'GET', target: '/', allowsStream: true });
   if (fault === 'is reset') response?.socket?.resetAndDestroy();
   await expect(buffer(Readable.from(bodyOf(incoming, 50)))).rejects.toThrow(/no data received|aborted/);

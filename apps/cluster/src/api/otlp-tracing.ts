@@ -25,7 +25,7 @@ import {
   ParentBasedSampler,
   type SpanExporter,
 } from '@opentelemetry/sdk-trace-node';
-import type { CallInterceptor } from '@synod/etcd-server';
+import type { CallInterceptor } from '@synod/etcd-server/internal';
 import { inSpan } from '@synod/telemetry/tracing';
 import { version } from '../version.js';
 

@@ -44,10 +44,10 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
     },
     onStart: async (node, { cluster }) => {
       publish(node, cluster, flags, log);
-      const corruption = node.etcd.opened().server.checked.catch((error: unknown) => {
+      const corruption = node.host.opened().server.checked.catch((error: unknown) => {
         if (isSynodError(error) && error.code === 'STATE_DIVERGED') throw error;
       });
-      await Promise.race([node.etcd.removed(), corruption.then(() => new Promise(() => {}))]);
+      await Promise.race([node.host.removed(), corruption.then(() => new Promise(() => {}))]);
       log('warn', 'the member has been permanently removed from the cluster');
     },
     lostDiskError: lostDirectory,
@@ -57,12 +57,12 @@ export async function runEtcd(args: readonly string[]): Promise<void> {
 function publish(node: RunningNode, cluster: string, flags: EtcdFlags, log: EtcdLog): void {
   log('info', `listening for peers on ${new URL(node.peerUrl).host}`);
   const [name, clientURLs] = [flags.text('name'), flags.list('advertise-client-urls')];
-  const urls = clientURLs.length > 0 ? clientURLs : node.listenUrls;
-  void node.etcd.publish(name, urls).then(() => {
+  const urls = clientURLs.length > 0 ? clientURLs : node.clientUrls;
+  void node.host.publish(name, urls).then(() => {
     log('info', `enabled capabilities for version ${versionOf(flags).replace(/\.\d+$/, '')}`);
     log('info', `published {Name:${name} ClientURLs:[${urls.join(' ')}]} to cluster ${cluster}`);
     log('info', 'ready to serve client requests');
-    for (const [scheme = '', address] of node.listenUrls.map((url) => url.split('://')))
+    for (const [scheme = '', address] of node.clientUrls.map((url) => url.split('://')))
       log('info', `serving ${scheme.endsWith('s') ? '' : 'insecure '}client requests on ${address}`);
   });
 }

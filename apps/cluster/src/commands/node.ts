@@ -95,7 +95,7 @@ async function run(flags: Flags): Promise<void> {
     threshold,
     log,
     readOptions: () => readNodeOptions(flags),
-    onStart: ({ clientUrl, peerUrl }, { id, cluster }) => {
+    onStart: ({ clientUrls: [clientUrl], peerUrl }, { id, cluster }) => {
       report({ type: 'listening' });
       const message = `node ${id} of ${cluster}: clients at ${clientUrl}, peers at ${peerUrl}, data in ${data}`;
       log({ node: id, timeMs: Date.now(), event: { type: 'started', message } });

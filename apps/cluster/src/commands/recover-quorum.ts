@@ -2,12 +2,12 @@
 
 import * as path from 'node:path';
 import { createMembership, InvalidArgumentError, type NodeId } from '@synod/core';
+import { MemberNames } from '@synod/etcd-server/internal';
 import { type QuorumRecovery, recoverQuorum } from '@synod/raft';
 import { openWalDirectory } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { isNodeDirectory } from '../node/directory-owner.js';
-import { MemberNames } from '../node/member-names.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RecoverFlags {

@@ -46,14 +46,15 @@ export async function runNode(command: NodeCommand): Promise<void> {
     node = (await Promise.race([startNode(options, command.threshold), requested])) ?? undefined;
     if (node === undefined) return;
     node.events.follow(command.log);
-    await Promise.race([command.onStart(node, options) ?? requested, requested, node.failed]);
-    await Promise.race([node.drain(), node.failed]);
+    const { failed } = node.host.opened().node;
+    await Promise.race([command.onStart(node, options) ?? requested, requested, failed]);
+    await Promise.race([node.host.drain(), failed]);
   } catch (error) {
     throw isSynodError(error) && error.code === 'INCARNATION_LOST'
       ? command.lostDiskError(options, error)
       : error;
   } finally {
-    await Promise.race([node?.close(), sleep(closeTimeoutMs)]);
+    await Promise.race([node?.host.close(), sleep(closeTimeoutMs)]);
   }
   command.log({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
 }

@@ -3,6 +3,7 @@
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
+import { MemberNames } from '@synod/etcd-server/internal';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import {
   inspectWal,
@@ -16,7 +17,6 @@ import {
 } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { base64Of } from '../api/key-encoding.js';
-import { MemberNames } from '../node/member-names.js';
 import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 

@@ -1,13 +1,12 @@
 /** The flags of `synod etcd`. Their names are those of etcd 3.4 to 3.6, without the prefix `experimental-`. */
 import { recordBytesMaxDefault } from '@synod/telemetry/internal';
-import { storeHelp } from '../node/store-choice.js';
 
 /** Flags that have an effect, with their default and description. A default of type boolean marks a boolean flag. */
 export const supportedFlags = {
   name: ['default', 'name of this member'],
   'data-dir': ['', 'data directory (default NAME.etcd)'],
   engine: ['', 'consensus engine of a new cluster: raft (default) or paxos; also SYNOD_ENGINE'],
-  store: ['memory', storeHelp],
+  store: ['memory', 'where values and history are kept: memory, or lmdb for data larger than the memory'],
   record: ['', 'directory for a recording of the most recent steps, for synod replay'],
   'record-bytes-max': [
     String(recordBytesMaxDefault),

@@ -1,15 +1,9 @@
 /** Translates the flags of `synod node` into the options of a node. */
 import { type EngineKind, InvalidArgumentError, type LogPosition } from '@synod/core';
 import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { urlOf } from '@synod/etcd-server/http';
 import { parseSettings } from '@synod/node';
-import {
-  type HostPort,
-  isWildcard,
-  parseHostPort,
-  parseNodeAddresses,
-  type Scheme,
-  urlOf,
-} from '../addresses.js';
+import { type HostPort, isWildcard, parseHostPort, parseNodeAddresses, type Scheme } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import {
   readClientPortSecurity,

@@ -2,7 +2,6 @@
 
 import { recordBytesMaxDefault } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
-import { storeHelp } from '../node/store-choice.js';
 
 /** Adds the options. */
 export function addEngineFlags(command: Command): Command {
@@ -10,7 +9,11 @@ export function addEngineFlags(command: Command): Command {
     .addOption(
       new Option('--engine <name>', 'consensus engine: raft or paxos').env('SYNOD_ENGINE').default('raft'),
     )
-    .option('--store <kind>', storeHelp, 'memory')
+    .option(
+      '--store <kind>',
+      'where values and history are kept: memory, or lmdb for data larger than the memory',
+      'memory',
+    )
     .option('--election-timeout-ms <ms>', 'minimum election timeout', '500')
     .option('--heartbeat-ms <ms>', 'time between heartbeats of the leader', '100')
     .option('--snapshot-entries <n>', 'number of log entries between snapshots', '10000')

@@ -48,7 +48,12 @@ export async function dashboardRoutes(
     );
   }
   files.set('/', files.get('/index.html') ?? page(Buffer.from(missingPage), contentTypes['.html'], false));
-  return [...files].map(([path, answer]) => ({ method: 'GET', path, handler: () => answer }));
+  return [...files].map(([path, answer]) => ({
+    method: 'GET',
+    path,
+    access: 'operator',
+    handler: () => answer,
+  }));
 }
 
 async function namesUnder(directory: string): Promise<readonly string[]> {

@@ -17,7 +17,7 @@ it.each([
     security,
   );
   onTestFinished(() => server.close());
-  const url = `http://127.0.0.1:${await server.listen('127.0.0.1', 0)}/v1/faults`;
+  const url = `http://127.0.0.1:${await server.listen({ host: '127.0.0.1', port: 0 })}/v1/faults`;
   const responses = [
     await fetch(url, { method: 'POST', headers, body: '{"type":"pause","nodes":["n1"]}' }),
     await fetch(url, { method: 'DELETE', headers }),

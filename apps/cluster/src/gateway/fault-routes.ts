@@ -8,6 +8,7 @@ import {
   type HttpRoute,
   json,
   RestError,
+  route,
 } from '@synod/etcd-server/http';
 import { isLoopback } from '@synod/node/system';
 import type { EventFeed } from '@synod/telemetry/internal';
@@ -25,11 +26,11 @@ type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'process
  */
 export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void): readonly HttpRoute[] {
   return [
-    { method: 'GET', path: '/v1/faults', handler: (request) => list(authorize(parts, request)) },
-    { method: 'POST', path: '/v1/faults', handler: (request) => inject(parts, request) },
-    { method: 'DELETE', path: '/v1/faults', handler: (request) => heal(parts, request) },
-    { method: 'DELETE', path: '/v1/faults/*', handler: (request) => heal(parts, request, request.rest) },
-    { method: 'POST', path: '/v1/faults/*', handler: (request) => killOrRestart(parts, request, checkNode) },
+    route('GET', '/v1/faults', 'operator', (request) => list(authorize(parts, request))),
+    route('POST', '/v1/faults', 'operator', (request) => inject(parts, request)),
+    route('DELETE', '/v1/faults', 'operator', (request) => heal(parts, request)),
+    route('DELETE', '/v1/faults/*', 'operator', (request) => heal(parts, request, request.rest)),
+    route('POST', '/v1/faults/*', 'operator', (request) => killOrRestart(parts, request, checkNode)),
   ];
 }
 

@@ -63,24 +63,31 @@ class FakeNode {
       {
         method: 'GET',
         path: '/app/v1/status',
+        access: 'client',
         handler: async () => {
           await this.statusGate;
           return json(this.#status());
         },
       },
-      { method: 'GET', path: '/app/v1/events', handler: () => json({}, 404) },
+      { method: 'GET', path: '/app/v1/events', access: 'client', handler: () => json({}, 404) },
       {
         method: 'POST',
         path: '/app/v3/watch',
+        access: 'client',
         handler: (_, outgoing) => {
           this.watch = outgoing;
           return 'streamed';
         },
       },
-      ...(['GET', 'PUT', 'POST'] as const).map((method) => ({ method, path: '/app/*', handler })),
+      ...(['GET', 'PUT', 'POST'] as const).map((method) => ({
+        method,
+        path: '/app/*',
+        access: 'client' as const,
+        handler,
+      })),
     ]);
     this.#port ||= await reservePorts();
-    await this.#server.listen('127.0.0.1', this.#port);
+    await this.#server.listen({ host: '127.0.0.1', port: this.#port });
     this.url = `http://127.0.0.1:${this.#port}/app`;
   }
 

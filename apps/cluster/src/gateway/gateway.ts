@@ -9,7 +9,6 @@ import { parseInteger } from '@synod/core/toolkit';
 import {
   checkHost,
   gatewayConnections,
-  get,
   type HttpAnswer,
   type HttpHandler,
   type HttpReply,
@@ -19,11 +18,19 @@ import {
   json,
   metricsAnswer,
   RestError,
+  reachableHost,
+  route,
+  urlOf,
 } from '@synod/etcd-server/http';
 import { CertificatesInUse } from '@synod/node/internal';
 import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
-import { EventFeed, explainer, type Observation, serverMetrics } from '@synod/telemetry/internal';
-import { reachableHost, urlOf } from '../addresses.js';
+import {
+  EventFeed,
+  explainer,
+  type Observation,
+  RecentTraffic,
+  serverMetrics,
+} from '@synod/telemetry/internal';
 import { traced } from '../api/process-tracing.js';
 import type { ClusterDocument } from '../api/rest-documents.js';
 import { version } from '../version.js';
@@ -68,6 +75,7 @@ export class Gateway {
   readonly #options: GatewayOptions;
   readonly #startedMs = performance.now();
   readonly #certificates = new CertificatesInUse(this.#publish);
+  readonly #traffic = new RecentTraffic();
   readonly #process = new ProcessMeter();
   readonly #balancer: NodeBalancer;
   readonly #samples: ClusterSamples;
@@ -88,12 +96,13 @@ export class Gateway {
       connectionsMax: perNode,
       security: nodeSecurity,
     });
-    this.#samples = new ClusterSamples(this.directory, () => this.#server.traffic.document());
+    this.#samples = new ClusterSamples(this.directory, () => this.#traffic.document());
     this.#proxy = new NodeProxy(this.directory, this.#balancer, this.#samples);
     this.#server = new HttpServer(
-      [...pages, ...this.#routes().map(traced)],
+      [...pages, ...this.#routes().map((each) => traced(this.#withLogin(each)))],
       { connectionsMax: clients, ...options.limits },
       security,
+      this.#traffic,
     );
     this.#stopFollowing = followNodes(this.directory, this.events);
   }
@@ -102,7 +111,11 @@ export class Gateway {
   async listen(): Promise<void> {
     const { host, port, listenOption, security, nodeSecurity } = this.#options;
     const server = this.#server;
-    this.url = urlOf(server.scheme, reachableHost(host), await server.listen(host, port, listenOption));
+    this.url = urlOf(
+      server.scheme,
+      reachableHost(host),
+      await server.listen({ host, port, option: listenOption }),
+    );
     this.#certificates.follow('port for clients', security?.tls, (tls) => server.renew(tls));
     this.#certificates.follow('connections to nodes', nodeSecurity, (next) => this.directory.renew(next));
   }
@@ -127,27 +140,28 @@ export class Gateway {
     const explain = explainer(() => this.#observe());
     const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
     return [
-      get('/v1/health', () => this.#health()),
-      get('/v1/cluster', () => json(this.#cluster())),
-      get('/v1/cluster/log', (request, outgoing) => this.#log(request, outgoing)),
-      get('/v1/cluster/samples', ({ query }) => {
+      route('GET', '/v1/health', 'anyone', () => this.#health()),
+      route('GET', '/v1/cluster', 'operator', () => json(this.#cluster())),
+      route('GET', '/v1/cluster/log', 'operator', (request, outgoing) => this.#log(request, outgoing)),
+      route('GET', '/v1/cluster/samples', 'operator', ({ query }) => {
         const sinceMs = parseInteger(Number(query.get('since') ?? 0), 'since', 0);
         return json({ samples: this.#samples.since(sinceMs) });
       }),
-      get('/v1/cluster/events', (request, outgoing) => {
+      route('GET', '/v1/cluster/events', 'operator', (request, outgoing) => {
         streamClusterEvents(this.directory, this.events, request, outgoing);
         return 'streamed';
       }),
-      get('/v1/recording', (request, outgoing) =>
+      route('GET', '/v1/recording', 'operator', (request, outgoing) =>
         streamRecordings(this.directory.nodes(), request, outgoing),
       ),
-      get('/metrics', () => metricsAnswer(formatMetrics(this.#metrics()))),
-      get('/v1/explain', async (request) => (await this.#refusedLogin(request)) ?? json(await explain())),
-      { method: 'POST', path: '/v1/balancer', handler: (request) => this.#setStrategy(request) },
+      route('GET', '/metrics', 'monitor', () => metricsAnswer(formatMetrics(this.#metrics()))),
+      route('GET', '/v1/explain', { root: 'diagnosis' }, async () => json(await explain())),
+      route('POST', '/v1/balancer', { root: 'diagnosis' }, (request) => this.#setStrategy(request)),
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
-      // Requests for keys have their own route only because traces are named after routes.
+      ...['/health', '/livez*', '/readyz*'].map((path) => route('GET', path, 'anyone', pass)),
+      // The nodes check the logins. Requests for keys have their own route only because traces are named after routes.
       ...['/v1/kv/*', '/*'].flatMap((path) =>
-        (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => ({ method, path, handler: pass })),
+        (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => route(method, path, 'client', pass)),
       ),
     ];
   }
@@ -237,7 +251,7 @@ export class Gateway {
       observer: 'gateway',
       timeMs: Date.now(),
       nodes,
-      gatewayTraffic: this.#server.traffic.document(withClients),
+      gatewayTraffic: this.#traffic.document(withClients),
       program: known.find(({ status }) => status !== undefined)?.status?.program,
     };
   }
@@ -256,12 +270,16 @@ export class Gateway {
   }
 
   async #setStrategy(request: HttpRequest): Promise<HttpAnswer> {
-    const refusal = await this.#refusedLogin(request);
-    if (refusal !== undefined) return refusal;
     const strategy = parseStrategy((await request.json('{"strategy": "maglev"}')).strategy, 'strategy');
     this.#balancer.setStrategy(strategy);
     this.#publish({ type: 'strategyChanged', strategy });
     return json({ strategy });
+  }
+
+  #withLogin(each: HttpRoute): HttpRoute {
+    const handler: HttpHandler = async (request, outgoing) =>
+      (await this.#refusedLogin(request)) ?? (await each.handler(request, outgoing));
+    return typeof each.access === 'object' ? { ...each, handler } : each;
   }
 
   /**

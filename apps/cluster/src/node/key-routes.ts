@@ -8,13 +8,15 @@ import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
 import {
   fieldOf,
   type HttpAnswer,
+  type HttpHandler,
   type HttpRequest,
   type HttpRoute,
   json,
   RestError,
   readTimeoutMs,
+  route,
 } from '@synod/etcd-server/http';
-import { preview } from '@synod/etcd-server/internal';
+import { credentialsOf, preview, type StoreObserver, throwAsRestError } from '@synod/etcd-server/internal';
 import {
   type Compare,
   type KeyRange,
@@ -30,44 +32,33 @@ import type {
   PutDocument,
   ReadDocument,
 } from '../api/rest-documents.js';
-import { credentialsOf, type OpenMember, throwAsRestError } from './etcd-member.js';
 import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 
 type KeyHandler = (store: GuardedStore, request: HttpRequest) => Promise<HttpAnswer>;
 
-const handlers: readonly (readonly [HttpRoute['method'], string, KeyHandler])[] = [
-  ['GET', '/v1/kv', range],
-  ['POST', '/v1/kv/*/compare-and-set', compareAndSet],
-  ['GET', '/v1/kv/*', get],
-  ['PUT', '/v1/kv/*', put],
-  ['DELETE', '/v1/kv/*', remove],
-  ['GET', '/v1/history', history],
-  ['GET', '/v1/changes', changes],
-  ['GET', '/v1/leases', leases],
-];
-
-/** Paths of the routes. The store checks their permissions key by key. */
-export const keyPaths: readonly string[] = handlers.map(([, path]) => path);
-
 /**
- * Returns the routes.
+ * Returns the routes. The store checks their permissions key by key.
  *
  * @param open - Returns the node's store, or throws while the node is starting.
  */
-export function keyRoutes(open: () => OpenMember): readonly HttpRoute[] {
-  return handlers.map(([method, path, handle]) => ({
-    method,
-    path,
-    handler: async (request) => {
-      const { server, node, names } = open();
-      const { status, headers, body } = await handle(server.store, request).catch(throwAsRestError);
-      return {
-        status,
-        headers: { 'synod-node': names().inText(node.id), 'cache-control': 'no-store', ...headers },
-        body,
-      };
-    },
-  }));
+export function keyRoutes(open: () => GuardedStore, observer: StoreObserver): readonly HttpRoute[] {
+  const serve =
+    (handle: KeyHandler): HttpHandler =>
+    async (request) => {
+      const { status, headers, body } = await handle(open(), request).catch(throwAsRestError);
+      const node = observer.names().inText(observer.id);
+      return { status, headers: { 'synod-node': node, 'cache-control': 'no-store', ...headers }, body };
+    };
+  return [
+    route('GET', '/v1/kv', 'client', serve(range)),
+    route('POST', '/v1/kv/*/compare-and-set', 'client', serve(compareAndSet)),
+    route('GET', '/v1/kv/*', 'client', serve(get)),
+    route('PUT', '/v1/kv/*', 'client', serve(put)),
+    route('DELETE', '/v1/kv/*', 'client', serve(remove)),
+    route('GET', '/v1/history', 'client', serve(history)),
+    route('GET', '/v1/changes', 'client', serve(changes)),
+    route('GET', '/v1/leases', 'client', serve(leases)),
+  ];
 }
 
 async function put(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {

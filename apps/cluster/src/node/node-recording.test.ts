@@ -7,13 +7,13 @@ import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
 import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '@synod/etcd-server/http';
+import { appliedFiles } from '@synod/etcd-server/internal';
 import type { NodeStatus } from '@synod/node';
 import { parseSettings, timingOf } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { NodeRecording, type RecordingEvent, RecordingFiles } from '@synod/telemetry/internal';
+import { NodeRecording, RecentTraffic, type RecordingEvent, RecordingFiles } from '@synod/telemetry/internal';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
-import { appliedFiles } from './applied-files.js';
 
 const start: EngineStart = {
   id: 'n1',
@@ -266,7 +266,7 @@ describe('a download of the recording', () => {
       );
     const server = new HttpServer([recordingRoute({ recordedFiles })]);
     onTestFinished(() => server.close(0).then(() => recording.close('done')));
-    const port = await server.listen('127.0.0.1', 0);
+    const port = await server.listen({ host: '127.0.0.1', port: 0 });
     const request = async () =>
       (await fetch(`http://127.0.0.1:${port}/v1/recording`, { headers: { 'synod-timeout-ms': '1' } })).status;
     return { engine, status, port, request };
@@ -308,9 +308,14 @@ describe('a download of the recording', () => {
     const file = { ...position, path: path.join(directory, 'large'), bytes: 2 ** 30 };
     await fs.writeFile(file.path, '');
     await fs.truncate(file.path, file.bytes);
-    const server = new HttpServer([recordingRoute({ recordedFiles: async () => [file] })]);
+    const server = new HttpServer(
+      [recordingRoute({ recordedFiles: async () => [file] })],
+      {},
+      {},
+      new RecentTraffic(),
+    );
     onTestFinished(() => server.close(0));
-    const port = await server.listen('127.0.0.1', 0);
+    const port = await server.listen({ host: '127.0.0.1', port: 0 });
     const request = async () =>
       (await fetch(`http://127.0.0.1:${port}/v1/recording`, { method: 'HEAD' })).status;
     const sockets = Array.from({ length: 5 }, () => net.connect(port, '127.0.0.1'));

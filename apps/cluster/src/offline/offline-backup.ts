@@ -10,6 +10,7 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
+import { MemberNames } from '@synod/etcd-server/internal';
 import { KvStateMachine } from '@synod/etcd-server/kv';
 import { withEngine } from '@synod/node';
 import {
@@ -25,7 +26,6 @@ import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../local/cluster-directory.js';
 import { isNodeDirectory } from '../node/directory-owner.js';
-import { MemberNames } from '../node/member-names.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 
 /** Options of an offline backup. */

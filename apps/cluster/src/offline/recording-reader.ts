@@ -13,9 +13,9 @@ import {
   replayRun,
   type SkippedBytes,
 } from '@synod/core/recording';
+import { MemberNames, namesNote } from '@synod/etcd-server/internal';
 import { type EngineChoice, withEngine } from '@synod/node';
 import { recordingExtension } from '@synod/telemetry/internal';
-import { MemberNames, namesNote } from '../node/member-names.js';
 
 /** Selects the lines of a report. */
 export interface LineSelection {

@@ -5,23 +5,27 @@ import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import type { NodeId } from '@synod/core';
 import { parseAddress } from '@synod/node';
-import type { TlsMaterial } from '@synod/node/internal';
 import type { TransportTls } from '@synod/transport-ws';
 import type { PeerSecurity } from './security-options.js';
 
 /**
- * Returns the TLS settings of the transport.
+ * Returns the TLS settings of the transport, with the source from which the platform renews them.
  *
  * @param material - Current certificate. Without `ca`, the public authorities are trusted and TLS is not mutual.
  * @param onRefused - Called with the reason when the policy refuses the certificate of a peer.
  */
 export function transportTls(
-  { policy, isUnverified = false }: PeerSecurity,
-  { cert, key, ca }: TlsMaterial,
+  security: PeerSecurity,
+  { cert, key, ca, source }: NonNullable<PeerSecurity['tls']>,
   addressOf: (peer: NodeId) => string | undefined,
   onRefused: (peer: NodeId, reason: string) => void,
 ): TransportTls {
-  const own = { cert, key, ...policy?.protocol };
+  const { policy, isUnverified = false } = security;
+  const renewal = source && {
+    ...source,
+    read: () => transportTls(security, source.read(), addressOf, onRefused),
+  };
+  const own = { cert, key, ...policy?.protocol, ...(renewal && { source: renewal }) };
   if (isUnverified) return { ...own, ca: cert, insecureSkipVerify: true };
   const verified = { ...own, ca: ca ?? rootCertificates, mutual: ca !== undefined };
   if (policy === undefined) return verified;

@@ -1,9 +1,10 @@
 /** Decides who may use a client port: by token, and by the origin of a browser's request. */
 import { createHash, timingSafeEqual, type X509Certificate } from 'node:crypto';
-import type { TlsMaterial } from '@synod/node/internal';
+import type { FileSource } from '@synod/node/internal';
 import type { TransportTls } from '@synod/transport-ws';
 import type { HttpRequest } from './http-request.js';
 import { RestError } from './rest-errors.js';
+import type { Access } from './routes.js';
 
 /** Further TLS rules of a port. */
 export interface TlsPolicy {
@@ -13,71 +14,84 @@ export interface TlsPolicy {
   refusalOf(certificate: X509Certificate): string | undefined;
 }
 
+/** Key, certificate chain and authorities of a port, in PEM. */
+export interface PortTls {
+  readonly key: string | Buffer;
+  readonly cert: string | Buffer;
+  readonly ca?: string | Buffer;
+}
+
 /** TLS and token settings of a client port. */
 export interface ClientPortSecurity {
   /** Certificate and key. With `ca`, the other side must present a certificate that this authority has signed. */
-  readonly tls?: TlsMaterial | undefined;
+  readonly tls?: (PortTls & { readonly source?: FileSource<PortTls> }) | undefined;
   readonly policy?: TlsPolicy;
   /** Accepted tokens. The other side must send one of them. */
   readonly tokens?: readonly string[] | undefined;
+  /**
+   * Set only in an application. The routes for operators then need one of these tokens instead of `tokens` and a login,
+   * and are refused if the list is empty.
+   */
+  readonly operatorTokens?: readonly string[];
+  /** Whether to refuse all requests of web pages, also those of the same origin. Default `false`. */
+  readonly refusesWebPages?: boolean;
   /** Host names that requests without TLS may use, as a protection against DNS rebinding. */
   readonly hosts?: readonly string[];
 }
-
-/** Paths that need no token. Load balancers and supervisors poll the health check, which reveals almost nothing. */
-const openPaths: ReadonlySet<string> = new Set(['/v1/health', '/health', '/livez', '/readyz']);
 
 /**
  * Authenticates clients by token. The token is sent as `Authorization: Bearer TOKEN`, or as the password of
  * `Authorization: Basic`: browsers ask the user for this password and then send it with every request of the dashboard.
  */
 export class ClientAccess {
-  readonly #digests: readonly Buffer[];
+  readonly #security: ClientPortSecurity;
+  readonly #clients: readonly Buffer[];
+  readonly #operators: readonly Buffer[] | undefined;
 
-  /** @param tokens - Accepted tokens. With none, no token is needed. */
-  constructor(tokens: readonly string[] = []) {
-    this.#digests = tokens.map(digest);
+  constructor(security: ClientPortSecurity) {
+    this.#security = security;
+    this.#clients = security.tokens?.map(digest) ?? [];
+    this.#operators = security.operatorTokens?.map(digest);
   }
 
   /**
-   * Authenticates a request.
+   * Authenticates a request for a route.
    *
    * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
    * @throws {@link RestError} `ORIGIN_REFUSED` for a write from a web page of another origin. The token is not enough,
    * because a browser that knows it also adds it to requests that other pages send.
    */
-  check(request: HttpRequest): void {
-    if (openPaths.has(request.path)) return;
-    this.checkToken(request.header('authorization'));
+  check(request: HttpRequest, access: Access): void {
+    if (this.#security.refusesWebPages && request.header('origin') !== undefined)
+      throw new RestError({ code: 'ORIGIN_REFUSED', message: 'this port refuses the requests of web pages' });
+    const operators = this.#operators;
+    if (access === 'anyone' || (access === 'monitor' && operators !== undefined)) return;
+    if (access !== 'client' && operators?.length === 0)
+      throw unauthorized(
+        `${request.path.slice(0, 80)} needs a token, but this node has none: set the option token of its request handler, or serve.operatorToken for the port of embed(), and use synod with --token-file`,
+      );
+    this.checkToken(request.header('authorization'), access === 'client' ? this.#clients : operators);
     if (request.method !== 'GET' && request.method !== 'HEAD') checkOrigin(request);
   }
 
   /**
-   * Checks only the token.
+   * Checks only the token, by default against those of clients.
    *
    * @throws {@link RestError} `UNAUTHORIZED` without a valid token.
    */
-  checkToken(authorization: string | undefined): void {
-    if (this.#digests.length === 0) return;
-    const presented = presentedToken(authorization);
-    if (presented === undefined)
+  checkToken(authorization: string | undefined, accepted = this.#clients): void {
+    if (accepted.length === 0) return;
+    const token = presentedToken(authorization);
+    if (token === undefined)
       throw unauthorized(
         'the request has no token: send Authorization: Bearer TOKEN, or use synod with --token-file',
       );
-    if (!this.#accepts(presented))
+    // All digests have the same length and are compared in constant time, so the duration reveals nothing about a token.
+    const presented = digest(token);
+    if (accepted.filter((known) => timingSafeEqual(known, presented)).length === 0)
       throw unauthorized(
         "the token of the request is not valid: compare it with those in the server's token file",
       );
-  }
-
-  /**
-   * Compares digests in constant time. All digests have the same length, so the duration reveals nothing about a token.
-   */
-  #accepts(token: string): boolean {
-    const presented = digest(token);
-    let accepted = false;
-    for (const known of this.#digests) accepted = timingSafeEqual(known, presented) || accepted;
-    return accepted;
   }
 }
 
@@ -125,10 +139,9 @@ function checkOrigin(request: HttpRequest): void {
  *
  * @throws {@link RestError} `HOST_REFUSED`.
  */
-export function checkRebinding(request: HttpRequest): void {
+export function checkRebinding(request: HttpRequest, access: Access): void {
   const { method, path } = request;
-  const readsData =
-    (method === 'GET' || method === 'HEAD') && path.startsWith('/v1/') && !openPaths.has(path);
+  const readsData = (method === 'GET' || method === 'HEAD') && path.startsWith('/v1/') && access !== 'anyone';
   if (readsData || request.header('origin') !== undefined) checkHost(request, 'localhost');
 }
 

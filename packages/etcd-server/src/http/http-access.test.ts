@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import { RecentTraffic } from '@synod/telemetry/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { HttpServer } from './http-server.js';
 import { RestError } from './rest-errors.js';
@@ -10,15 +11,20 @@ afterEach(async () => {
 
 async function serve(server: HttpServer): Promise<number> {
   servers.push(server);
-  return await server.listen('127.0.0.1', 0);
+  return await server.listen({ host: '127.0.0.1', port: 0 });
 }
 
-const ok = { method: 'GET', path: '/ok', handler: () => ({ status: 200, body: 'ok' }) } as const;
+const ok = {
+  method: 'GET',
+  path: '/ok',
+  access: 'client',
+  handler: () => ({ status: 200, body: 'ok' }),
+} as const;
 
 describe('a server with tokens', () => {
   it('accepts each of its tokens and refuses everything else', async () => {
     const tokens = ['the-first-of-the-tokens', 'the-second-of-the-tokens'];
-    const port = await serve(new HttpServer([ok], {}, { tokens }));
+    const port = await serve(new HttpServer([ok], {}, { tokens }, new RecentTraffic()));
     const ask = async (authorization: string): Promise<number> =>
       (await fetch(`http://127.0.0.1:${port}/ok`, { headers: { authorization } })).status;
     for (const token of tokens) {
@@ -43,7 +49,14 @@ describe('a server with tokens', () => {
 it('counts the failed requests of clients, but not those of operators and gateways', async () => {
   const handler = () => Promise.reject(new RestError({ code: 'NO_LEADER', message: 'no leader is known' }));
   const paths = ['/v1/events', '/v1/kv'];
-  const port = await serve(new HttpServer(paths.map((path) => ({ method: 'GET', path, handler }))));
+  const port = await serve(
+    new HttpServer(
+      paths.map((path) => ({ method: 'GET', path, access: 'client', handler })),
+      {},
+      {},
+      new RecentTraffic(),
+    ),
+  );
   for (const path of paths) expect((await fetch(`http://127.0.0.1:${port}${path}`)).status).toBe(503);
   expect(servers[0]?.refusals.NO_LEADER).toBe(1);
 });
@@ -54,12 +67,13 @@ describe('connections above connectionsMax', () => {
     const slow = {
       method: 'GET',
       path: '/slow',
+      access: 'client',
       handler: () =>
         new Promise<{ status: number; body: string }>((resolve) => {
           respond = () => resolve({ status: 200, body: 'done' });
         }),
     } as const;
-    const server = new HttpServer([ok, slow], { connectionsMax: 8 });
+    const server = new HttpServer([ok, slow], { connectionsMax: 8 }, {}, new RecentTraffic());
     const port = await serve(server);
     const waiting = fetch(`http://127.0.0.1:${port}/slow`);
     await expect.poll(() => server.connections).toBe(1);
@@ -77,7 +91,12 @@ describe('connections above connectionsMax', () => {
 
   it('are reset if all others have requests in flight', async () => {
     const handler = vi.fn(() => new Promise<never>(() => {}));
-    const server = new HttpServer([{ method: 'GET', path: '/hang', handler }], { connectionsMax: 3 });
+    const server = new HttpServer(
+      [{ method: 'GET', path: '/hang', access: 'client', handler }],
+      { connectionsMax: 3 },
+      {},
+      new RecentTraffic(),
+    );
     const port = await serve(server);
     const controller = new AbortController();
     const hanging = [1, 2, 3].map(() =>

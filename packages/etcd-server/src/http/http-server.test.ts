@@ -16,12 +16,13 @@ afterEach(async () => {
 async function serve(routes: readonly HttpRoute[], limits = {}): Promise<number> {
   const server = new HttpServer(routes, limits);
   servers.push(server);
-  return await server.listen('127.0.0.1', 0);
+  return await server.listen({ host: '127.0.0.1', port: 0 });
 }
 
 const echo: HttpRoute = {
   method: 'PUT',
   path: '/keys/*',
+  access: 'client',
   handler: async (request) => json({ rest: request.rest, length: (await request.body()).length }),
 };
 
@@ -59,7 +60,9 @@ describe('the HTTP server', () => {
     ['GET /health', 'host: etcd.example', '200 OK'],
   ])('without a token, answers %s with %j by %s', async (target, headers, answer) => {
     const handler = () => json({});
-    const port = await serve((['GET', 'POST'] as const).map((method) => ({ method, path: '/*', handler })));
+    const port = await serve(
+      (['GET', 'POST'] as const).map((method) => ({ method, path: '/*', access: 'client', handler })),
+    );
     const request = `${target} HTTP/1.1\r\n${headers}\r\nconnection: close\r\n\r\n`;
     expect(await raw(port, request, 10_000)).toContain(answer);
   });
@@ -137,6 +140,7 @@ describe('the HTTP server', () => {
     const boom: HttpRoute = {
       method: 'GET',
       path: '/boom',
+      access: 'client',
       handler: () => {
         throw new TypeError('boom');
       },
@@ -150,7 +154,7 @@ describe('the HTTP server', () => {
   it('reports that a port is in use, and the option that changes it', async () => {
     const port = await serve([echo]);
     const second = new HttpServer([echo]);
-    await expect(second.listen('127.0.0.1', port)).rejects.toMatchObject({
+    await expect(second.listen({ host: '127.0.0.1', port })).rejects.toMatchObject({
       code: 'LISTEN_FAILED',
       message: expect.stringContaining('choose another port with --port'),
     });
@@ -235,6 +239,7 @@ function streamRoute(feed: EventFeed, readersMax = 10): HttpRoute {
   return {
     method: 'GET',
     path: '/events',
+    access: 'client',
     handler: (request, outgoing) => {
       streamEvents(feed, request, outgoing, { ...eventStreamLimits, readersMax });
       return 'streamed';

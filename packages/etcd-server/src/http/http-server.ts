@@ -8,17 +8,16 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import type { TlsMaterial } from '@synod/node/internal';
 import { isLoopback, paceInput, runInOrder, systemScheduler } from '@synod/node/system';
-import { RecentTraffic } from '@synod/telemetry/internal';
-import type { ClientPortSecurity } from './client-access.js';
+import type { RecentTraffic } from '@synod/telemetry/internal';
+import type { ClientPortSecurity, PortTls } from './client-access.js';
 import { ClientAccess, checkListedHost, checkRebinding } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
 import { type HttpLimits, httpLimits } from './http-limits.js';
 import { type BodyBudget, HttpRequest } from './http-request.js';
 import type { ListenAddress } from './listeners.js';
 import { detectTls, listenOn } from './listeners.js';
-import { errorDocument, RestError, restErrorOf } from './rest-errors.js';
+import { applicationErrorOf, errorDocument, RestError, restErrorOf } from './rest-errors.js';
 import { findRoute, type HttpReply, type HttpRoute, sendAnswer, sendError } from './routes.js';
 
 /** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
@@ -34,8 +33,12 @@ export class HttpServer {
   readonly #budget: BodyBudget;
   readonly #access: ClientAccess;
   readonly #connections: HttpConnections;
-  /** Recent requests by client, and recent refusals. */
-  readonly traffic: RecentTraffic;
+  /**
+   * Marks a connection of another protocol, such as gRPC, as busy, so that it is not closed in favour of a new one.
+   * Returns a function to call when the connection is idle again.
+   */
+  readonly markBusy: (socket: Socket) => () => void;
+  readonly #traffic: RecentTraffic | undefined;
   readonly #security: ClientPortSecurity;
   /** The listening sockets. They pass each connection to `#plain` or `#secure`, which do not listen themselves. */
   readonly #listeners: Server[] = [];
@@ -44,6 +47,7 @@ export class HttpServer {
   /** Responses that stay open indefinitely, such as event streams. */
   readonly #streams = new Set<http.ServerResponse>();
   #isDraining = false;
+  #isSuspended = false;
   #isOnlyOnLoopback = true;
   /** Resolves when the server has stopped listening and its last connection is closed. */
   #closed: Promise<unknown> | undefined;
@@ -51,22 +55,23 @@ export class HttpServer {
   /**
    * @param routes - The routes. Other requests get `ROUTE_NOT_FOUND` or `METHOD_NOT_ALLOWED`.
    * @param security - TLS and token settings. Default: no authentication, no TLS.
-   * @param traffic - Counts the requests. Several servers can share it.
+   * @param traffic - Counts the requests and refusals. Several servers can share it.
    */
   constructor(
     routes: readonly HttpRoute[],
     limits: Partial<HttpLimits> = {},
     security: ClientPortSecurity = {},
-    traffic = new RecentTraffic(),
+    traffic?: RecentTraffic,
   ) {
-    this.traffic = traffic;
+    this.#traffic = traffic;
     this.#routes = routes;
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
-    this.#access = new ClientAccess(security.tokens);
+    this.#access = new ClientAccess(security);
     this.#connections = new HttpConnections(this.#limits.connectionsMax, (reason) =>
-      this.traffic.refusal(reason, undefined, () => this.#connections.describe()),
+      this.#traffic?.refusal(reason, undefined, () => this.#connections.describe()),
     );
+    this.markBusy = this.#connections.startRequest.bind(this.#connections);
     this.#budget = { bodyBytesMax: this.#limits.bodyBytesMax, freeBytes: this.#limits.bodiesBytesMax };
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
       runInOrder(outgoing, () => void this.#handle(incoming, outgoing));
@@ -86,7 +91,7 @@ export class HttpServer {
       server.on('clientError', (cause, socket) => {
         const refused = respondToMalformed(cause, socket);
         if (refused !== undefined)
-          this.traffic.refusal(refused, (socket as Socket).remoteAddress, () =>
+          this.#traffic?.refusal(refused, (socket as Socket).remoteAddress, () =>
             String((cause as NodeJS.ErrnoException).code),
           );
       });
@@ -98,16 +103,6 @@ export class HttpServer {
     return this.#secure === undefined ? [this.#plain] : [this.#plain, this.#secure];
   }
 
-  /**
-   * Marks a connection as busy, so that it is not closed in favour of a new one. Used by other protocols on this port,
-   * such as gRPC.
-   *
-   * @returns A function to call when the connection is idle again.
-   */
-  markBusy(socket: Socket): () => void {
-    return this.#connections.startRequest(socket);
-  }
-
   /** Returns the number of open connections. */
   get connections(): number {
     return this.#connections.size;
@@ -115,7 +110,7 @@ export class HttpServer {
 
   /** Returns the number of refused connections and requests by reason. */
   get refusals(): Readonly<Record<string, number>> {
-    return Object.fromEntries(this.traffic.totals);
+    return Object.fromEntries(this.#traffic?.totals ?? []);
   }
 
   /** Returns `https` when the server has a certificate, otherwise `http`. */
@@ -128,36 +123,32 @@ export class HttpServer {
    *
    * @throws Error when they cannot be used. In that case nothing is changed.
    */
-  renew(tls: TlsMaterial): void {
+  renew(tls: PortTls): void {
     this.#secure?.setSecureContext({ ...tls, minVersion: 'TLSv1.2', ...this.#security.policy?.protocol });
   }
 
   /**
    * Starts listening on an address. It can be called for several addresses.
    *
-   * @param host - Address or name to bind.
-   * @param port - Port; 0 for any free one.
-   * @param option - Option of the command line that sets the address, for errors. Default `--port`.
-   * @param kind - Schemes, and the path of a Unix domain socket.
+   * @returns The port.
    * @throws ListenError when the address cannot be bound.
    */
-  async listen(
-    host: string,
-    port: number,
-    option?: string,
-    kind: Pick<ListenAddress, 'path' | 'schemes'> = {},
-  ): Promise<number> {
-    const { schemes = [this.scheme] } = kind;
-    this.#isOnlyOnLoopback &&= kind.path !== undefined || isLoopback(host);
-    const listener = await listenOn({ ...kind, host, port }, option, (socket) =>
-      this.#accept(socket, schemes),
-    );
+  async listen(given: ListenAddress): Promise<number> {
+    const { host, port, path, schemes = [this.scheme] } = given;
+    this.#isOnlyOnLoopback &&= path !== undefined || isLoopback(host);
+    const listener = await listenOn(given, (socket) => this.#accept(socket, schemes));
     // Node.js enforces request timeouts only after the event `listening`. These servers never listen themselves, so
     // emit the event for them.
     if (this.#listeners.length === 0) for (const server of this.servers) server.emit('listening');
     this.#listeners.push(listener);
     const address = listener.address();
     return typeof address === 'object' && address !== null ? address.port : port;
+  }
+
+  /** While the server is suspended, it keeps its ports, but drops all connections and resets new ones. */
+  setSuspended(isSuspended: boolean): void {
+    this.#isSuspended = isSuspended;
+    if (isSuspended) this.#connections.destroyAll();
   }
 
   /** Returns whether {@link HttpServer.drain} was called. */
@@ -204,6 +195,7 @@ export class HttpServer {
   }
 
   #accept(socket: Socket, schemes: readonly string[]): void {
+    if (this.#isSuspended) return void socket.on('error', () => {}).resetAndDestroy();
     this.#connections.add(socket);
     if (socket.destroyed) return;
     const serve = (isTls: boolean): void => {
@@ -216,7 +208,7 @@ export class HttpServer {
     else detectTls(socket, this.#limits.headersTimeoutMs, (isTls) => serve(isTls || schemes.length === 1));
   }
 
-  #secureServer(tls: TlsMaterial, options: http.ServerOptions): https.Server {
+  #secureServer(tls: PortTls, options: http.ServerOptions): https.Server {
     const { ca } = tls;
     const { policy } = this.#security;
     const server = https.createServer({
@@ -229,7 +221,7 @@ export class HttpServer {
       rejectUnauthorized: ca !== undefined,
     });
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      this.traffic.tlsFailure(error, socket);
+      this.#traffic?.tlsFailure(error, socket);
       socket.destroy();
     });
     server.prependListener('secureConnection', (socket: TLSSocket) => {
@@ -238,7 +230,7 @@ export class HttpServer {
       const refusal =
         certificate === undefined ? 'the client has no certificate' : policy.refusalOf(certificate);
       if (refusal === undefined) return;
-      this.traffic.refusal('TLS_FAILED', socket.remoteAddress, () => refusal);
+      this.#traffic?.refusal('TLS_FAILED', socket.remoteAddress, () => refusal);
       socket.destroy();
     });
     return server;
@@ -249,17 +241,17 @@ export class HttpServer {
     let reply: HttpReply | undefined;
     const address = incoming.socket.remoteAddress;
     const startMs = performance.now();
-    this.traffic.request(address);
+    this.#traffic?.request(address);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
       const found = findRoute(this.#routes, incoming);
       request = new HttpRequest(outgoing, found, this.#budget);
-      this.#access.check(request);
+      this.#access.check(request, found.route.access);
       // With TLS, the certificate prevents DNS rebinding.
-      if (!('encrypted' in incoming.socket)) this.#checkHost(request);
+      if (!('encrypted' in incoming.socket)) this.#checkHost(request, found.route);
       reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object' && found.route.path.startsWith('/v1/kv'))
-        this.traffic.response(`${found.route.method} ${found.route.path}`, {
+        this.#traffic?.response(`${found.route.method} ${found.route.path}`, {
           address,
           durationMs: performance.now() - startMs,
           requestBytes: Number(incoming.headers['content-length'] ?? 0),
@@ -268,11 +260,12 @@ export class HttpServer {
       if (reply === 'streamed') this.#trackStream(outgoing);
       else if (reply !== 'delegated') sendAnswer(outgoing, reply, !this.#isDraining);
     } catch (error) {
-      const refused = restErrorOf(error);
+      const isApplication = this.#security.operatorTokens !== undefined;
+      const refused = isApplication ? applicationErrorOf(error, incoming) : restErrorOf(error);
       // The message of an invalid request can quote its key.
       const describe = () => (refused.status === 400 ? '' : refused.message);
       if (refused.status < 500 || storePaths.test(incoming.url ?? ''))
-        this.traffic.refusal(refused.code, address, describe);
+        this.#traffic?.refusal(refused.code, address, describe);
       sendError(outgoing, refused, !this.#isDraining);
     } finally {
       request?.release();
@@ -280,10 +273,11 @@ export class HttpServer {
     }
   }
 
-  #checkHost(request: HttpRequest): void {
-    const { hosts, tokens } = this.#security;
+  #checkHost(request: HttpRequest, { access }: HttpRoute): void {
+    const { hosts, tokens, operatorTokens } = this.#security;
     if (hosts !== undefined) checkListedHost(request, hosts);
-    else if (tokens === undefined && this.#isOnlyOnLoopback) checkRebinding(request);
+    else if ((tokens ?? operatorTokens) === undefined && this.#isOnlyOnLoopback)
+      checkRebinding(request, access);
   }
 
   #trackStream(outgoing: http.ServerResponse): void {

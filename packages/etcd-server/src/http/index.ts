@@ -6,10 +6,9 @@
  */
 export type * from './application-node.js';
 export {
-  ClientAccess,
   type ClientPortSecurity,
   checkHost,
-  checkListedHost,
+  type PortTls,
   type TlsPolicy,
 } from './client-access.js';
 export type { DownloadLimits } from './downloads.js';
@@ -17,8 +16,8 @@ export { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-str
 export * from './http-limits.js';
 export { type HttpRequest, readTimeoutMs } from './http-request.js';
 export { HttpServer } from './http-server.js';
-export { type ListenAddress, ListenError, withListenOption } from './listeners.js';
+export { type ListenAddress, ListenError, reachableHost, urlOf, withListenOption } from './listeners.js';
 export * from './operator-routes.js';
 export { createRequestHandler, type HandlerOptions, type RequestHandler } from './request-handler.js';
 export * from './rest-errors.js';
-export { get, type HttpAnswer, type HttpHandler, type HttpReply, type HttpRoute, json } from './routes.js';
+export { type HttpAnswer, type HttpHandler, type HttpReply, type HttpRoute, json, route } from './routes.js';

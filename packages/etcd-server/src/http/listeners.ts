@@ -13,6 +13,8 @@ export interface ListenAddress {
   readonly port: number;
   /** Path of a Unix domain socket that is used instead of host and port. */
   readonly path?: string;
+  /** Option that sets the address, for errors. Default `--port`. */
+  readonly option?: string | undefined;
   /** Accepted schemes. Default: `https` if the server has a certificate, otherwise `http`. */
   readonly schemes?: readonly ('http' | 'https')[];
 }
@@ -23,12 +25,10 @@ const tlsHandshakeType = 22;
 /**
  * Starts listening.
  *
- * @param option - Option of the command line that sets the address, for errors.
  * @throws {@link ListenError} when the address cannot be bound.
  */
 export async function listenOn(
-  { host, port, path }: ListenAddress,
-  option: string | undefined,
+  { host, port, path, option }: ListenAddress,
   accept: (socket: Socket) => void,
 ): Promise<Server> {
   // Keep-alive probes detect that a client's machine has disappeared, so that the client's watches are closed.
@@ -36,7 +36,8 @@ export async function listenOn(
   try {
     if (path !== undefined) await removeStaleSocket(path);
     await once(server.listen(path === undefined ? { host, port } : { path }), 'listening');
-    return server;
+    // A failed `accept`, for example without a free file descriptor, must not end the process.
+    return server.on('error', () => {});
   } catch (error) {
     throw error instanceof Error ? new ListenError(path ?? host, port, error, option) : error;
   }
@@ -92,6 +93,23 @@ function listenMessage(host: string, port: number, cause: Error, option: string)
   if (code === 'EACCES')
     return `port ${port} on ${host} is not allowed for this user: choose a port above 1023 with ${option}`;
   if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND')
-    return `${host} is not an address of this machine: use 127.0.0.1, 0.0.0.0 or another address of this machine with ${option === '--port' ? '--host' : option}`;
+    return `${host} is not an address of this machine: use 127.0.0.1, 0.0.0.0 or another address of this machine with ${option.replace(/port$/, 'host')}`;
   return `cannot listen at ${host}:${port}: ${cause.message}`;
+}
+
+/**
+ * Formats a host and port as a base URL.
+ *
+ * @param host - Host name or IP address, without brackets.
+ */
+export function urlOf(scheme: string, host: string, port: number): string {
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/**
+ * Returns the host under which other processes reach a server that is bound to `host`. A wildcard address is replaced
+ * by the loopback address, because clients cannot connect to a wildcard.
+ */
+export function reachableHost(host: string): string {
+  return host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;
 }

@@ -8,7 +8,7 @@ import { type DownloadLimits, Downloads } from './downloads.js';
 import { streamEvents } from './event-stream.js';
 import { type HttpRequest, readTimeoutMs } from './http-request.js';
 import { RestError } from './rest-errors.js';
-import { get, type HttpAnswer, type HttpRoute, json } from './routes.js';
+import { type HttpAnswer, type HttpRoute, json, route } from './routes.js';
 
 /**
  * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
@@ -20,7 +20,7 @@ const backupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
 
 const memberExample = '{"role": "voter", "urls": {"peer": "ws://…"}}';
 
-/** Returns the routes. The caller must authenticate the requests. */
+/** Returns the routes. */
 export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
   const respond = (document: object, status = 200) => json(document, status, { 'synod-node': observer.id });
   const members = async (request: HttpRequest, fields: object): Promise<HttpAnswer> => {
@@ -29,57 +29,49 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
   };
   const setFrozen = (frozen: boolean) => observer.setFrozen(frozen).then(() => respond({ frozen }));
   return [
-    get('/v1/status', async (request) =>
+    route('GET', '/v1/status', { root: 'forHash' }, async (request) =>
       respond(request.flag('hash') ? await observer.statusWithHash() : observer.status()),
     ),
-    get('/v1/health', () => {
+    route('GET', '/v1/health', 'anyone', () => {
       const { id, ready = false, state, engine, reason, problems } = observer.status();
       const document = { node: id, healthy: ready, state, leader: engine?.leader, reason, problems };
       return respond(document, ready ? 200 : 503);
     }),
-    get('/metrics', (request) =>
+    route('GET', '/metrics', 'monitor', (request) =>
       metricsAnswer(
         observer.metrics(request.query.has('etcd') ? { etcdNames: request.flag('etcd') } : undefined),
       ),
     ),
-    get('/v1/explain', async () => respond(await observer.explain())),
-    get('/v1/log', (request) =>
+    route('GET', '/v1/explain', { root: 'diagnosis' }, async () => respond(await observer.explain())),
+    route('GET', '/v1/log', { root: 'local' }, (request) =>
       respond(observer.log(parseInteger(numberOf(request, 'last') ?? 50, 'last', 1, 1_000))),
     ),
-    get('/v1/events', (request, outgoing) => {
+    route('GET', '/v1/events', { root: 'local' }, (request, outgoing) => {
       streamEvents(observer.events, request, outgoing);
       return 'streamed';
     }),
     backupRoute(observer),
     recordingRoute(observer),
-    get('/v1/members', (request) => members(request, { type: 'list' })),
-    {
-      method: 'PUT',
-      path: '/v1/members/*',
-      handler: async (request) =>
-        members(request, { ...(await request.json(memberExample)), type: 'set', id: request.rest }),
-    },
-    {
-      method: 'DELETE',
-      path: '/v1/members/*',
-      handler: (request) =>
-        members(request, { type: 'remove', id: request.rest, ifIndex: numberOf(request, 'ifIndex') }),
-    },
-    {
-      method: 'POST',
-      path: '/v1/transfer-leadership',
-      handler: (request) => members(request, { type: 'transfer', to: request.query.get('to') ?? undefined }),
-    },
-    { method: 'PUT', path: '/v1/frozen', handler: () => setFrozen(true) },
-    { method: 'DELETE', path: '/v1/frozen', handler: () => setFrozen(false) },
-    { method: 'POST', path: '/v1/resync', handler: () => respond(resync(observer.attached())) },
+    route('GET', '/v1/members', { root: 'local' }, (request) => members(request, { type: 'list' })),
+    route('PUT', '/v1/members/*', { root: 'leader' }, async (request) =>
+      members(request, { ...(await request.json(memberExample)), type: 'set', id: request.rest }),
+    ),
+    route('DELETE', '/v1/members/*', { root: 'leader' }, (request) =>
+      members(request, { type: 'remove', id: request.rest, ifIndex: numberOf(request, 'ifIndex') }),
+    ),
+    route('POST', '/v1/transfer-leadership', { root: 'leader' }, (request) =>
+      members(request, { type: 'transfer', to: request.query.get('to') ?? undefined }),
+    ),
+    route('PUT', '/v1/frozen', { root: 'barrier' }, () => setFrozen(true)),
+    route('DELETE', '/v1/frozen', { root: 'barrier' }, () => setFrozen(false)),
+    route('POST', '/v1/resync', { root: 'local' }, () => respond(resync(observer.attached()))),
   ];
 }
 
 /** Returns the route `GET /v1/backup`. */
 export function backupRoute(observer: Pick<NodeObserver, 'backup'>, limits = backupLimits): HttpRoute {
   const downloads = new Downloads('backups', limits);
-  return get('/v1/backup', (request, outgoing) =>
+  return route('GET', '/v1/backup', { root: 'barrier' }, (request, outgoing) =>
     downloads.send(outgoing, () => observer.backup(readTimeoutMs(request))),
   );
 }
@@ -89,7 +81,7 @@ export function recordingRoute(observer: {
   recordedFiles(range: RecordingRange, request: HttpRequest): Promise<readonly RecordingFile[]>;
 }): HttpRoute {
   const downloads = new Downloads('downloads of the recording', recordingLimits);
-  return get('/v1/recording', (request, outgoing) =>
+  return route('GET', '/v1/recording', { root: 'local' }, (request, outgoing) =>
     downloads.send(outgoing, async () => {
       const range = { minutes: numberOf(request, 'minutes'), bytes: numberOf(request, 'bytes') };
       return { body: readFiles(await observer.recordedFiles(range, request)) };

@@ -7,8 +7,8 @@ import type { NodeObserver } from '@synod/telemetry';
 import { ClientAccess } from './client-access.js';
 import { HttpRequest } from './http-request.js';
 import { operatorRoutes } from './operator-routes.js';
-import { RestError, restErrorOf } from './rest-errors.js';
-import { findRoute, type HttpRoute, sendAnswer, sendError } from './routes.js';
+import { applicationErrorOf, RestError } from './rest-errors.js';
+import { findRoute, sendAnswer, sendError } from './routes.js';
 
 /** Options of a request handler. */
 export interface HandlerOptions {
@@ -30,8 +30,6 @@ export interface HandlerOptions {
  */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
 
-/** Paths that reveal no data and change nothing. */
-const openPaths: readonly string[] = ['/v1/health', '/metrics'];
 const tokenLengthMin = 16;
 /** The only bodies are descriptions of one member. */
 const bodyBytesMax = 16 * 1024;
@@ -48,26 +46,22 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
   const node = parseFunctions(observer, 'observer', ['attached']).attached();
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
-  const tokens = parseTokens(token, 'token');
-  const access = new ClientAccess(tokens);
+  const access = new ClientAccess({ operatorTokens: parseTokens(token, 'token') });
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
-  const routes: readonly HttpRoute[] = operatorRoutes(observer);
+  const routes = operatorRoutes(observer);
 
   const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
     let request: HttpRequest | undefined;
     try {
       const found = findRoute(routes, incoming, targetBelow(base, incoming));
       request = new HttpRequest(outgoing, found, budget);
-      if (!openPaths.includes(request.path)) {
-        if (tokens.length === 0) throw noToken(request.path);
-        access.check(request);
-      }
+      access.check(request, found.route.access);
       await new Promise<void>((resolve) => runInOrder(outgoing, resolve));
       const reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
       else endWith(node.ended, outgoing);
     } catch (error) {
-      const refused = refusalOf(error, incoming);
+      const refused = applicationErrorOf(error, incoming);
       // Deferred, so that an error of the application is not turned into a rejected promise.
       if (refused.code === 'ROUTE_NOT_FOUND' && next !== undefined) return queueMicrotask(next);
       // A failure of these routes says nothing about the clients of the application.
@@ -79,16 +73,6 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
     }
   };
   return (incoming, outgoing, next) => void handle(incoming, outgoing, next);
-}
-
-/** Requests of the program `synod`, which have this header, are never meant for the application. */
-function refusalOf(error: unknown, { headers, url = '' }: IncomingMessage): RestError {
-  const refused = restErrorOf(error);
-  if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
-  if (!/\/v1\/(kv|log-level|faults)\b/.test(url)) return refused;
-  const message =
-    'this node is embedded in an application, so its request handler has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
-  return new RestError({ code: 'UNSUPPORTED', message });
 }
 
 /** Returns the path without a final slash. */
@@ -115,11 +99,6 @@ function targetBelow(base: string, incoming: IncomingMessage): string {
   // Express and Connect remove the path at which a handler is mounted, and keep the whole target in `originalUrl`.
   if ('originalUrl' in incoming && incoming.originalUrl !== url) return url;
   throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown path: the routes are below ${base}/` });
-}
-
-function noToken(path: string): RestError {
-  const message = `${path.slice(0, 80)} needs a token, but this node has none: set the option token of its request handler, or serve.operatorToken for the port of embed(), and use synod with --token-file`;
-  return new RestError({ code: 'UNAUTHORIZED', message });
 }
 
 /** Ends a stream with the node. Otherwise it would keep the application's server from closing. */

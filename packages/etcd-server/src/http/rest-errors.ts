@@ -2,6 +2,7 @@
  * Errors of the REST interface. Every failure becomes a JSON document with a code, a message that says what to do, and
  * whether the operation may have taken effect. Status codes follow RFC 9110.
  */
+import type { IncomingMessage } from 'node:http';
 import { isSynodError, SynodError, type SynodErrorInit } from '@synod/core';
 import type { ErrorDocument } from '@synod/telemetry';
 
@@ -83,6 +84,19 @@ export function restErrorOf(error: unknown): RestError {
     retryable: error.retryable || (error.effect === 'none' && finalHereOnly.includes(error.code)),
     cause: error,
   });
+}
+
+/**
+ * Like {@link restErrorOf}, for a node in an application. Tells the program `synod`, whose requests have a time limit in
+ * a header, why a route is missing.
+ */
+export function applicationErrorOf(error: unknown, { headers, url = '' }: IncomingMessage): RestError {
+  const refused = restErrorOf(error);
+  if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
+  if (!/\/v1\/(kv|log-level|faults)\b/.test(url)) return refused;
+  const message =
+    'this node is embedded in an application, so its request handler has no key-value store, log level or fault injection: use status, explain, top, member, backup or recording';
+  return new RestError({ code: 'UNSUPPORTED', message });
 }
 
 /** Returns the error for a request that needs the node before it is open. */

@@ -23,18 +23,47 @@ export type HttpHandler = (
   outgoing: http.ServerResponse,
 ) => HttpReply | Promise<HttpReply>;
 
+/**
+ * Who may call a route.
+ *
+ * - `anyone`: health checks, which load balancers and supervisors poll and which reveal almost nothing.
+ * - `monitor`: reveals no data. Needs the port's token, except in an application.
+ * - `client`: needs the port's token. The store checks the permissions of etcd's users itself, key by key.
+ * - `operator`: needs the port's token, or in an application the operators' token.
+ * - `{ root }`: like `operator`. On the program's port it also needs etcd's role root while authentication is enabled.
+ */
+export type Access = 'anyone' | 'monitor' | 'client' | 'operator' | { readonly root: RootCheck };
+
+/**
+ * How the role root is checked. A node that was stopped or cut off may not know that authentication is enabled.
+ *
+ * - `barrier`: after a read barrier. Fails at once without a leader, so that the client can try another node.
+ * - `leader`: like `barrier`, but waits for a leader.
+ * - `local`: before and after the handler. For routes that use only local state, which must work without a leader.
+ * - `forHash`: like `local` if the request has the parameter `hash`, and otherwise not at all.
+ * - `diagnosis`: against the users that this node knows, also by password. For routes that reveal no keys or values,
+ *   which must work on a node that has had no leader since its start.
+ */
+export type RootCheck = 'barrier' | 'leader' | 'local' | 'forHash' | 'diagnosis';
+
 /** Handler for one method and path. */
 export interface HttpRoute {
   /** `GET` serves `HEAD` too. */
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** Raw path. One `*` matches any characters, including slashes. The first matching route is used. */
   readonly path: string;
+  readonly access: Access;
   readonly handler: HttpHandler;
 }
 
-/** Returns a route for `GET` and `HEAD`. */
-export function get(path: string, handler: HttpHandler): HttpRoute {
-  return { method: 'GET', path, handler };
+/** Returns a route. */
+export function route(
+  method: HttpRoute['method'],
+  path: string,
+  access: Access,
+  handler: HttpHandler,
+): HttpRoute {
+  return { method, path, access, handler };
 }
 
 /** Returns a response with a JSON document, which must not be cached. */
@@ -59,11 +88,11 @@ export function findRoute(
   const path = queryAt < 0 ? target : target.slice(0, queryAt);
   const method = incoming.method === 'HEAD' ? 'GET' : incoming.method;
   const allowed = new Set<string>();
-  for (const route of routes) {
-    const rest = matchPath(route.path, path);
+  for (const each of routes) {
+    const rest = matchPath(each.path, path);
     if (rest === undefined) continue;
-    if (route.method === method) return { route, target, path, rest };
-    allowed.add(route.method);
+    if (each.method === method) return { route: each, target, path, rest };
+    allowed.add(each.method);
   }
   if (allowed.size === 0) {
     const message = `unknown path ${shorten(path)}: the documentation of the REST interface lists all routes`;

@@ -46,7 +46,7 @@ export class GuardedStore {
    *
    * @param keys - All keys about which the result can reveal something.
    * @param consistency - `stale` needs no leader. It applies the permissions that this node knows, so after a start,
-   * wait until the node has applied every entry for which {@link mayEnableAuth} is true.
+   * wait until the node has applied every entry for which `mayEnableAuth` is true.
    */
   async read<Value>(
     caller: StoreCaller,

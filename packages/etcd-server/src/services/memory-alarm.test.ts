@@ -2,7 +2,7 @@
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type MemoryGauge, memoryPlatform, parseSettings } from '@synod/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { openStore } from '../node/open-store.js';
+import { StoreHost } from '../host/store-host.js';
 
 const patience = { timeout: 20_000 };
 
@@ -16,10 +16,10 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
   };
   const network = new MemoryNetwork({ clusterId: 'c', defer: setImmediate });
   const platform = { memory, ...memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) };
-  const { node, machine, server } = await openStore(
-    { id: 'n1', platform },
-    { settings: parseSettings({}, 'store') },
-  );
+  const { node, machine, server } = await new StoreHost({
+    id: 'n1',
+    settings: parseSettings({}, 'store'),
+  }).open({ platform });
   onTestFinished(() => node.stop());
   const caller = { token: undefined };
   const put = () =>

@@ -5,7 +5,10 @@
 import type { MemoryGauge } from '@synod/node';
 import type { Backend } from './backend.js';
 
-/** Time between forced collections while the alarm is active. It doubles, because each one blocks the process. */
+/**
+ * While the alarm is active, garbage is collected from time to time to find out whether it can be cleared. A collection
+ * blocks the process, so the pause between two of them doubles from `first` to `max`.
+ */
 const pauseMs = { first: 1000, max: 600_000 };
 
 /** Raises and clears the alarm of one node. */

@@ -1,6 +1,9 @@
 /** The HTTP endpoints for monitoring: `/version`, `/health`, `/livez` and `/readyz`, with etcd's checks and texts. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+
 import { toEtcdError } from '../errors.js';
+import type { HttpRequest } from '../http/http-request.js';
+import { RestError } from '../http/rest-errors.js';
+import { type HttpAnswer, type HttpRoute, json, route } from '../http/routes.js';
 import { isAtLeast } from '../settings.js';
 import type { Backend } from './backend.js';
 import { clusterVersionOf } from './downgrade.js';
@@ -17,44 +20,49 @@ const checks = {
   non_learner: ({ members }) => (members.isLearner ? 'not supported for learner' : undefined),
 } satisfies Record<string, Check>;
 
-/** Answers a request, and returns `true`, if its path is that of a probe. */
-export function handleProbe(backend: Backend, request: IncomingMessage, response: ServerResponse): boolean {
-  const [, path = '', search] = /^([^?]*)(.*)/s.exec(request.url ?? '') ?? [];
-  const query = new URLSearchParams(search);
-  const [, probe, only] = /^\/(livez|readyz)(?:\/(.+))?$/.exec(path) ?? [];
-  const selected = Object.entries(checks).filter(
-    ([name]) => (probe === 'readyz' || name === 'serializable_read') && (only ?? name) === name,
+/**
+ * Returns the routes.
+ *
+ * @param open - Returns the backend, or throws while the node is starting.
+ */
+export function probeRoutes(open: () => Backend): readonly HttpRoute[] {
+  return [
+    route('GET', '/version', 'monitor', () => version(open())),
+    route('GET', '/health', 'anyone', ({ query }) => health(open(), query)),
+    route('GET', '/livez*', 'anyone', (request) => probe(open(), ['serializable_read'], request)),
+    route('GET', '/readyz*', 'anyone', (request) => probe(open(), Object.keys(checks), request)),
+  ];
+}
+
+function version(backend: Backend): HttpAnswer {
+  const [etcdserver, etcdcluster] = [backend.settings.reportedVersion, clusterVersionOf(backend)];
+  return json({ etcdserver, etcdcluster, ...(isAtLeast(etcdserver, 6) && { storage: etcdcluster }) });
+}
+
+async function health(backend: Backend, query: URLSearchParams): Promise<HttpAnswer> {
+  const reason = (await healthProblemOf(backend, query)) ?? '';
+  const detail = isAtLeast(backend.settings.reportedVersion, 5) && { reason };
+  return json({ health: String(reason === ''), ...detail }, reason === '' ? 200 : 503);
+}
+
+/** Runs the named checks, or the one that the rest of the path selects. */
+async function probe(
+  backend: Backend,
+  names: readonly string[],
+  { rest, query }: HttpRequest,
+): Promise<HttpAnswer> {
+  if (rest !== '' && !names.some((name) => rest === `/${name}`))
+    throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown check: use ${names.join(' or ')}` });
+  const selected =
+    rest === '' ? names.filter((name) => !query.getAll('exclude').includes(name)) : [rest.slice(1)];
+  const lines = await Promise.all(
+    Object.entries(checks).flatMap(([name, check]) =>
+      selected.includes(name) ? lineOf(name, check(backend)) : [],
+    ),
   );
-  if (probe === undefined ? path !== '/version' && path !== '/health' : selected.length === 0) return false;
-  const send = (isHealthy: boolean, body: string | object): void => {
-    const type = typeof body === 'string' ? 'text/plain; charset=utf-8' : 'application/json';
-    response.writeHead(isHealthy ? 200 : 503, { 'content-type': type });
-    response.end(typeof body === 'string' ? body : JSON.stringify(body));
-  };
-  const { reportedVersion: version } = backend.settings;
-  if (request.method !== 'GET') response.writeHead(405, { allow: 'GET' }).end('Method Not Allowed\n');
-  else if (path === '/version') {
-    const cluster = clusterVersionOf(backend);
-    send(true, {
-      etcdserver: version,
-      etcdcluster: cluster,
-      ...(isAtLeast(version, 6) && { storage: cluster }),
-    });
-  } else if (path === '/health')
-    void healthProblemOf(backend, query).then((reason = '') =>
-      send(reason === '', { health: String(reason === ''), ...(isAtLeast(version, 5) && { reason }) }),
-    );
-  else {
-    const excluded = only === undefined ? query.getAll('exclude') : [];
-    const lines = selected
-      .filter(([name]) => !excluded.includes(name))
-      .map(([name, check]) => lineOf(name, check(backend)));
-    void Promise.all(lines).then((all) => {
-      if (all.some((line) => line.startsWith('[-]'))) send(false, all.join(''));
-      else send(true, `${query.has('verbose') ? all.join('') : ''}ok\n`);
-    });
-  }
-  return true;
+  const headers = { 'content-type': 'text/plain; charset=utf-8' };
+  if (lines.some((line) => line.startsWith('[-]'))) return { status: 503, headers, body: lines.join('') };
+  return { status: 200, headers, body: `${query.has('verbose') ? lines.join('') : ''}ok\n` };
 }
 
 /** Returns why the member is unhealthy. The parameters of `/health` are `exclude=ALARM` and `serializable=true`. */

@@ -2,7 +2,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { describeThrown } from '@synod/core/toolkit';
+import { rootCertificates } from 'node:tls';
+import { InvalidArgumentError } from '@synod/core';
+import { describeThrown, parseObject } from '@synod/core/toolkit';
+import type { Pem } from '@synod/transport-ws';
 
 /** A certificate chain, its private key, and the authorities that sign the certificates of the other side, in PEM. */
 export interface TlsMaterial {
@@ -31,8 +34,8 @@ export type CertificateEvent = { readonly use: string } & (
 
 /** In PEM: this process's own chain, and the authorities that it trusts. */
 interface Certificates {
-  readonly cert?: Uint8Array;
-  readonly ca?: Uint8Array;
+  readonly cert?: Pem;
+  readonly ca?: Pem | readonly Pem[];
 }
 
 interface Followed {
@@ -52,7 +55,7 @@ const checkIntervalMs = 60_000;
 export class CertificatesInUse {
   readonly #onEvent: (event: CertificateEvent) => void;
   readonly #followed = new Map<string, Followed>();
-  readonly #timer = setInterval(() => this.#checkExpiry(), checkIntervalMs).unref();
+  #timer: NodeJS.Timeout | undefined;
   readonly #stopRenewals: (() => void)[] = [];
 
   constructor(onEvent: (event: CertificateEvent) => void) {
@@ -70,12 +73,18 @@ export class CertificatesInUse {
     content: (Certificates & { readonly source?: FileSource<Content> }) | undefined,
     take?: (content: Content) => void,
   ): void {
+    if (content === undefined) return;
+    this.#timer ??= setInterval(() => this.#checkExpiry(), checkIntervalMs).unref();
     // All certificates in this process's own chain must be valid, so the earliest expiry counts. A file of authorities
     // may still contain expired authorities, so for that file the latest expiry counts.
-    this.#set(use, certificatesIn(content?.cert), Math.min);
-    this.#set(`authority of the ${use}`, certificatesIn(content?.ca), Math.max);
+    this.#set(use, certificatesIn(content.cert), Math.min);
+    this.#set(
+      `authority of the ${use}`,
+      certificatesIn(content.ca === rootCertificates ? [] : content.ca),
+      Math.max,
+    );
     this.#checkExpiry();
-    if (content?.source === undefined || take === undefined) return;
+    if (content.source === undefined || take === undefined) return;
     const { files, read } = content.source;
     const renew = (): void => {
       const next = read();
@@ -139,6 +148,34 @@ export class CertificatesInUse {
   }
 }
 
+/**
+ * Replaces the paths among `key`, `cert` and `ca` by the contents of their files, and then adds the `source` from which
+ * they can be read again. A string is a path unless it is PEM.
+ *
+ * @param name - Name of the option, for errors.
+ * @throws InvalidArgumentError when a file cannot be read.
+ */
+export function loadTls<Tls extends object>(
+  tls: Tls,
+  name: string,
+): Tls & { readonly source?: FileSource<Tls> } {
+  const paths = Object.entries(parseObject(tls, name)).filter(
+    ([field, value]) =>
+      /^(key|cert|ca)$/.test(field) && typeof value === 'string' && !value.includes('-----BEGIN'),
+  );
+  const contentOf = ([field, file]: [string, string]) => {
+    try {
+      const content = fs.readFileSync(file);
+      if (content.includes('-----BEGIN')) return [field, content];
+    } catch {
+      // Node's error is left out. It quotes the value, which may be a key in another format.
+    }
+    throw new InvalidArgumentError(`${name}.${field} is neither PEM nor the path of a readable PEM file`);
+  };
+  const read = (): Tls => ({ ...tls, ...Object.fromEntries(paths.map(contentOf)) });
+  return paths.length === 0 ? tls : { ...read(), source: { files: paths.map(([, file]) => file), read } };
+}
+
 function describe(use: string, expiresAtMs: number): string {
   const leftMs = expiresAtMs - Date.now();
   const at = new Date(expiresAtMs).toISOString();
@@ -148,8 +185,11 @@ function describe(use: string, expiresAtMs: number): string {
   return `the certificate of the ${use} expires within ${days} ${days === 1 ? 'day' : 'days'}, at ${at}: ${advice}`;
 }
 
-function certificatesIn(pem: Uint8Array | undefined): readonly X509Certificate[] {
-  const text = pem === undefined ? '' : Buffer.from(pem).toString('latin1');
+function certificatesIn(pem: Certificates['ca'] = []): readonly X509Certificate[] {
+  const text = [pem]
+    .flat()
+    .map((each) => Buffer.from(each).toString('latin1'))
+    .join('');
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
 }

@@ -11,6 +11,7 @@ import { describeThrown, onAbort, parseKnown, parseObject } from '@synod/core/to
 import type { Pem, TransportTls } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../members/member-request.js';
+import { loadTls } from './certificates-in-use.js';
 
 /** Token and certificates with which nodes authenticate each other. */
 export interface PeerCredentials {
@@ -19,7 +20,10 @@ export interface PeerCredentials {
    * and all are accepted, so that the token can be changed one node after the other.
    */
   readonly token?: string | readonly string[] | undefined;
-  /** Certificates for encrypted connections; the addresses then begin with `wss://`. */
+  /**
+   * Certificates for encrypted connections; the addresses then begin with `wss://`. `key`, `cert` and `ca` are PEM, or
+   * paths of PEM files, which are read again when they change.
+   */
   readonly tls?: TransportTls | undefined;
 }
 
@@ -43,9 +47,9 @@ export async function describeCluster(
   address: string,
   options: PeerCredentials & { readonly id?: NodeId } = {},
 ): Promise<MemberList> {
-  const { id } = parseKnown(options, 'options', ['token', 'tls', 'id']);
+  const { id, token, tls } = parseKnown(options, 'options', ['token', 'tls', 'id']);
   parseAddress(address, 'address');
-  return await askToJoin(address, { type: 'describe', id }, options);
+  return await askToJoin(address, { type: 'describe', id }, { token, tls: tls && loadTls(tls, 'tls') });
 }
 
 /** Sends one request, and answers the member's challenge. */

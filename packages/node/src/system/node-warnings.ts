@@ -39,6 +39,9 @@ export function warnOfLowMemory(node: ClusterNode<unknown>): void {
 function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {
   const { type } = event;
   if (type === 'waiting') return event.message.replace('waiting: ', '');
+  if (type === 'certificateExpires' || type === 'certificateExpired') return `${id}: ${event.message}`;
+  if (type === 'certificateRefused')
+    return `${id} keeps the old certificate of the ${event.use}, because the new one is invalid: ${event.reason}`;
   if (type === 'storageFull') return `${id} has a full disk: free some space`;
   if (type === 'snapshotFailed') return `${id} cannot compact its log: ${event.reason}`;
   if (type === 'listenerFailed' || type === 'callbackFailed')

@@ -9,11 +9,13 @@ import {
   type ListenOptions,
   type SharedServerOptions,
   type TransportLimits,
+  type TransportTls,
   type WebSocketTransport,
 } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { systemClock, systemDefer } from '../replica/index.js';
+import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
@@ -107,7 +109,7 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
  * `openWalDirectory`, such as StorageLockedError when another process uses the directory.
  */
 export async function openSystemPlatform(options: SystemPlatformOptions): Promise<SystemPlatform> {
-  const { id, cluster, directory, listen, token, tls, limits, heartbeatMs } = parseKnown(
+  const { id, cluster, directory, listen, token, limits, heartbeatMs } = parseKnown(
     options,
     'options',
     optionNames,
@@ -119,6 +121,8 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
   // Events are kept until the node listens, because the storage reports what it found while it recovered.
   const early: PlatformEvent[] = [];
   let listener = (event: PlatformEvent): void => void early.push(event);
+  const loaded = options.tls && loadTls(options.tls, 'tls');
+  const tls = loaded && withoutSource(loaded);
   const route = new JoinRoute(options);
   const transport = createWebSocketTransport({
     clusterId: cluster,
@@ -160,13 +164,16 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
       transport.updatePeers(updated);
       peers = updated;
     },
-    askToJoin: (address, request, signal) => askToJoin(address, request, options, signal),
+    askToJoin: (address, request, signal) => askToJoin(address, request, { token, tls }, signal),
     onJoin: (answer) => {
       route.answer = answer;
     },
   };
+  const certificates = new CertificatesInUse((event) => listener(event));
+  certificates.follow<TransportTls>('connections between nodes', loaded, (next) => transport.renewTls(next));
   return {
     directory,
+    certificates,
     storage,
     transport,
     network,
@@ -182,6 +189,10 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
       for (const event of early.splice(0)) given(event);
     },
   };
+}
+
+function withoutSource({ source: _, ...tls }: TransportTls & { readonly source?: unknown }): TransportTls {
+  return tls;
 }
 
 /** Returns a host at which other machines could connect without credentials; `undefined` if there is none. */

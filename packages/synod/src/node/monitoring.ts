@@ -2,6 +2,7 @@
 import { isSynodError, type LogIndex } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import type { ClusterNode, NodeOptions } from '@synod/node';
+import { closePlatform } from '@synod/node/system';
 import type { NodeObserver, ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
@@ -13,11 +14,10 @@ const statusMs = 1000;
 /** The observer of one node, once it is needed. */
 export class Monitoring {
   readonly #options: ObserverOptions;
-  /** The observer, if it was loaded before the node was opened. */
-  #early: NodeObserver | undefined;
   /** The observer, once it is loaded. */
   #loaded: NodeObserver | undefined;
-  #observer: Promise<NodeObserver> | undefined;
+  /** Present if the observer is loaded after the node was opened. */
+  #loading: Promise<NodeObserver> | undefined;
   #stopWaiting: (() => void) | undefined;
   #isClosed = false;
 
@@ -50,18 +50,17 @@ export class Monitoring {
   ): Promise<Pick<NodeOptions<unknown>, 'wrapEngine' | 'onEvent'>> {
     try {
       const { NodeObserver } = await import('@synod/telemetry');
-      this.#early = new NodeObserver({ ...this.#options, record, traces });
-      this.#loaded = this.#early;
-      return await this.#early.hooks(platform, onEvent);
+      this.#loaded = new NodeObserver({ ...this.#options, record, traces });
+      return await this.#loaded.hooks(platform, onEvent);
     } catch (error) {
-      await Promise.all([platform.transport.close(), platform.storage.close()]);
+      await closePlatform(platform);
       throw error;
     }
   }
 
   /** Attaches the observer. If there is none yet, a diagnosis on another node will load it. */
   opened(node: ClusterNode<unknown>): void {
-    if (this.#early !== undefined) return this.#early.attach(node);
+    if (this.#loaded !== undefined) return this.#loaded.attach(node);
     this.#stopWaiting = node.peers.handle(statusMethod, async (request) => {
       const copy = new Uint8Array(request);
       await this.observer(node);
@@ -71,8 +70,8 @@ export class Monitoring {
 
   /** Returns the observer, and loads it if necessary. */
   async observer(node: ClusterNode<unknown>): Promise<NodeObserver> {
-    if (this.#early !== undefined) return this.#early;
-    this.#observer ??= import('@synod/telemetry').then(async ({ NodeObserver }) => {
+    if (this.#loaded !== undefined) return this.#loaded;
+    this.#loading ??= import('@synod/telemetry').then(async ({ NodeObserver }) => {
       const observer = new NodeObserver(this.#options);
       this.#loaded = observer;
       this.#stopWaiting?.();
@@ -80,7 +79,7 @@ export class Monitoring {
       if (this.#isClosed) await observer.close();
       return observer;
     });
-    return await this.#observer;
+    return await this.#loading;
   }
 
   /**
@@ -107,12 +106,12 @@ export class Monitoring {
     );
     // The caller gets the error from `result`.
     outcome.catch(() => undefined);
-    this.#early?.traceWrite(outcome);
+    this.#loaded?.traceWrite(outcome);
   }
 
   /** Stops measuring and completes the recording. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await (this.#early ?? (await this.#observer?.catch(() => undefined)))?.close();
+    await this.#loaded?.close();
   }
 }

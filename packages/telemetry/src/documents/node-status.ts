@@ -33,6 +33,7 @@ export function describeNode(
     ...(replica.snapshotFailure === undefined || isFull
       ? []
       : [{ code: 'SNAPSHOT_FAILED', message: `${snapshotsFail}: ${replica.snapshotFailure}` }]),
+    ...(node.platform.certificates?.problems() ?? []),
   ];
   return {
     founders,

@@ -68,7 +68,8 @@ const forLibrary: Advice = {
     largeLog: 'raise monitoring.record.bytesMax and electionTimeoutMs',
   },
   replace: (id) => `open a node NEW with the option join, and call node.members.replace('${id}', 'NEW')`,
-  renewCertificate: (id) => `Restart ${id} with a new certificate in the option tls.`,
+  renewCertificate: (id) =>
+    `Write a new certificate to the file that the option tls of ${id} names. If the option holds the PEM itself, restart ${id} with the new one.`,
 };
 
 /** Returns the advice for a program. Default: `synod node`. */

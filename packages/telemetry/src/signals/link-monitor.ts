@@ -209,13 +209,13 @@ export class LinkMonitor {
 }
 
 /**
- * Tests the port of a silent peer, to distinguish a stopped process, a paused process and lost packets. Connects to a
- * port and waits for any response. Sends no credentials, and never rejects.
+ * Connects to a port of a silent peer and waits for a response, to tell a stopped process from a paused one and from
+ * lost packets. Sends no credentials, and never rejects.
  *
- * @param address - A URL. With `wss`, the response is the TLS handshake. A client port gets no bytes, which it could
- * count as a refused client; its response is to close the connection.
- * @param timeoutMs - Time for connection and response together.
- * @param paddingBytes - Makes the request larger.
+ * @param address - A URL, whose scheme selects the request. `ws`: an HTTP request. `wss`: a TLS handshake. `http` and
+ * `https`: the probe only closes its side, because a client port would count a request without a token as a refusal.
+ * @param timeoutMs - Time for the connection and the response together.
+ * @param paddingBytes - Bytes to add to the HTTP request, to find out whether large packets are lost.
  */
 export function probePort(address: string, timeoutMs: number, paddingBytes = 0): Promise<PortProbe> {
   const { protocol, hostname, port } = new URL(address);

@@ -1,8 +1,8 @@
 /** Selects the files of a recording that a running node may hand out. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RestError } from '@synod/etcd-server/http';
 import type { ClusterNode } from '@synod/node';
 import type { NodeRecording, RecordingFile } from '@synod/telemetry/internal';
+import { RestError } from '../http/rest-errors.js';
 
 /**
  * Returns those files of a recording whose entries this node has applied, and waits for that if necessary. The files can

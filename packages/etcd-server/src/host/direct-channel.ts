@@ -21,9 +21,9 @@ import {
   type Unary,
 } from '@synod/etcd-client/wire';
 import { etcdError } from '../errors.js';
+import type { OpenStore } from '../etcd-server.js';
 import { handlerOf } from '../services/call-gate.js';
 import type { CallListeners } from '../wire/server-call.js';
-import type { OpenStore } from './open-store.js';
 
 const canceled = new RpcError(status.canceled, 'context canceled');
 

@@ -6,8 +6,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId, type NodeId } from '@synod/core';
-import { RestError, restErrorOf } from '@synod/etcd-server/http';
 import type { MemberRequest } from '@synod/node';
+import { RestError, restErrorOf } from '../http/rest-errors.js';
 
 /** The file in a data directory that has the text of {@link MemberNames.toString}. */
 export const namesFile = 'member-names';

@@ -1,12 +1,11 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
-import { backupRoute, type DownloadLimits, HttpServer } from '@synod/etcd-server/http';
-import { type LiveStore, liveBackup } from '@synod/etcd-server/internal';
-import { encodePut, KvStateMachine } from '@synod/etcd-server/kv';
 import type { ClusterNode } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
 import { afterEach, describe, expect, it } from 'vitest';
-import { RestClient } from '../api/rest-client.js';
+import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/index.js';
+import { encodePut, KvStateMachine } from '../kv/index.js';
+import { type LiveStore, liveBackup } from './store-observer.js';
 
 const servers: HttpServer[] = [];
 
@@ -35,8 +34,15 @@ async function serve(
     liveBackup({ node: 'n1', cluster: 'test', engine: 'raft' }, store, timeoutMs);
   const server = new HttpServer([backupRoute({ backup }, limits)]);
   servers.push(server);
-  const port = await server.listen('127.0.0.1', 0);
+  const port = await server.listen({ host: '127.0.0.1', port: 0 });
   return { port, url: `http://127.0.0.1:${port}` };
+}
+
+/** Returns the chunks of a backup, or throws the error document. */
+async function* download(url: string): AsyncGenerator<Uint8Array> {
+  const response = await fetch(`${url}/v1/backup`);
+  if (!response.ok) throw readErrorDocument(response.status, await response.text());
+  yield* response.body ?? [];
 }
 
 /** Connects a client that requests a backup and then reads nothing. */
@@ -57,7 +63,7 @@ describe('a live backup', () => {
     const restore = copy.restore();
     const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;
-    for await (const chunk of new RestClient(url).download('/v1/backup')) {
+    for await (const chunk of download(url)) {
       reader.write(chunk);
       machine.apply(++index, encodePut({ key: `key-${index % 50}`, value: 'other' }));
     }
@@ -78,7 +84,7 @@ describe('a live backup', () => {
     await closed;
     const read = async (): Promise<number> => {
       let bytes = 0;
-      for await (const chunk of new RestClient(url).download('/v1/backup')) bytes += chunk.length;
+      for await (const chunk of download(url)) bytes += chunk.length;
       return bytes;
     };
     await expect(read()).rejects.toMatchObject({ code: 'TOO_MANY_STREAMS', retryable: true });

@@ -1,0 +1,146 @@
+/** Counts the calls of etcd's API: for the metrics, and as the traffic from which the diagnosis learns what clients experience. */
+import { type MethodName, status } from '@synod/etcd-client/wire';
+import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
+import type { RecentTraffic } from '@synod/telemetry/internal';
+import type { CallInterceptor } from '../services/call-gate.js';
+import type { CallFigures, CallListeners } from '../wire/server-call.js';
+
+/** Methods that wait on purpose, or whose work takes long. Their duration says nothing about the node. */
+const waiting = /^(Lock|Campaign|Compact|Defragment|Hash|HashKV|MoveLeader|Member(?!List).*)$/;
+/** A client that cancels a call after this time, or shortly before its deadline, has given up on it. */
+const patience = { ms: 500, shareOfDeadline: 0.8 };
+
+/** Refusal codes by the end of etcd's error text. */
+const codesByText: readonly (readonly [RegExp, string])[] = [
+  [/timed out$/, 'TIMED_OUT'],
+  [/no leader$/, 'NO_LEADER'],
+  [/too many requests$/, 'OVERLOADED'],
+  [/space exceeded$/, 'NO_SPACE'],
+  [/too large$|larger than max|too many operations/, 'TOO_LARGE'],
+  [/has been compacted$/, 'COMPACTED'],
+  [/lease not found$/, 'LEASE_NOT_FOUND'],
+  [/authentication failed|user name is empty$/, 'UNAUTHORIZED'],
+  [/^grpc: |EOF$|^unknown (method|service)/, 'MALFORMED_REQUEST'],
+];
+
+/** Refusal codes by status, for the other errors. Statuses that are missing here are normal responses. */
+const codesByStatus: Readonly<Record<number, string>> = {
+  [status.unauthenticated]: 'UNAUTHORIZED',
+  [status.permissionDenied]: 'UNAUTHORIZED',
+  [status.invalidArgument]: 'INVALID_ARGUMENT',
+  [status.outOfRange]: 'INVALID_ARGUMENT',
+  [status.resourceExhausted]: 'OVERLOADED',
+  [status.unavailable]: 'UNAVAILABLE',
+  [status.dataLoss]: 'CORRUPT',
+  [status.internal]: 'INTERNAL',
+};
+
+/** Returns listeners that count calls in `traffic`. */
+export function countCalls(traffic: RecentTraffic): {
+  readonly [Name in keyof CallListeners]-?: NonNullable<CallListeners[Name]>;
+} {
+  const timed = new Map<MethodName, boolean>();
+  return {
+    onCall(method, code, message, call) {
+      const isTimed = timed.get(method) ?? (method.kind === 'unary' && !waiting.test(method.method));
+      timed.set(method, isTimed);
+      const { address, requestBytes, responseBytes } = call;
+      const durationMs = isTimed ? call.durationMs : 0;
+      traffic.response(method.method, { address, durationMs, requestBytes, responseBytes });
+      if (message === undefined) return;
+      if (code !== status.canceled && code !== status.deadlineExceeded) {
+        const refusal = codesByText.find(([text]) => text.test(message))?.[1] ?? codesByStatus[code];
+        // The text of an invalid request can quote its keys.
+        const text =
+          refusal === 'INVALID_ARGUMENT' && !message.startsWith('etcdserver: ')
+            ? 'an invalid field'
+            : message;
+        if (refusal !== undefined) traffic.refusal(refusal, address, () => `${method.method}: ${text}`);
+      } else if (isTimed && hasGivenUp(call))
+        traffic.refusal(
+          'TIMED_OUT',
+          address,
+          () => `${method.method}: the client gave up after ${Math.round(durationMs)} ms`,
+        );
+    },
+    onStreamed: ({ method }, { address, responseBytes }) =>
+      traffic.response(method, { address, durationMs: 0, requestBytes: 0, responseBytes }),
+  };
+}
+
+function hasGivenUp({ durationMs, timeoutMs = Number.POSITIVE_INFINITY }: CallFigures): boolean {
+  return durationMs >= Math.min(patience.ms, patience.shareOfDeadline * timeoutMs);
+}
+
+/** Names of gRPC's status codes, by number. */
+const codeNames = Object.keys(status).map((name) =>
+  name === 'ok' ? 'OK' : name.replace(/^./, (first) => first.toUpperCase()),
+);
+
+const typeNames = {
+  unary: 'unary',
+  serverStream: 'server_stream',
+  bidirectional: 'bidi_stream',
+};
+
+/** Counts the calls on a client port since the process started, under the names of etcd's metrics. */
+export class CallMetrics {
+  /** Numbers of calls by method and status code. */
+  readonly #calls = new Map<MethodName, number[]>();
+  readonly #started = new Map<MethodName, { count: number; readonly durations: Histogram | undefined }>();
+  readonly #listeners: ReturnType<typeof countCalls>;
+  readonly onStreamed: CallListeners['onStreamed'];
+  #isTiming = false;
+
+  /** @param traffic - Counts the calls too. */
+  constructor(traffic: RecentTraffic) {
+    this.#listeners = countCalls(traffic);
+    this.onStreamed = this.#listeners.onStreamed;
+  }
+
+  /** Counts a completed call. */
+  readonly onCall: CallListeners['onCall'] = (method, code, message, call) => {
+    this.#listeners.onCall(method, code, message, call);
+    const counts = this.#calls.get(method) ?? [];
+    if (counts.length === 0) this.#calls.set(method, counts);
+    counts[code] = (counts[code] ?? 0) + 1;
+  };
+
+  /** Counts a started call, and measures its duration if it is unary. */
+  readonly intercept: CallInterceptor = (method, _call, handle) => {
+    const started = this.#started.get(method) ?? {
+      count: 0,
+      durations: method.kind === 'unary' ? new Histogram() : undefined,
+    };
+    if (started.count++ === 0) this.#started.set(method, started);
+    if (!this.#isTiming) return handle();
+    const startMs = performance.now();
+    const result = handle();
+    const observe = () => started.durations?.observe(performance.now() - startMs);
+    if (result instanceof Promise) result.then(observe, observe);
+    return result;
+  };
+
+  /** Returns the current values. The first call starts the measurement of durations. */
+  values(): MetricValues {
+    this.#isTiming = true;
+    const started = [...this.#started];
+    const handled = [...this.#calls].flatMap(([method, counts]) =>
+      codeNames.map((name, code): Sample => [[name, ...labelsOf(method)], counts[code]]),
+    );
+    return {
+      grpc_server_started_total: started.map(([method, { count }]) => [labelsOf(method), count]),
+      grpc_server_handling_seconds: started.map(([method, { durations }]) => [labelsOf(method), durations]),
+      // Dashboards compute the number of open streams as started calls minus handled calls. So every method with a
+      // started call needs a series here, even if its value is 0.
+      grpc_server_handled_total: [
+        ...handled,
+        ...started.map(([method]): Sample => [['OK', ...labelsOf(method)], 0]),
+      ],
+    };
+  }
+}
+
+function labelsOf({ method, service, kind }: MethodName): readonly string[] {
+  return [method, service, typeNames[kind]];
+}

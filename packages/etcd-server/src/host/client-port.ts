@@ -1,0 +1,214 @@
+/** The client port of a node. It serves gRPC, etcd's JSON and the HTTP routes, behind the same TLS and token checks. */
+import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeId } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import { RpcError, status } from '@synod/etcd-client/wire';
+import type { StoreSettings } from '@synod/node';
+import type { OpenStore } from '../etcd-server.js';
+import { ClientAccess, type ClientPortSecurity } from '../http/client-access.js';
+import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-limits.js';
+import { HttpServer } from '../http/http-server.js';
+import { type ListenAddress, reachableHost, urlOf } from '../http/listeners.js';
+import { RestError, startingError } from '../http/rest-errors.js';
+import { type HttpHandler, type HttpRoute, route } from '../http/routes.js';
+import { type CallInterceptor, deferredServices } from '../services/call-gate.js';
+import { probeRoutes } from '../services/probes.js';
+import { sizeLimits } from '../settings.js';
+import { ClientProtocols } from '../wire/client-protocols.js';
+import { RootLogin } from './root-login.js';
+import type { StoreObserver } from './store-observer.js';
+
+/** Options of a {@link ClientPort}. */
+export interface ClientPortOptions {
+  /** Addresses for clients. */
+  readonly addresses: readonly [ListenAddress, ...ListenAddress[]];
+  /** If there are any, they serve HTTP/1.1, and `addresses` only gRPC. */
+  readonly http?: readonly ListenAddress[];
+  /** Addresses that serve only the routes for `anyone` and for a `monitor`. */
+  readonly metrics?: readonly ListenAddress[];
+  readonly security: ClientPortSecurity;
+  /** Routes in addition to those of etcd and of the observer. */
+  readonly routes?: readonly HttpRoute[];
+  /** Extends the observer's interceptor of calls, for traces. */
+  readonly wrapCalls?: ((inner: CallInterceptor) => CallInterceptor) | undefined;
+  /** Number of other nodes, for which file descriptors are reserved. */
+  readonly peers?: number;
+}
+
+/** Minimum number of other nodes for which descriptors are reserved, because members can be added while the node runs. */
+const peersMin = 4;
+const metricsConnectionsMax = 8;
+/**
+ * Time after the log was read for which gRPC connections wait until the node has caught up, in milliseconds. After that,
+ * a node without a quorum answers with errors.
+ */
+const catchUpMs = 5_000;
+
+/** The servers for clients and for metrics. They can listen before the store is open. */
+export class ClientPort {
+  /** URLs on which clients are served, once {@link ClientPort.listen} has resolved. */
+  readonly urls: string[] = [];
+  readonly budget: NodeConnections;
+  readonly login: RootLogin;
+  readonly protocols: ClientProtocols;
+  /** Serves HTTP/1.1. */
+  readonly web: HttpServer;
+  /** Serves gRPC. It differs from `web` only if HTTP/1.1 has addresses of its own. */
+  readonly #grpc: HttpServer;
+  readonly #metrics: HttpServer;
+  readonly #id: NodeId;
+  readonly #options: ClientPortOptions;
+  #store: OpenStore | undefined;
+  #markStarted: () => void = () => undefined;
+  /** Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not. */
+  readonly #started = new Promise<void>((resolve) => {
+    this.#markStarted = resolve;
+  });
+
+  constructor(id: NodeId, settings: StoreSettings, options: ClientPortOptions, observer?: StoreObserver) {
+    const { http = [], metrics = [], security, peers = 0, wrapCalls = (inner) => inner } = options;
+    this.#id = id;
+    this.#options = options;
+    this.budget = nodeConnections(Math.max(peers, peersMin), undefined, settings.connectionsMax);
+    this.login = new RootLogin(id, settings.catchesUpFirst);
+    const routes = [
+      ...(settings.servesJson ? this.#jsonRoutes() : []),
+      ...probeRoutes(() => this.#opened().server.backend),
+      ...(options.routes ?? []),
+      ...(observer?.routes() ?? []),
+    ].map((each) => ({ ...each, handler: this.#guard(each) }));
+    const { messageBytesMax } = sizeLimits(settings.requestBytesMax);
+    const connections = this.budget.clients - (metrics.length > 0 ? metricsConnectionsMax : 0);
+    const isSplit = http.length > 0;
+    const limits = {
+      connectionsMax: Math.floor(connections / (isSplit ? 2 : 1)),
+      ...bodyLimits(messageBytesMax),
+    };
+    const traffic = observer?.traffic;
+    this.web = new HttpServer(routes, limits, security, traffic);
+    this.#grpc = isSplit ? new HttpServer([], limits, security, traffic) : this.web;
+    this.#metrics = new HttpServer(
+      routes.filter(({ access }) => access === 'anyone' || access === 'monitor'),
+      { connectionsMax: metricsConnectionsMax },
+      security,
+    );
+    const access = security.tokens && new ClientAccess(security);
+    const authorize = ({ authorization }: { authorization?: string | undefined }, socket: Socket): void => {
+      traffic?.request(socket.remoteAddress);
+      try {
+        access?.checkToken(authorization);
+      } catch (error) {
+        traffic?.refusal('UNAUTHORIZED', socket.remoteAddress, () => describeThrown(error));
+        throw new RpcError(status.unauthenticated, describeThrown(error));
+      }
+    };
+    this.protocols = new ClientProtocols({
+      services: deferredServices(() => this.#store?.server, observer && wrapCalls(observer.calls.intercept)),
+      started: this.#started,
+      isServing: () => this.#store !== undefined,
+      messageBytesMax,
+      streamsMax: settings.streamsMax,
+      authorize,
+      onActivity: this.#grpc.markBusy,
+      onCall: observer?.calls.onCall,
+      onStreamed: observer?.calls.onStreamed,
+    });
+    for (const server of this.#grpc.servers) this.protocols.attach(server);
+    for (const server of isSplit ? this.web.servers : []) this.protocols.keepStreamsOpen(server);
+  }
+
+  /**
+   * Listens on all addresses, unless it already does.
+   *
+   * @throws ListenError when an address cannot be bound.
+   */
+  async listen(): Promise<void> {
+    if (this.urls.length > 0) return;
+    const { addresses, http = [], metrics = [] } = this.#options;
+    for (const address of addresses) {
+      const { host, path, schemes = [this.web.scheme] } = address;
+      const port = await this.#grpc.listen(address);
+      for (const scheme of schemes)
+        this.urls.push(
+          path === undefined
+            ? urlOf(scheme, reachableHost(host), port)
+            : `${scheme.replace('http', 'unix')}://${path}`,
+        );
+    }
+    for (const address of http) await this.web.listen(address);
+    for (const address of metrics) await this.#metrics.listen(address);
+  }
+
+  /** Returns the URL of the first address for other machines. A wildcard is replaced by the host of the node's peer URL. */
+  publicUrl(peerUrl = 'ws://127.0.0.1'): string {
+    const [{ host, port, path }] = this.#options.addresses;
+    const bound = path === undefined ? Number(/\d+$/.exec(this.urls[0] ?? '')) : port;
+    if (reachableHost(host) === host) return urlOf(this.web.scheme, host, bound);
+    return `${this.web.scheme}://${new URL(peerUrl).hostname}:${bound}`;
+  }
+
+  /** Passes requests to a store, and reloads the certificate while its node runs. */
+  serve(store: OpenStore): void {
+    const { node } = store;
+    this.#store = store;
+    this.login.follow(store);
+    for (const server of this.#servers) server.setSuspended(false);
+    node.platform.certificates?.follow('port for clients', this.#options.security.tls, (tls) => {
+      for (const server of this.#servers) server.renew(tls);
+    });
+    void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(
+      this.#markStarted,
+      this.#markStarted,
+    );
+  }
+
+  /** Drops all connections, and resets new ones until the next call of {@link ClientPort.serve}. */
+  suspend(): void {
+    for (const server of this.#servers) server.setSuspended(true);
+  }
+
+  /** Asks clients to disconnect, and completes the requests in flight. */
+  async drain(): Promise<void> {
+    this.protocols.drain();
+    await Promise.all([...new Set([this.web, this.#grpc])].map((server) => server.drain()));
+  }
+
+  /** Closes all connections. */
+  async close(): Promise<void> {
+    this.#markStarted();
+    this.protocols.close();
+    await Promise.all(this.#servers.map((server) => server.close()));
+  }
+
+  get #servers(): readonly HttpServer[] {
+    return [...new Set([this.web, this.#grpc, this.#metrics])];
+  }
+
+  #opened(): OpenStore {
+    if (this.#store === undefined) throw startingError(this.#id);
+    return this.#store;
+  }
+
+  #jsonRoutes(): readonly HttpRoute[] {
+    const handler: HttpHandler = ({ headers }, outgoing) => {
+      if (headers.expect !== undefined) outgoing.writeContinue();
+      if (this.protocols.handleHttp(outgoing.req, outgoing)) return 'delegated';
+      throw new RestError({ code: 'ROUTE_NOT_FOUND', message: 'this path is not part of the etcd API' });
+    };
+    // GET opens a WebSocket.
+    return [route('POST', '/v3*', 'client', handler), route('GET', '/v3*', 'client', handler)];
+  }
+
+  /** Adds the checks that depend on the store to the handler of a route. The HTTP server checks the tokens. */
+  #guard({ access, handler }: HttpRoute): HttpHandler {
+    if (typeof access === 'object' && this.#options.security.operatorTokens === undefined)
+      return this.login.require(access.root, handler);
+    if (access !== 'client') return handler;
+    return async (request, outgoing) => {
+      if (this.#store === undefined) await this.#started;
+      if (request.query.get('consistency') === 'stale') await this.login.learnUsers(request);
+      return await handler(request, outgoing);
+    };
+  }
+}

@@ -1,0 +1,138 @@
+/** Implements `embed`: the host of the store on a real disk and network, with a client that calls it directly. */
+import { createSecureContext } from 'node:tls';
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import { createClient } from '@synod/etcd-client/wire';
+import { parseSettings, parseUrls } from '@synod/node';
+import { checkAbsent, loadTls, storeKind, writeBackupFile } from '@synod/node/internal';
+import {
+  applicationOptionNames,
+  isLoopback,
+  prepareApplicationNode,
+  warn,
+  warnOfLowMemory,
+  withAdvice,
+} from '@synod/node/system';
+import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
+import type { PortTls } from '../http/client-access.js';
+import { createRequestHandler, parseTokens } from '../http/request-handler.js';
+import { countCalls } from './call-traffic.js';
+import type { ClientPortOptions } from './client-port.js';
+import { directChannel } from './direct-channel.js';
+import { StoreHost } from './store-host.js';
+import { StoreObserver } from './store-observer.js';
+
+const serveNames: readonly (keyof ServeOptions)[] = [
+  'port',
+  'host',
+  'url',
+  'tls',
+  'token',
+  'operatorToken',
+  'insecureAllowAnyClient',
+];
+
+/** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
+export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
+  const others = [...applicationOptionNames, 'serve', 'client'];
+  const settings = parseSettings(options, 'store', { program: 'library', others });
+  const { id, cluster = 'synod', serve, monitoring } = options;
+  const observer = new StoreObserver({ id, cluster, record: monitoring?.record, traces: monitoring?.traces });
+  const host = new StoreHost({
+    id,
+    settings,
+    observer,
+    port: serve === undefined ? undefined : parseServe(serve, id),
+  });
+  const channel = directChannel(`the embedded node ${id}`, () => host.store, countCalls(observer.traffic));
+  const client = createClient([channel], options.client);
+  try {
+    await host.port?.listen();
+    const limits = host.transportLimits;
+    await host.open(await prepareApplicationNode(options, settings, { machineKind: storeKind, limits }));
+  } catch (error) {
+    await host.close();
+    throw withAdvice(error, options);
+  }
+  const { node } = host.opened();
+  const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
+  void host.publish(id, endpoint === undefined ? [] : [endpoint]);
+  const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));
+  failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
+  // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
+  if (!settings.memoryAlarm) warnOfLowMemory(node);
+  let closed: Promise<void> | undefined;
+  const close = async () => {
+    try {
+      await client.close();
+      await host.drain();
+    } finally {
+      await host.close();
+    }
+  };
+  return {
+    id,
+    client,
+    endpoint,
+    failed,
+    members: node.members,
+    get leader() {
+      return node.leader;
+    },
+    get isReady() {
+      return closed === undefined && node.status().isReady;
+    },
+    transferLeadership: (to, limits) => node.members.transferLeadership(to, limits),
+    status: async () => observer.status(),
+    explain: () => observer.explain(),
+    metrics: () => observer.metrics(),
+    recording: (range) => observer.recording(range),
+    requestHandler: async (handlerOptions) => createRequestHandler(observer, handlerOptions),
+    async backup(file) {
+      await checkAbsent(parseString(file, 'file'));
+      await writeBackupFile(file, (await observer.backup(node.requestTimeoutMs)).body);
+    },
+    close: () => (closed ??= close()),
+    [Symbol.asyncDispose]: () => (closed ??= close()),
+  };
+}
+
+function parseServe(serve: ServeOptions, id: string): ClientPortOptions {
+  const { host = '127.0.0.1', tls } = parseKnown(serve, 'serve', serveNames);
+  parseString(host, 'serve.host');
+  const port = parseInteger(serve.port, 'serve.port', 0, 65_535);
+  parseUrls({ client: serve.url }, id);
+  const operatorTokens = parseTokens(serve.operatorToken ?? [], 'serve.operatorToken');
+  const tokens = parseTokens(serve.token ?? [], 'serve.token');
+  if (
+    !isLoopback(host) &&
+    tokens.length === 0 &&
+    tls?.ca === undefined &&
+    serve.insecureAllowAnyClient !== true
+  ) {
+    const message =
+      `other machines can reach the client port at ${host}, so anyone could read and change all data and remove all members: ` +
+      'set serve.token or serve.tls.ca. On a network that you trust completely, set serve.insecureAllowAnyClient';
+    throw new SynodError({ code: 'UNPROTECTED', message });
+  }
+  return {
+    addresses: [{ host, port, option: 'serve.port' }],
+    // Any page that the developer visits could otherwise change the data.
+    security: { tls: tls && parseTls(tls), tokens, operatorTokens, refusesWebPages: true },
+  };
+}
+
+function parseTls(given: PortTls): PortTls {
+  const tls = loadTls(parseKnown(given, 'serve.tls', ['key', 'cert', 'ca']), 'serve.tls');
+  try {
+    // Node.js treats an empty `ca` as absent, and would then accept the certificates of all public authorities.
+    if (!tls.key || !tls.cert || (tls.ca !== undefined && !String(tls.ca).includes('-----BEGIN')))
+      throw new Error('one of them is not PEM');
+    createSecureContext(tls);
+    return tls;
+  } catch (error) {
+    throw new InvalidArgumentError(
+      `serve.tls cannot be used (${describeThrown(error)}): key, cert and ca must be PEM, or the paths of PEM files`,
+    );
+  }
+}

@@ -1,0 +1,144 @@
+/** Requires etcd's role root for the routes of operators, while authentication is enabled. */
+import type { ServerResponse } from 'node:http';
+import type { NodeId, RecoveredState } from '@synod/core';
+import { RpcError, status } from '@synod/etcd-client/wire';
+import { mayEnableAuth } from '../auth/accounts.js';
+import type { OpenStore } from '../etcd-server.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
+import { RestError, startingError } from '../http/rest-errors.js';
+import type { HttpHandler, RootCheck } from '../http/routes.js';
+
+/** Checks logins, and knows when the node must first find out whether authentication is enabled. */
+export class RootLogin {
+  readonly #id: NodeId;
+  readonly #catchesUpFirst: boolean;
+  #store: OpenStore | undefined;
+  #hasReadSinceLeaderChange = false;
+  /** Highest index at which the recovered snapshot or log may enable authentication. */
+  #authIndex = 0;
+
+  /** @param catchesUpFirst - The setting of that name. */
+  constructor(id: NodeId, catchesUpFirst: boolean) {
+    this.#id = id;
+    this.#catchesUpFirst = catchesUpFirst;
+  }
+
+  /** Inspects what the storage has recovered. Must be called before {@link RootLogin.follow}. */
+  recovered({ snapshot, entries }: RecoveredState): void {
+    this.#authIndex = Math.max(
+      snapshot?.index ?? 0,
+      entries.filter(({ data }) => mayEnableAuth(data)).at(-1)?.index ?? 0,
+    );
+  }
+
+  /** Takes over the store once its node is open. */
+  follow(store: OpenStore): void {
+    this.#store = store;
+    store.node.onEvent(({ event }) => {
+      if (event.type === 'leaderChanged') this.#hasReadSinceLeaderChange = false;
+    });
+  }
+
+  /** Returns a handler that first checks the login. It rejects with `UNAUTHORIZED`, or `NOT_READY` if it cannot decide. */
+  require(check: RootCheck, handler: HttpHandler): HttpHandler {
+    const isLocal = check === 'local' || check === 'forHash';
+    return async (request, outgoing) => {
+      if (check === 'diagnosis') await this.#authorizeDiagnosis(request, outgoing);
+      if (check === 'diagnosis' || (check === 'forHash' && !request.query.has('hash')))
+        return await handler(request, outgoing);
+      const startMs = performance.now();
+      if (!isLocal || this.#isStarting) await this.#catchUp(request, check === 'leader');
+      await this.authorize(request);
+      request.waitedMs = Math.floor(performance.now() - startMs);
+      try {
+        const reply = await handler(request, outgoing);
+        if (reply === 'streamed') this.#keepAuthorized(request, outgoing);
+        return reply;
+      } finally {
+        // While the handler waited, this node may have applied the entry that enables authentication.
+        if (isLocal) await this.authorize(request);
+      }
+    };
+  }
+
+  /** Resolves if authentication is disabled, or if the request is that of a user with the role root. */
+  async authorize(request: HttpRequest): Promise<void> {
+    await this.#opened()
+      .server.store.authorizeRoot({ token: credentialsOf(request) })
+      .catch(throwAsRestError);
+  }
+
+  /** Waits until this node knows whether authentication is enabled. A stale read needs this, because it asks no leader. */
+  async learnUsers(request: HttpRequest): Promise<void> {
+    if (this.#isStarting) await this.#catchUp(request, true);
+  }
+
+  /**
+   * Whether this node must catch up before it serves its local state. Without `catchesUpFirst`, it must only while
+   * its disk holds a snapshot or entry that is not applied yet and may enable authentication.
+   */
+  get #isStarting(): boolean {
+    const { node } = this.#opened();
+    return !node.hasCaughtUp && (this.#catchesUpFirst || node.appliedIndex < this.#authIndex);
+  }
+
+  /** Waits for a read barrier, once per leader change. */
+  async #catchUp(request: HttpRequest, waitsForLeader: boolean): Promise<void> {
+    const timeoutMs = readTimeoutMs(request);
+    if (this.#hasReadSinceLeaderChange) return;
+    const { node } = this.#opened();
+    const endMs = performance.now() + timeoutMs;
+    if (waitsForLeader) await node.waitForLeader({ timeoutMs });
+    await node.read(
+      () => {
+        this.#hasReadSinceLeaderChange = true;
+      },
+      { timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) },
+    );
+  }
+
+  async #authorizeDiagnosis(request: HttpRequest, response: ServerResponse): Promise<void> {
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+    const caller = { token: credentialsOf(request) };
+    await this.#store?.server.store.authorizeDiagnosis(caller, closed.signal).catch(throwAsRestError);
+  }
+
+  /** Authorizes a stream again whenever users or roles may have changed, and disconnects it if that fails. */
+  #keepAuthorized(request: HttpRequest, stream: ServerResponse): void {
+    if (stream.writableEnded || stream.destroyed) return;
+    const authorize = (): void => {
+      // Hold back all output until the authorization check ends. The check may have to wait for a read barrier.
+      stream.cork();
+      // Deferred, because the store reports a change while the node is still applying it.
+      Promise.resolve()
+        .then(() => this.authorize(request))
+        .then(
+          () => stream.uncork(),
+          () => stream.destroy(),
+        );
+    };
+    stream.once('close', this.#opened().machine.subscribe({ onMetadata: authorize, onRestore: authorize }));
+  }
+
+  #opened(): OpenStore {
+    if (this.#store === undefined) throw startingError(this.#id);
+    return this.#store;
+  }
+}
+
+/** Returns the token for etcd's authentication that a REST request carries. */
+export function credentialsOf(request: HttpRequest): string | undefined {
+  return request.header('grpc-metadata-token') ?? request.header('authorization');
+}
+
+/** Rethrows an error of etcd's access control as `UNAUTHORIZED`, and any other error unchanged. */
+export function throwAsRestError(error: unknown): never {
+  if (!(error instanceof RpcError)) throw error;
+  if (error.code === status.unavailable)
+    throw new RestError({ code: 'NOT_READY', message: error.message, retryable: true });
+  if (error.code === status.resourceExhausted)
+    throw new RestError({ code: 'OVERLOADED', message: error.message, retryable: true });
+  const message = `${error.message}: authentication is enabled, so send the token of a user who may make this request. synod explain, top and log-level also take --user root:PASSWORD`;
+  throw new RestError({ code: 'UNAUTHORIZED', message });
+}

@@ -1,0 +1,181 @@
+/** The host of the store: a node, etcd's services on it, and its client port. `embed`, `startEtcd` and the program use it. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import { type ClusterNode, type NodeOptions, openNode, pickSettings, type StoreSettings } from '@synod/node';
+import { closePlatform, warn } from '@synod/node/system';
+import type { TransportLimits } from '@synod/transport-ws';
+import { EtcdServer, type OpenStore } from '../etcd-server.js';
+import { startingError } from '../http/rest-errors.js';
+import { type KvResult, KvStateMachine } from '../kv/index.js';
+import type { LmdbBlocks } from '../kv/lmdb.js';
+import type { NamedMember } from '../members/cluster-members.js';
+import { fitQuota, sizeLimits } from '../settings.js';
+import { ClientPort, type ClientPortOptions } from './client-port.js';
+import type { StoreObserver } from './store-observer.js';
+
+/** Options of a {@link StoreHost}. */
+export interface StoreHostOptions {
+  readonly id: NodeId;
+  readonly settings: StoreSettings;
+  /** Provides status, metrics and the routes for operators. Default: none, and no telemetry is loaded. */
+  readonly observer?: StoreObserver;
+  /** Default: no port. */
+  readonly port?: ClientPortOptions | undefined;
+  /** Names and peer URLs of members, for the time until they have published them. */
+  readonly names?: readonly NamedMember[] | undefined;
+}
+
+/** Options of the node that the settings do not determine. Its transport needs {@link StoreHost.transportLimits}. */
+export type HostedNode = Omit<NodeOptions<KvResult>, 'id' | 'machine' | 'limits'>;
+
+/** Time between checks for the removal of this member, and between attempts to publish it, in milliseconds. */
+const checkMs = 250;
+
+/** Runs the store. Call `listen` and then `open`, so that diagnostics are reachable while the node reads its log. */
+export class StoreHost {
+  readonly port: ClientPort | undefined;
+  /** `undefined` until the node is open, and after {@link StoreHost.stop}. */
+  store: OpenStore | undefined;
+  readonly #options: StoreHostOptions;
+  #blocks: LmdbBlocks | undefined;
+
+  /** @throws InvalidArgumentError when the process has too few file descriptors for the port. */
+  constructor(options: StoreHostOptions) {
+    const { id, settings, observer, port } = options;
+    this.#options = options;
+    this.port = port && new ClientPort(id, settings, port, observer);
+    if (observer !== undefined) observer.port = this.port;
+  }
+
+  /** Limits with which the transport carries every accepted request, and leaves file descriptors for the log. */
+  get transportLimits(): Partial<TransportLimits> {
+    const { transport } = sizeLimits(this.#options.settings.requestBytesMax);
+    return { ...transport, ...(this.port && { pendingHandshakesMax: this.port.budget.unauthenticated }) };
+  }
+
+  /**
+   * Opens the node, and serves its store. If that fails, the platform is closed.
+   *
+   * @throws The errors of `openNode`.
+   */
+  async open(options: HostedNode): Promise<OpenStore> {
+    const { id, settings: given, observer, names: initialMembers = [] } = this.#options;
+    const { platform } = options;
+    let node: ClusterNode<KvResult> | undefined;
+    try {
+      this.#blocks = given.store === 'lmdb' ? await this.#openStoreFile(options) : undefined;
+      const machine = new KvStateMachine({ blocks: this.#blocks });
+      const warnOfQuota = (message: string) => this.#warn('quotaTooLarge', message);
+      // A store in a file may be larger than the memory.
+      const settings = this.#blocks
+        ? given
+        : { ...given, quotaBytes: fitQuota(given.quotaBytes, warnOfQuota) };
+      const hooks = await observer?.hooksFor(machine, options);
+      node = await openNode({
+        ...pickSettings(settings, 'node'),
+        ...options,
+        ...hooks,
+        id,
+        machine,
+        // One read barrier settles all pending reads in one step.
+        limits: {
+          commandBytesMax: sizeLimits(settings.requestBytesMax).commandBytesMax,
+          pendingReadsMax: 32_768,
+        },
+        wrapEngine: (engine, choice, start, parts) => {
+          this.port?.login.recovered(start.recovered);
+          return hooks?.wrapEngine(engine, choice, start, parts) ?? engine;
+        },
+      });
+      const server = new EtcdServer({ node, machine, settings, initialMembers });
+      if (node.ended.aborted) server.close();
+      else node.ended.addEventListener('abort', () => server.close());
+      this.store = { node, machine, server };
+      observer?.attachStore(this.store);
+      this.port?.serve(this.store);
+      return this.store;
+    } catch (error) {
+      await (node?.stop() ?? closePlatform(platform));
+      throw error;
+    }
+  }
+
+  /** Returns the store, or throws `STARTING` until it is open. */
+  opened(): OpenStore {
+    if (this.store === undefined) throw startingError(this.#options.id);
+    return this.store;
+  }
+
+  /**
+   * Publishes this member's name and client URLs. Resolves when the member serves clients and has the role with which
+   * it was added, and never if the node ends first.
+   */
+  async publish(name: string, clientURLs: readonly string[]): Promise<void> {
+    const { node, server } = this.opened();
+    // Errors such as a full disk pass, and the node reports them itself.
+    while (await server.publish(name, clientURLs).catch(() => true))
+      await (node.ended.aborted ? new Promise(() => {}) : sleep(checkMs, undefined, { ref: false }));
+  }
+
+  /** Resolves when this node knows that its removal is committed. */
+  async removed(): Promise<void> {
+    while (!this.opened().node.status().isRemoved) await sleep(checkMs, undefined, { ref: false });
+  }
+
+  /** Stops the node and drops its connections, as a crash does. The port is kept, and the host can be opened again. */
+  async stop(): Promise<void> {
+    const { store } = this;
+    this.store = undefined;
+    this.port?.suspend();
+    await store?.node.stop();
+  }
+
+  /**
+   * Prepares the shutdown so that clients see no errors: transfers the leadership, asks clients to disconnect, and
+   * completes the requests in flight. Takes at most four seconds; then call `close`.
+   */
+  async drain(): Promise<void> {
+    if (this.store?.node.state === 'running')
+      await this.store.node.close({ drain: async () => await this.port?.drain() });
+  }
+
+  /** Stops the node immediately and releases all resources. Requests in flight fail with an error. */
+  async close(): Promise<void> {
+    try {
+      // The node is stopped first: this settles the pending requests, and the port can then send their responses.
+      await Promise.all([this.store?.node.stop(), this.port?.close()]);
+    } finally {
+      await this.#options.observer?.close();
+      await this.#blocks?.close();
+    }
+  }
+
+  /** Creates the LMDB file for values and history. The platform has locked the data directory. */
+  async #openStoreFile({ platform: { directory } }: HostedNode): Promise<LmdbBlocks> {
+    if (directory === undefined)
+      throw new InvalidArgumentError(
+        'store is lmdb, but this node has no data directory: use the store memory',
+      );
+    const lmdb = await import('../kv/lmdb.js').catch((error: unknown) => {
+      throw new InvalidArgumentError(
+        `the store lmdb needs the npm package lmdb: install it beside Synod (${describeThrown(error)})`,
+      );
+    });
+    const file = join(directory, 'store.mdb');
+    const onWriteError = (error: unknown) =>
+      this.#warn(
+        'storeFileFailed',
+        `${file} cannot be written, so new values stay in memory: ${describeThrown(error)}`,
+      );
+    return new lmdb.LmdbBlocks({ file, onWriteError });
+  }
+
+  /** The program prints its events. An application gets a warning of the process. */
+  #warn(type: string, message: string): void {
+    const { observer } = this.#options;
+    observer?.publish({ type, message });
+    if (!observer?.isProgram) warn(message);
+  }
+}

@@ -1,0 +1,329 @@
+/** Adds the key-value store to the observer of a node: its status, alarms, metrics, backups and the names of its members. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { frozenMessage } from '@synod/etcd-client/wire';
+import type { ClusterNode, MemberRequest, NodeOptions } from '@synod/node';
+import { type BackupHeader, takeBackup } from '@synod/node/internal';
+import {
+  type Download,
+  type MembersDocument,
+  type MetricValues,
+  NodeObserver,
+  type NodeStatusDocument,
+  type ObserverOptions,
+  type ProblemDocument,
+  type RecordingRange,
+  type StatusDetail,
+} from '@synod/telemetry';
+import { type FeedEvent, formatAmount, formatBytes, type RecordingFile } from '@synod/telemetry/internal';
+import type { EtcdServer, OpenStore } from '../etcd-server.js';
+import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
+import { operatorRoutes } from '../http/operator-routes.js';
+import { RestError, startingError } from '../http/rest-errors.js';
+import type { HttpHandler, HttpRoute } from '../http/routes.js';
+import type { KvStateMachine } from '../kv/index.js';
+import type { NamedMember } from '../members/cluster-members.js';
+import { MemberNames, namesFile, namesNote } from '../members/member-names.js';
+import { isFrozen } from '../replication/replicated-kv.js';
+import { inSlices } from '../slices.js';
+import { appliedFiles } from './applied-files.js';
+import { CallMetrics } from './call-traffic.js';
+import { describeCommand } from './command-summary.js';
+
+/** What the observer reads of the client port. */
+interface ObservedPort {
+  readonly urls: readonly string[];
+  readonly web: { readonly connections: number };
+  readonly protocols: { readonly traffic: { readonly receivedBytes: number; readonly sentBytes: number } };
+  readonly login: { authorize(request: HttpRequest): Promise<void> };
+}
+
+/** The store of a running node. */
+export interface LiveStore {
+  readonly node: Pick<ClusterNode<unknown>, 'read' | 'status'>;
+  readonly machine: KvStateMachine;
+}
+
+const alarmMessages = {
+  NOSPACE: 'the alarm NOSPACE is active, so writes that add data are refused',
+  CORRUPT: 'the alarm CORRUPT is active, so all reads and writes of keys are refused',
+} as const;
+
+/** Share of the quota from which the status lists a problem. */
+const nearQuota = 0.9;
+
+/** The observer of a node that runs the store. Its host connects it to the store and the port. */
+export class StoreObserver extends NodeObserver {
+  /** Whether the node runs in the program `synod`, where operators log in as etcd's users, or in an application. */
+  readonly isProgram: boolean;
+  readonly calls = new CallMetrics(this.traffic);
+  port: ObservedPort | undefined;
+  readonly #options: ObserverOptions;
+  #store: OpenStore | undefined;
+  /** Known before the node is open. */
+  #digest = (): string => '';
+  #names: { readonly version?: number; readonly names: MemberNames };
+  #namesSaved = Promise.resolve();
+
+  /** @param names - Names of the members until the store is open. */
+  constructor(options: ObserverOptions, names: readonly NamedMember[] = []) {
+    super({ stateHash: () => this.#digest(), describeCommand, ...options });
+    this.isProgram = (options.program ?? 'library') !== 'library';
+    this.#options = options;
+    this.#names = { names: new MemberNames(names) };
+  }
+
+  /** Returns the hooks for a node that is about to be opened with `machine`. */
+  async hooksFor(
+    machine: KvStateMachine,
+    { platform, onEvent }: Pick<NodeOptions<unknown>, 'platform' | 'onEvent'>,
+  ) {
+    this.#digest = () => machine.digest();
+    const onSubmit = this.#options.traces ? this.traceWrite.bind(this) : undefined;
+    return { ...(await this.hooks(platform, onEvent)), onSubmit };
+  }
+
+  /** Follows the store once its node is open. */
+  attachStore(store: OpenStore): void {
+    this.attach(store.node);
+    this.#store = store;
+    store.server.watchService.onRefusal = (code, address, message) =>
+      this.traffic.refusal(code, address, () => `Watch: ${message}`);
+    if (this.isProgram) this.#saveNames(store);
+  }
+
+  /** Returns the routes for operators. They show the names of members instead of ids, unless the parameter `ids` is set. */
+  routes(): readonly HttpRoute[] {
+    return operatorRoutes(this).map((each) => {
+      const handler: HttpHandler = async (request, outgoing) => {
+        if (request.flag('ids')) return await each.handler(request, outgoing);
+        // The names are read first, because the request may remove a member.
+        const names = this.names();
+        try {
+          const reply = await each.handler(request, outgoing);
+          const isJson = typeof reply === 'object' && reply.headers?.['content-type'] === 'application/json';
+          return isJson ? { ...reply, body: names.inJson(String(reply.body)) } : reply;
+        } catch (error) {
+          throw names.inError(error);
+        }
+      };
+      return { ...each, handler };
+    });
+  }
+
+  /** Returns the current names of the members. Only members of `synod etcd` have names that differ from their ids. */
+  names(): MemberNames {
+    // A member publishes its name in the metadata, so the names change only with its version.
+    if (
+      this.isProgram &&
+      this.#store !== undefined &&
+      this.#names.version !== this.#store.machine.metadataVersion
+    ) {
+      const { node, machine, server } = this.#store;
+      const ids = new Set([this.id, ...node.status().engine.membership.members.map(({ id }) => id)]);
+      const names = new MemberNames([...ids].map((id) => server.members.describe(id)));
+      this.#names = { version: machine.metadataVersion, names };
+    }
+    return this.#names.names;
+  }
+
+  /** While etcd's authentication is enabled, the program omits the addresses of clients, because the status needs no login. */
+  override status({
+    withClients = !this.isProgram || this.#store?.server.isAuthEnabled === false,
+  }: StatusDetail = {}): NodeStatusDocument {
+    const base = super.status({ withClients });
+    const status = {
+      ...base,
+      ...(this.isProgram && this.#programStatus(base)),
+      clients: { ...base.clients, connections: this.port?.web.connections ?? 0 },
+    };
+    if (this.#store === undefined) return status;
+    const { machine, server } = this.#store;
+    const isCorrupt = hasAlarm(machine, 'CORRUPT');
+    const problems = [
+      ...(status.problems ?? []).map((each) =>
+        each.code === 'MEMORY_LOW'
+          ? { ...each, message: `${each.message}; ${describeUse(machine, server)}` }
+          : each,
+      ),
+      ...(isCorrupt ? [{ code: 'ALARM_CORRUPT', message: alarmMessages.CORRUPT }] : []),
+      ...spaceProblems(this.#store),
+      ...watchProblems(server, withClients),
+      ...(isFrozen(machine) ? [{ code: 'FROZEN', message: frozenMessage }] : []),
+    ];
+    return {
+      ...status,
+      ...(problems.length > 0 && { problems }),
+      // As with a full disk, a node stays ready under NOSPACE, because it must get the requests that delete data.
+      ...(isCorrupt && { ready: false, reason: alarmMessages.CORRUPT }),
+      ...(status.engine && { keyValue: machine.stats() }),
+    };
+  }
+
+  override async statusWithHash(): Promise<NodeStatusDocument> {
+    const { node, machine } = this.#opened();
+    const read = () => ({ status: this.status(), hash: machine.hashInSteps() });
+    const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
+    const { status, hash } = machine.isApplying ? (await node.readBounded(read, anyAge)).value : read();
+    if (status.keyValue === undefined) return status;
+    const keyValue = {
+      ...status.keyValue,
+      hash: await inSlices(node.platform.scheduler, hash, { builds: 'read' }),
+    };
+    return { ...status, keyValue };
+  }
+
+  override metricValues(): MetricValues {
+    if (this.#store === undefined) return super.metricValues();
+    const { machine, server } = this.#store;
+    const { keys, totalBytes, revision } = machine.stats();
+    const { quotaBytes, reportedVersion } = server.settings;
+    return {
+      ...super.metricValues(),
+      ...this.calls.values(),
+      synod_kv_keys: keys,
+      synod_kv_size_bytes: totalBytes,
+      synod_kv_quota_bytes: quotaBytes,
+      synod_kv_alarm: Object.keys(alarmMessages).map((name) => [name, hasAlarm(machine, name)]),
+      synod_kv_revision: revision,
+      synod_kv_compact_revision: machine.compactRevision,
+      synod_client_watches: server.watches,
+      synod_client_watch_streams_behind: server.watchService.slowClients.length,
+      etcd_server_version: [[reportedVersion, 1]],
+      etcd_cluster_version: [[reportedVersion.replace(/\.\d+$/, ''), 1]],
+      etcd_mvcc_put_total: machine.changeCounts.put,
+      etcd_mvcc_delete_total: machine.changeCounts.delete,
+      etcd_network_client_grpc_received_bytes_total: this.port?.protocols.traffic.receivedBytes,
+      etcd_network_client_grpc_sent_bytes_total: this.port?.protocols.traffic.sentBytes,
+    };
+  }
+
+  override members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument> {
+    return super.members(this.names().resolve(request), timeoutMs);
+  }
+
+  override async setFrozen(frozen: boolean): Promise<void> {
+    await this.#opened().server.setFrozen(frozen);
+  }
+
+  /** An application waits for a leader. The program fails at once, so that its client can try another node. */
+  override async backup(timeoutMs: number): Promise<Download> {
+    const [{ node, machine }, names] = [this.#opened(), this.names()];
+    // A restored cluster has new members, so the members in the header are only for people.
+    const status = () => {
+      const { applied, ...rest } = node.status();
+      return { ...rest, applied: applied && names.inDocument(applied) };
+    };
+    const source = { node: names.inText(this.id), cluster: this.#options.cluster, engine: node.engine };
+    const take = (leftMs: number) =>
+      liveBackup(source, { machine, node: { read: node.read.bind(node), status } }, leftMs);
+    return await (this.isProgram ? take(timeoutMs) : node.retry(take, { timeoutMs }));
+  }
+
+  /** @param request - On the program's port, its login is checked again once the entries in the files are applied. */
+  override async recordedFiles(
+    range: RecordingRange,
+    request?: HttpRequest,
+  ): Promise<readonly RecordingFile[]> {
+    const { node } = this.#opened();
+    const newest = await super.recordedFiles(range);
+    if (!this.isProgram || request === undefined || this.recorder === undefined) return newest;
+    const files = await appliedFiles(newest, this.recorder, node, readTimeoutMs(request));
+    await this.port?.login.authorize(request);
+    return files;
+  }
+
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), this.#namesSaved]);
+  }
+
+  protected override present(event: FeedEvent): FeedEvent {
+    return this.names().inDocument(event);
+  }
+
+  #opened(): OpenStore {
+    if (this.#store === undefined) throw startingError(this.id);
+    return this.#store;
+  }
+
+  /** Operators reach the program at its client port. They reach an application at `monitoring.url` instead. */
+  #programStatus({ addresses }: NodeStatusDocument): Partial<NodeStatusDocument> {
+    const server = this.#store?.server;
+    return {
+      addresses: { ...addresses, client: this.port?.urls[0] ?? '' },
+      memberId: this.#options.program === 'etcd' ? this.id : undefined,
+      members: this.#store?.node.status().engine.membership.members.map(({ id }) => ({
+        id,
+        clientUrl: server?.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
+      })),
+      needsLogin: server?.isAuthEnabled,
+    };
+  }
+
+  /** Saves the names of the members now and after each change, for the offline commands. */
+  #saveNames({ node, machine }: OpenStore): void {
+    const file = join(node.platform.directory ?? '', namesFile);
+    let saved = '';
+    const save = (): void => {
+      const text = String(this.names());
+      if (text === saved || text === '') return;
+      saved = text;
+      this.recorder?.setHeading(namesNote + text);
+      // A failed write must not affect the node. The commands then show ids.
+      this.#namesSaved = this.#namesSaved.then(() => writeFile(file, text).catch(() => {}));
+    };
+    // Deferred, because the store reports a change while the node is still applying it.
+    machine.subscribe({ onMetadata: () => queueMicrotask(save), onRestore: () => queueMicrotask(save) });
+    save();
+  }
+}
+
+function hasAlarm(machine: KvStateMachine, name: string): boolean {
+  return machine.alarms.some(({ type }) => type === name);
+}
+
+function spaceProblems({ machine, server }: OpenStore): readonly ProblemDocument[] {
+  const isNear = machine.stats().totalBytes >= nearQuota * server.settings.quotaBytes;
+  const use = describeUse(machine, server);
+  if (!hasAlarm(machine, 'NOSPACE')) return isNear ? [{ code: 'STORE_NEAR_QUOTA', message: use }] : [];
+  const cause = isNear ? '' : '. A member has been short of memory, or the store was at its quota earlier';
+  return [{ code: 'ALARM_NOSPACE', message: `${alarmMessages.NOSPACE}: ${use}${cause}` }];
+}
+
+function describeUse(machine: KvStateMachine, { settings }: EtcdServer): string {
+  const { totalBytes, bytes, keys } = machine.stats();
+  return `the store uses ${formatBytes(totalBytes)} of its quota of ${formatBytes(settings.quotaBytes)}; ${formatBytes(bytes)} are current keys and values (${formatAmount(keys, 'key')}), and the rest is history and overhead`;
+}
+
+function watchProblems({ watchService }: EtcdServer, withClients: boolean): readonly ProblemDocument[] {
+  const clients = watchService.slowClients;
+  if (clients.length === 0) return [];
+  const addresses = [...new Set(clients)]
+    .filter((address) => withClients && address !== undefined)
+    .slice(0, 3);
+  const whose = addresses.length === 0 ? '' : ` of ${addresses.join(', ')}`;
+  const message = `${formatAmount(clients.length, 'watch stream')}${whose} cannot keep up: the client reads its events too slowly or not at all`;
+  return [{ code: 'WATCH_SLOW', message }];
+}
+
+/**
+ * Takes a backup that contains every write that was acknowledged before this call. The store takes a consistent snapshot
+ * without copying keys, and the snapshot is streamed while writes continue.
+ */
+export async function liveBackup(
+  source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
+  { node, machine }: LiveStore,
+  timeoutMs: number,
+): Promise<Download> {
+  const capture = () => {
+    if (hasAlarm(machine, 'CORRUPT')) {
+      const message =
+        'the CORRUPT alarm is active, so a backup could contain wrong data: replace the member whose state differs, and clear the alarm';
+      throw new RestError({ code: 'CORRUPT', message });
+    }
+    const { revision, keys } = machine.stats();
+    return { revision, keys, content: machine.snapshot() };
+  };
+  const { header, body } = await takeBackup(source, node, capture, timeoutMs);
+  return { headers: { 'synod-node': source.node, 'synod-revision': String(header.revision) }, body };
+}
