@@ -13,10 +13,10 @@ import { CallbackGuard, finishSteps, invariant, parseInteger, parseKnown } from 
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
-import { hasDuplicateKey, isSingleOperation } from './commands/duplicate-keys.js';
+import { hasDuplicateKey } from './commands/duplicate-keys.js';
 import { type RefusalCode, refusalReasons } from './commands/refusal.js';
 import type { KvResult } from './commands/result.js';
-import type { Compare, Operation } from './commands/transaction.js';
+import type { Compare, Operation, Transaction } from './commands/transaction.js';
 import { isOneKey } from './key-range.js';
 import type { Change } from './key-value.js';
 import { KvQueries } from './kv-queries.js';
@@ -425,4 +425,13 @@ function decode(command: Uint8Array): Decoded {
 
 function isShortList(items: readonly (Compare<Uint8Array> | Operation<Uint8Array>)[]): boolean {
   return items.length <= shortMax.operations && items.every((item) => 'key' in item && isOneKey(item));
+}
+
+/** Returns whether a transaction is too small to contain a duplicate key, which is true of most. */
+function isSingleOperation({ success, failure }: Required<Transaction<Uint8Array>>): boolean {
+  return (
+    Math.max(success.length, failure.length) <= 1 &&
+    success[0]?.type !== 'transaction' &&
+    failure[0]?.type !== 'transaction'
+  );
 }

@@ -73,10 +73,12 @@ export function paceInput(socket: Socket): void {
     return Reflect.apply(emit, socket, [event, chunk.subarray(0, sliceBytes)]);
   };
   // Node's HTTP parser bypasses the socket's events unless they have another listener.
-  socket.on('data', () => {});
+  socket.on('data', ignore);
 }
 
 /** Reverts {@link paceInput}. */
 export function endPacing(socket: Socket): void {
-  Reflect.deleteProperty(socket, 'emit');
+  Reflect.deleteProperty(socket.off('data', ignore), 'emit');
 }
+
+function ignore(): void {}

@@ -20,15 +20,6 @@ export function* hasDuplicateKey(transaction: Required<Transaction<Uint8Array>>)
   return (yield* writesOf(transaction)) === undefined;
 }
 
-/** Returns whether a transaction is too small to contain a duplicate, which is true of most. */
-export function isSingleOperation({ success, failure }: Required<Transaction<Uint8Array>>): boolean {
-  return (
-    Math.max(success.length, failure.length) <= 1 &&
-    success[0]?.type !== 'transaction' &&
-    failure[0]?.type !== 'transaction'
-  );
-}
-
 // Returns the writes of both lists, or `undefined` when a duplicate was found.
 function* writesOf({ success = [], failure = [] }: Transaction<Uint8Array>): Steps<Write[] | undefined> {
   let all: Write[] = [];
