@@ -1,4 +1,5 @@
 /** The stores that the client's suite runs on, and the faults that it puts between a client and a store. */
+
 import { once } from 'node:events';
 import * as net from 'node:net';
 import { type Client, type ClientOptions, connect } from '@synod/etcd-client';
@@ -10,6 +11,8 @@ import {
   type Exchange,
   openChannels,
   type Receiver,
+  RpcError,
+  status,
 } from '@synod/etcd-client/wire';
 import { waitFor } from '@synod/testing/processes';
 import type { TestContext } from 'vitest';
@@ -193,3 +196,12 @@ export function errorOf(promise: Promise<unknown>): Promise<unknown> {
     (error: unknown) => error,
   );
 }
+
+/** Defines a test that gets its own fixture. */
+export type Define = (name: string, body: (fixture: Fixture, context: TestContext) => Promise<void>) => void;
+
+/** The error of a connection that a test has broken. */
+export const broken = new RpcError(status.unavailable, 'broken by the test');
+
+/** Returns the numbers from 0 to `length - 1`. */
+export const range = (length: number) => Array.from({ length }, (_, at) => at);

@@ -1,0 +1,192 @@
+/** Cases of the client for locks, elections and the service registry. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { balancedFetch } from '@synod/balancer/fetch';
+import type { Client, Lock } from '@synod/etcd-client';
+import { encodeFrame } from '@synod/etcd-client/wire';
+import { eventually } from '@synod/testing/processes';
+import { expect } from 'vitest';
+import { aborted, collect, type Define, errorOf, range, record } from './target.js';
+
+/** Lets twelve tasks take a lock, and returns the largest number of holders and the tokens. */
+async function contend(client: Client, name: string, limit: number) {
+  const seen = { inside: 0, most: 0, tokens: [] as number[] };
+  const task = async () => {
+    const lock = await client.lock(name, { limit });
+    seen.most = Math.max(seen.most, ++seen.inside);
+    seen.tokens.push(lock.token);
+    await eventually(() => expect(seen.most).toBeGreaterThanOrEqual(limit));
+    await client.keys(`${name}-data/`).put('token', lock.token, { when: [lock.guard] });
+    seen.inside--;
+    await lock.release();
+  };
+  await Promise.all(range(12).map(task));
+  return seen;
+}
+
+export function locks(it: Define): void {
+  it('trap 1: a waiter whose lease was revoked does not get the lock', async (fixture) => {
+    // Without the watch on its own key, the waiter learns of the loss only when it is about to take the lock.
+    let watches = 0;
+    const waiter = fixture.intercepted((request, receiver, channel) =>
+      request.method.method === 'Watch' && watches++ === 0
+        ? { resume() {}, cancel() {} }
+        : channel.start(request, receiver),
+    );
+    const holder = await fixture.client.lock('trap1');
+    const waiting = errorOf(waiter.lock('trap1', { ttlMs: 600_000 }));
+    const [, lease] = await fixture.untilQueued('trap1', 2);
+    await fixture.revoke(lease);
+    await holder.release();
+    expect(await waiting).toMatchObject({ code: 'SESSION_LOST' });
+  });
+
+  it('trap 3: tasks of one client exclude each other, and tokens grow', async ({ client }) => {
+    const { most, tokens } = await contend(client, 'trap3', 1);
+    expect(most).toBe(1);
+    expect(tokens).toEqual([...new Set(tokens)].sort((left, right) => left - right));
+  });
+
+  it('trap 6: a wait that ends leaves no key, and a deleted key ends the lock', async (fixture) => {
+    const { client } = fixture;
+    const holder = await client.lock('trap6', { ttlMs: 600_000 });
+    const stop = new AbortController();
+    const waiting = errorOf(client.lock('trap6', { signal: stop.signal }));
+    const [key = ''] = await fixture.untilQueued('trap6', 2);
+    stop.abort('enough');
+    expect(await waiting).toMatchObject({ code: 'ABORTED', cause: 'enough' });
+    await expect(client.lock('trap6', { timeoutMs: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    expect(await client.tryLock('trap6')).toBeUndefined();
+    expect(await fixture.untilQueued('trap6', 1)).toEqual([key]);
+    await client.keys('trap6/').delete(key);
+    expect(await aborted(holder.signal)).toMatchObject({ code: 'SESSION_LOST' });
+    await holder.release();
+  });
+
+  it('trap 11: a semaphore admits its limit, whichever holder leaves', async (fixture) => {
+    const { client } = fixture;
+    expect((await contend(client, 'trap11', 3)).most).toBe(3);
+    const holders: Lock[] = [];
+    for (const _ of range(3)) holders.push(await client.lock('trap11', { limit: 3 }));
+    expect(await client.tryLock('trap11', { limit: 3 })).toBeUndefined();
+    const waiting = client.lock('trap11', { limit: 3 });
+    await fixture.untilQueued('trap11', 4);
+    await holders[0]?.release();
+    await Promise.all([await waiting, ...holders].map((lock) => lock.release()));
+  });
+
+  it('trap 12: a name waits for the names below it, as in Go', async ({ client }) => {
+    const inner = await client.lock('trap12/7');
+    expect(await client.tryLock('trap12')).toBeUndefined();
+    const other = await client.tryLock('trap12x');
+    expect(other?.isHeld).toBe(true);
+    await Promise.all([inner.release(), other?.release()]);
+  });
+
+  it('trap 16: a holder learns of a revocation although renewals succeed', async (fixture) => {
+    const client = fixture.intercepted((request, receiver, channel) => {
+      if (request.method.method !== 'LeaseKeepAlive') return channel.start(request, receiver);
+      setImmediate(() => [
+        receiver.onFrame(encodeFrame(request.method.response, { TTL: 10 })),
+        receiver.onEnd(),
+      ]);
+      return { resume() {}, cancel() {} };
+    });
+    const lock = await client.lock('trap16');
+    await fixture.revoke((await fixture.keysUnder('trap16/'))[0]);
+    expect(await aborted(lock.signal)).toMatchObject({
+      code: 'SESSION_LOST',
+      message: expect.stringContaining('deleted'),
+    });
+  });
+}
+
+export function elections(it: Define): void {
+  it('a deposed leader stops its work and campaigns again', async (fixture) => {
+    const { client } = fixture;
+    const leaders = record(client.leader('election'), fixture);
+    const campaign = (value: string) => {
+      const stop = new AbortController();
+      const work = async ({ signal }: Lock) => Promise.reject(await aborted(signal));
+      const leading = client.lead('election', work, { value, signal: stop.signal });
+      return () => Promise.all([stop.abort(), leading]);
+    };
+    const untilSeen = (...values: unknown[]) =>
+      eventually(() => expect(leaders.map((leader) => leader?.value)).toEqual(values));
+    await untilSeen(undefined);
+    const stopA = campaign('a');
+    await untilSeen(undefined, 'a');
+    const stopB = campaign('b');
+    await fixture.revoke((await fixture.untilQueued('election', 2))[0]);
+    await untilSeen(undefined, 'a', 'b');
+    await fixture.untilQueued('election', 2);
+    await stopB();
+    await untilSeen(undefined, 'a', 'b', 'a');
+    await stopA();
+    await untilSeen(undefined, 'a', 'b', 'a', undefined);
+  });
+
+  it('a leader resigns only when its work has ended, however it ends', async (fixture) => {
+    const client = fixture.connect();
+    await client.lead('resign', () => 'done');
+    await expect(client.lead('resign', () => Promise.reject(new Error('a bug')))).rejects.toThrow('a bug');
+    await client.lead('resign', async ({ signal, guard }) => {
+      await expect(client.lead('resign', () => {}, { timeoutMs: 100 })).rejects.toMatchObject({
+        code: 'TIMED_OUT',
+      });
+      void client.close();
+      await aborted(signal);
+      await fixture.client.keys('resign-data/').put('last', 1, { when: [guard] });
+    });
+    expect(await fixture.keysUnder('resign-data/')).toEqual(['last']);
+    await fixture.untilQueued('resign', 0);
+  });
+}
+
+export function registry(it: Define): void {
+  it('trap 10: discovery ignores invalid entries and other services', async (fixture) => {
+    const client = fixture.connect();
+    await client.keys('trap10/', 'text').put('broken', '{');
+    await client.keys('trap10/').put('heavy', { Addr: 'host:9', Metadata: { weight: -1 } });
+    for (const key of ['go', 'go-again'])
+      await client.keys('trap10/').put(key, { Op: 0, Addr: 'host:2', Metadata: null });
+    for (const service of ['trap102', 'trap10/admin']) await client.register(service, { address: 'host:3' });
+    await client.register('trap10', { address: 'https://host:1/v1', weight: 2, metadata: { zone: 'a' } });
+    expect((await collect(client.discover('trap10'), 1))[0]).toEqual([
+      { id: 'http://host:2', url: 'http://host:2', address: 'host:2' },
+      {
+        id: 'https://host:1/v1',
+        url: 'https://host:1/v1',
+        address: 'https://host:1/v1',
+        weight: 2,
+        metadata: { zone: 'a' },
+      },
+    ]);
+    expect(fixture.warnings).toEqual([
+      expect.stringContaining('trap10/broken'),
+      expect.stringContaining('weight is -1'),
+    ]);
+  });
+
+  it('requests go to the instances that are ready', async (fixture) => {
+    const { client } = fixture;
+    const ready = new Set(['a']);
+    for (const name of ['a', 'b']) {
+      const server = createServer((_, response) => response.setHeader('connection', 'close').end(name));
+      await once(fixture.closing(server).listen(0, '127.0.0.1'), 'listening');
+      const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+      const listed = fixture.closing(
+        await client.register('web', { address }, { isReady: () => ready.has(name), checkIntervalMs: 20 }),
+      );
+      expect(listed.isListed).toBe(name === 'a');
+    }
+    const get = fixture.closing(balancedFetch(client.discover('web')));
+    const ask = async () => await (await get('/')).text();
+    expect(await ask()).toBe('a');
+    ready.add('b').delete('a');
+    await eventually(async () => expect([await ask(), get.balancer.status().length]).toEqual(['b', 1]));
+    await client.keys('web/').clear();
+    await fixture.untilQueued('web', 1);
+  });
+}

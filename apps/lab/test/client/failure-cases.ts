@@ -1,0 +1,225 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Channel, ChannelRequest } from '@synod/etcd-client/wire';
+import { eventually, requireProgram, Subprocess } from '@synod/testing/processes';
+import { expect } from 'vitest';
+import {
+  broken,
+  collect,
+  type Define,
+  errorOf,
+  type Fixture,
+  type Interceptor,
+  range,
+  record,
+} from './target.js';
+
+/** Delivers the first call of a method, and reports a broken connection instead of the reply. */
+function losingReplyTo(method: string): Interceptor {
+  let isLost = false;
+  return (request, receiver, channel) => {
+    if (isLost || request.method.method !== method) return channel.start(request, receiver);
+    isLost = true;
+    return channel.start(request, { onFrame: () => true, onEnd: () => receiver.onEnd(broken) });
+  };
+}
+
+/** Returns a client, and a function that sends copies of the calls of some methods that the client has made so far. */
+function recording(fixture: Fixture) {
+  const sent: [ChannelRequest, Channel][] = [];
+  const client = fixture.intercepted((request, receiver, channel) => {
+    sent.push([request, channel]);
+    return channel.start(request, receiver);
+  });
+  const replay = async (...methods: string[]) => {
+    const copies = sent.filter(([{ method }]) => methods.includes(method.method));
+    expect(copies).not.toEqual([]);
+    for (const [request, channel] of copies)
+      await new Promise((onEnd) => channel.start(request, { onFrame: () => true, onEnd }));
+  };
+  return { client, replay };
+}
+
+export function lostMessages(it: Define): void {
+  it('trap 4: a late copy of the requests for a lock leaves no key', async (fixture) => {
+    const { client, replay } = recording(fixture);
+    await (await client.lock('trap4')).release();
+    await replay('LeaseGrant', 'Txn');
+    expect(await fixture.keysUnder('trap4/')).toEqual([]);
+  });
+
+  it('trap 5: a late copy of a release leaves the next lock alone', async (fixture) => {
+    const { client, replay } = recording(fixture);
+    await (await client.lock('trap5')).release();
+    const { guard } = await client.lock('trap5');
+    await replay('LeaseRevoke', 'DeleteRange');
+    expect(await client.txn({ when: [guard], write: [] })).toMatchObject({ succeeded: true });
+  });
+
+  for (const method of ['LeaseGrant', 'Txn', 'LeaseRevoke'])
+    it(`trap 6: a lock has one key if the reply to ${method} is lost`, async (fixture) => {
+      const lock = await fixture.intercepted(losingReplyTo(method)).lock(`trap6-${method}`);
+      expect(await collect(fixture.client.keys(`trap6-${method}/`, 'text').list())).toMatchObject([
+        { createRevision: lock.token },
+      ]);
+      await lock.release();
+      expect([await fixture.keysUnder(`trap6-${method}/`), fixture.warnings]).toEqual([[], []]);
+    });
+
+  it('after a lost reply, a read is repeated and a write is not', async (fixture) => {
+    const proxy = await fixture.proxy();
+    const counters = fixture.connect([proxy.url]).keys<number>('lost/');
+    await counters.get('n');
+    proxy.drops = 'replies';
+    const putting = errorOf(counters.put('n', 1));
+    await fixture.untilQueued('lost', 1);
+    const reading = counters.get('n');
+    proxy.reset();
+    expect(await putting).toMatchObject({ effect: 'unknown', retryable: false });
+    const entry = await reading;
+    expect(entry).toMatchObject({ value: 1, modRevision: entry?.createRevision });
+    const updating = fixture
+      .intercepted(losingReplyTo('Txn'))
+      .keys<number>('lost/')
+      .update('n', (old = 0) => old + 1);
+    await expect(updating).rejects.toMatchObject({ code: 'UNAVAILABLE', effect: 'unknown' });
+    expect((await counters.get('n'))?.value).toBe(2);
+  });
+}
+
+export function silentNetwork(it: Define): void {
+  it('trap 2: a holder that is cut off is told before the next one starts', async (fixture) => {
+    const proxy = await fixture.proxy();
+    const holder = await fixture.connect([proxy.url]).lock('trap2', { ttlMs: 4000 });
+    proxy.drops = 'everything';
+    const next = await fixture.client.lock('trap2');
+    expect(holder.signal.reason).toMatchObject({ code: 'SESSION_LOST' });
+    expect(next.token).toBeGreaterThan(holder.token);
+    await expect(
+      fixture.client.keys('trap2-data/').put('a', 1, { when: [holder.guard] }),
+    ).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
+    await next.release();
+  });
+
+  it('trap 13: a watch and a lock move away from a member whose packets are dropped', async (fixture) => {
+    const proxy = await fixture.proxy();
+    const urls = [proxy.url, ...fixture.target.urls.slice(1)];
+    const numbers = fixture.client.keys<number>('trap13/');
+    // This client makes no other call that could reveal the failure.
+    const seen = record(
+      fixture
+        .connect(urls)
+        .keys('trap13/')
+        .watch({ from: await numbers.put('n', 1) }),
+      fixture,
+    );
+    const lock = await fixture.connect(urls).lock('trap13-lock', { ttlMs: 6000 });
+    await eventually(() => expect(seen).toHaveLength(1));
+    proxy.drops = 'everything';
+    await numbers.put('n', 2);
+    await fixture.connect(urls).keys('trap13/').put('n', 3);
+    await Promise.all([sleep(6000), eventually(() => expect(seen).toHaveLength(3))]);
+    expect(lock.isHeld).toBe(true);
+  });
+
+  it('trap 13: an idle watch keeps its connection', async (fixture) => {
+    const proxy = await fixture.proxy();
+    const mirror = await fixture.connect([proxy.url]).keys('idle/').mirror();
+    await sleep(7000);
+    expect([mirror.isConnected, proxy.connections]).toEqual([true, 1]);
+  });
+}
+
+/** Runs a script in which `client` is connected to the store. */
+function script({ target }: Fixture, body: string): Promise<string> {
+  const text = `import { connect } from '@synod/etcd-client'; const client = connect('${target.urls.join()}'); ${body}`;
+  return new Subprocess([process.execPath, '--input-type=module', '-e', text], {
+    cwd: new URL('.', import.meta.url),
+  }).result();
+}
+
+export function otherProcesses(it: Define): void {
+  it('traps 7 and 17: a lock is not held after a blocked event loop, and the process exits after close', async (fixture) => {
+    const output = await script(
+      fixture,
+      `const lock = await client.lock('trap7', { ttlMs: 4000 });
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4000);
+      console.log(lock.isHeld, lock.signal.aborted);
+      await client.keys('trap17/').mirror();
+      await client.register('trap17-api', { address: 'host:1' });
+      await new Promise((resolve) => client.lead('trap17-job', ({ signal }) => new Promise((end) => resolve(signal.onabort = end))));
+      await client.close();`,
+    );
+    expect(output).toBe('false true\n');
+  });
+
+  for (const command of ['lock', 'elect'])
+    it(`etcdctl ${command} and the client exclude each other`, async (fixture, context) => {
+      requireProgram(context, 'etcdctl', 'etcd-client');
+      const { client, target } = fixture;
+      const name = `ctl-${command}`;
+      const etcdctl = (...args: string[]) =>
+        new Subprocess(['etcdctl', `--endpoints=${target.urls.join()}`, ...args]);
+      const ours = await client.lock(name, { value: 'ours' });
+      if (command === 'elect') await etcdctl('elect', '--listen', name).printed('ours');
+      const theirs = etcdctl(command, name, ...(command === 'elect' ? ['theirs'] : []));
+      await fixture.untilQueued(name, 2);
+      await sleep(300);
+      expect(theirs.stdout).toBe('');
+      await ours.release();
+      await theirs.printed(`${name}/`);
+      expect(await client.tryLock(name)).toBeUndefined();
+      expect(await collect(client.leader(name), 1)).toMatchObject([
+        { value: command === 'elect' ? 'theirs' : '' },
+      ]);
+      const waiting = client.lock(name);
+      await theirs.stop('SIGINT');
+      await (await waiting).release();
+    });
+}
+
+export function stoppingMembers(it: Define): void {
+  it('a rolling restart costs no lock, read or event', async (fixture) => {
+    const client = fixture.connect(fixture.target.urls, { timeoutMs: 60_000 });
+    const numbers = client.keys<number>('rolling/');
+    const lock = await client.lock('rolling-lock');
+    const seen = record(numbers.watch({ from: await numbers.put('start', 0) }), fixture);
+    let isRolling = true;
+    const reading = (async () => {
+      for (; isRolling; await sleep(50)) expect((await numbers.get('start'))?.value).toBe(0);
+    })();
+    for (const member of range(3)) {
+      await fixture.target.stop(member);
+      // The outcome of a write during a change of the leader can be unknown, so the condition makes it safe to repeat.
+      await eventually(() =>
+        client.txn(
+          {
+            when: [lock.guard, numbers.unchanged(`${member}`, undefined)],
+            write: [numbers.putting(`${member}`, 1)],
+          },
+          { timeoutMs: 2000 },
+        ),
+      );
+      await fixture.target.start(member);
+    }
+    isRolling = false;
+    await reading;
+    await eventually(() =>
+      expect(seen.map(({ changes }) => changes[0]?.key)).toEqual(['start', '0', '1', '2']),
+    );
+    expect(lock.isHeld).toBe(true);
+  });
+
+  it('trap 13: a watch leaves a member that has lost the majority', async (fixture) => {
+    const { target } = fixture;
+    const [first, second] = [await fixture.proxy(0), await fixture.proxy(1)];
+    const mirror = await fixture.connect([first.url, second.url]).keys('minority/').mirror();
+    await Promise.all([target.stop(1), target.stop(2)]);
+    await eventually(() => expect([mirror.isConnected, second.connections > 0]).toEqual([false, true]));
+    const refused = fixture.connect([first.url]).keys('minority/').put('a', 0, { timeoutMs: 300 });
+    await expect(refused).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    first.close();
+    await target.start(1, 2);
+    await eventually(() => fixture.connect().keys('minority/').put('a', 1));
+    await eventually(() => expect([mirror.isConnected, mirror.current.get('a')]).toEqual([true, 1]));
+  });
+}

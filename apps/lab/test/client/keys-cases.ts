@@ -1,0 +1,172 @@
+import type { Schema } from '@synod/etcd-client';
+import { eventually } from '@synod/testing/processes';
+import { expect } from 'vitest';
+import { collect, type Define, errorOf, range, record } from './target.js';
+
+/** Asynchronous, and with a conversion. */
+const dated: Schema<{ at: Date }, { at: string }> = {
+  '~standard': {
+    async validate(value) {
+      const at = new Date(Reflect.get(Object(value), 'at'));
+      return Number.isNaN(at.getTime())
+        ? { issues: [{ message: 'not a date', path: ['at'] }] }
+        : { value: { at } };
+    },
+  },
+};
+
+export function keys(it: Define): void {
+  it('values are JSON, text or bytes', async ({ client }) => {
+    const json = client.keys<unknown>('formats/');
+    const revision = await json.put('ä', { list: [1, null] });
+    const entry = { key: 'ä', createRevision: revision, modRevision: revision };
+    expect(await json.get('ä')).toEqual({ value: { list: [1, null] }, ...entry });
+    expect(await client.keys('formats/', 'text').get('ä')).toEqual({ value: '{"list":[1,null]}', ...entry });
+    const bytes = Uint8Array.of(255, 0);
+    const putting = client.keys('formats/', 'bytes').put('raw', bytes);
+    bytes.fill(1);
+    await putting;
+    expect([...((await client.keys('formats/', 'bytes').get('raw'))?.value ?? [])]).toEqual([255, 0]);
+    await expect(json.get('raw')).rejects.toMatchObject({ code: 'INVALID_VALUE' });
+    await client.keys('formats0').put('', 1);
+    expect([await json.delete('ä'), await json.delete('ä'), await json.get('ä')]).toEqual([
+      true,
+      false,
+      undefined,
+    ]);
+    expect(await json.clear()).toBe(1);
+  });
+
+  it('a schema checks writes, and converts reads', async ({ client }) => {
+    const events = client.keys('schema/', dated);
+    await events.put('a', { at: '2020-01-01' });
+    expect((await events.get('a'))?.value.at.getUTCFullYear()).toBe(2020);
+    const invalid = {
+      code: 'INVALID_VALUE',
+      effect: 'none',
+      message: expect.stringContaining('at: not a date'),
+    };
+    await expect(events.put('a', { at: 'never' })).rejects.toMatchObject(invalid);
+    await expect(events.update('a', () => ({ at: 'never' }))).rejects.toMatchObject(invalid);
+    await expect(
+      client.txn({ write: [events.deleting('a'), events.putting('b', { at: '' })] }),
+    ).rejects.toMatchObject(invalid);
+    expect(await collect(events.list())).toMatchObject([{ key: 'a' }]);
+  });
+
+  it('a transaction applies all writes or none', async ({ client }) => {
+    const stock = client.keys<number>('txn/');
+    await stock.put('pears', 1, { when: [stock.unchanged('pears', undefined)] });
+    const when = [stock.unchanged('pears', await stock.get('pears'))];
+    expect(
+      await client.txn({ when, write: [stock.putting('pears', 0), stock.putting('sold', 1)] }),
+    ).toMatchObject({ succeeded: true });
+    expect(await client.txn({ when, write: [stock.deleting('sold')] })).toMatchObject({ succeeded: false });
+    for (const write of [
+      () => stock.put('sold', 2, { when }),
+      () => stock.delete('sold', { when }),
+      () => stock.update('sold', () => 2, { when }),
+    ])
+      await expect(write()).rejects.toMatchObject({ code: 'CONDITION_FAILED', effect: 'none' });
+    expect((await stock.get('sold'))?.value).toBe(1);
+    await expect(client.txn({ write: [stock.putting('a', 1), stock.putting('a', 2)] })).rejects.toMatchObject(
+      { code: 'REFUSED', effect: 'none' },
+    );
+  });
+
+  it('concurrent updates all count', async ({ client }) => {
+    const counters = client.keys<number>('update/');
+    const results = await Promise.all(
+      range(6).map(() => counters.update('n', (old = 0) => old + 1, { timeoutMs: 60_000 })),
+    );
+    expect(results.map(({ value }) => value).sort()).toEqual([1, 2, 3, 4, 5, 6]);
+    expect(results).toContainEqual(await counters.get('n'));
+  });
+
+  it('the keys of a session end with it', async (fixture) => {
+    const { client } = fixture;
+    const present = client.keys<number>('session/');
+    const session = await client.session();
+    await present.put('me', 1, { session });
+    await present.update('me', () => 2);
+    await session.close();
+    expect([session.isAlive, session.signal.aborted, await fixture.keysUnder('session/')]).toEqual([
+      false,
+      true,
+      [],
+    ]);
+    await expect(present.put('me', 1, { session })).rejects.toMatchObject({
+      code: 'SESSION_LOST',
+      effect: 'none',
+    });
+  });
+
+  it('closing a client releases what it holds, and ends its iterations', async (fixture) => {
+    const client = fixture.connect();
+    const lock = await client.lock('closing/lock');
+    const waiting = errorOf(client.lock('closing/lock'));
+    await client.register('closing/api', { address: 'host:1' });
+    const mirror = await client.keys('closing-flags/').mirror();
+    const reads = [
+      client.keys('closing/').watch(),
+      mirror,
+      client.discover('closing/api'),
+      client.leader('closing/lock'),
+    ];
+    const reading = Promise.all(reads.map((values) => collect<unknown>(values)));
+    await fixture.untilQueued('closing/lock', 2);
+    await client.close();
+    await reading;
+    expect([lock.isHeld, mirror.isConnected, await fixture.keysUnder('closing/')]).toEqual([
+      false,
+      false,
+      [],
+    ]);
+    expect(await waiting).toMatchObject({ code: 'CLOSED' });
+    await expect(client.keys('closing/').put('a', 1)).rejects.toMatchObject({
+      code: 'CLOSED',
+      effect: 'none',
+    });
+  });
+}
+
+export function watches(it: Define): void {
+  it('a watch reports whole revisions, also with invalid values', async ({ client }) => {
+    const numbers = client.keys<number>('watch/');
+    const first = await numbers.put('a', 1);
+    const watching = collect(numbers.watch({ from: first + 1 }), 2);
+    const { revision } = await client.txn({ write: [numbers.deleting('a'), numbers.putting('b', 2)] });
+    await client.keys('watch/', 'text').put('c', '{');
+    expect(await watching).toMatchObject([
+      {
+        revision,
+        changes: [
+          { type: 'delete', key: 'a' },
+          { type: 'put', key: 'b', value: 2 },
+        ],
+      },
+      { changes: [{ type: 'invalid', key: 'c', error: { code: 'INVALID_VALUE' } }] },
+    ]);
+    expect(await collect(numbers.watch({ signal: AbortSignal.timeout(20) }))).toEqual([]);
+  });
+
+  it('a mirror shows whole revisions, and leaves out invalid values', async (fixture) => {
+    const { client } = fixture;
+    const pair = client.keys('mirror/', dated);
+    const set = (year: number) =>
+      client.txn({ write: ['a', 'b'].map((key) => pair.putting(key, { at: `${year}` })) });
+    await set(2000);
+    await client.keys('mirror/').put('bad', 1);
+    const mirror = fixture.closing(await pair.mirror());
+    const states = record(mirror, fixture);
+    for (const year of [2001, 2002]) await set(year);
+    const { revision } = await set(2003);
+    await eventually(() => expect(states.at(-1)?.get('a')?.at.getUTCFullYear()).toBe(2003));
+    for (const state of states)
+      expect([...state]).toEqual([
+        ['a', state.get('b')],
+        ['b', state.get('a')],
+      ]);
+    expect([states[0]?.get('a')?.at.getUTCFullYear(), mirror.revision]).toEqual([2000, revision]);
+  });
+}
