@@ -5,7 +5,7 @@ export default library({
     'src/index.ts',
     'src/http/index.ts',
     'src/internal.ts',
-    'src/kv/index.ts',
+    'src/kv/public.ts',
     'src/kv/lmdb.ts',
     'src/main.ts',
   ],

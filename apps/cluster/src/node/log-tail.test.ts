@@ -3,8 +3,8 @@ import { describeCommand } from '@synod/etcd-server/internal';
 import {
   encodeCompact,
   encodeDeleteRange,
+  encodeGrantLease,
   encodePut,
-  encodeRevokeLease,
   encodeTransaction,
 } from '@synod/etcd-server/kv';
 import { LogTail } from '@synod/telemetry/internal';
@@ -47,7 +47,7 @@ describe('the tail of the log', () => {
             }),
           ),
           command(5, encodeCompact(2)),
-          command(6, encodeRevokeLease(9n)),
+          command(6, encodeGrantLease({ id: 9n, ttlSeconds: 5 })),
           command(7, encodePut({ key: 'k', value: 'v'.repeat(100_000) })),
           command(8, Uint8Array.of(250, 1)),
         ],
@@ -60,7 +60,7 @@ describe('the tail of the log', () => {
       '3 delete base64 /w==',
       '4 put "color" = "blue" if 1 condition is true',
       '5 compact at revision 2',
-      '6 revoke lease 9',
+      '6 grant lease 9 for 5 s',
       `7 put "k" = "${'v'.repeat(40)}…"`,
       '8 an invalid command of 2 bytes',
     ]);

@@ -159,7 +159,7 @@ export abstract class KvQueries {
     return this.store.leases.granted.get(id)?.ttlSeconds;
   }
 
-  /** Returns the last checkpoint of a lease (see {@link encodeCheckpointLeases}), or 0 if it has none. */
+  /** Returns the last checkpoint of a lease (see `encodeCheckpointLeases`), or 0 if it has none. */
   leaseUsedMs(id: bigint): number {
     return this.store.leases.granted.get(id)?.usedMs ?? 0;
   }

@@ -43,7 +43,7 @@ export interface KvListener {
   onChange?(revision: number, changes: readonly Change[]): void;
   /** Called when the whole state has been replaced. The other callbacks do not report these changes. */
   onRestore?(): void;
-  /** Called with the result of a command from {@link encodeTagged}, after the other callbacks. */
+  /** Called with the result of a command from `encodeTagged`, after the other callbacks. */
   onResult?(origin: number, request: number, result: KvResult): void;
   /** Called when a lease is granted or revoked. For a revocation, `ttlSeconds` is `undefined`. */
   onLease?(id: bigint, ttlSeconds: number | undefined): void;
@@ -126,7 +126,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     return this.store.keys.log.compactRevision;
   }
 
-  /** Maximum size of the history in bytes: see {@link encodeSetHistoryLimit}. */
+  /** Maximum size of the history in bytes: see `encodeSetHistoryLimit`. */
   get historyLimit(): number {
     return this.store.historyLimit;
   }
@@ -136,7 +136,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     return this.store.metadata.entries;
   }
 
-  /** Grows by 1 with each command from {@link encodeSetMetadata}. */
+  /** Grows by 1 with each command from `encodeSetMetadata`. */
   get metadataVersion(): number {
     return this.store.metadata.version;
   }

@@ -17,7 +17,7 @@ const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
 
 const inStore = bugsIn<typeof import('@synod/etcd-server/kv')>(
   '@synod/etcd-server',
-  'kv/index.ts',
+  'kv/public.ts',
   (changed) => ({
     createStore: () => new changed.KvStateMachine(),
   }),

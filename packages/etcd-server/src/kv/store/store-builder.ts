@@ -31,7 +31,7 @@ export interface KvContents {
   readonly metadata?: Iterable<readonly [name: string, value: string]>;
   /** The active alarms. Default: none. */
   readonly alarms?: Iterable<Alarm>;
-  /** See {@link encodeSetHistoryLimit}. Default 16 MiB. */
+  /** See `encodeSetHistoryLimit`. Default 16 MiB. */
   readonly historyLimit?: number;
 }
 
