@@ -51,7 +51,7 @@ const impureGlobals = new Set([
   'globalThis',
 ]);
 /** Functions that open a part of a node. Products call `openNode`, so that a node is assembled in one place. */
-const partOpeners = /^(openReplicaHost|create(Web)?SocketTransport|(create|restore)(Raft|MultiPaxos)Engine)$/;
+const partOpeners = /^(create(Web)?SocketTransport|(create|restore)(Raft|MultiPaxos)Engine)$/;
 const mayOpenParts = [
   'packages/node/',
   // Builds one kind of transport on the other.

@@ -1,74 +1,40 @@
-/** A running node: delivers commands to the leader, reads, runs the leader's tasks, and shuts down. */
+/**
+ * A running node, as its callers see it. Calls are checked and queued here; `loop/node-loop.ts` executes them. This file
+ * adds what spans several attempts or nodes: delivery to the leader, retries, the leader's tasks, and draining.
+ */
 import {
   ByteReader,
   ByteWriter,
   type EngineKind,
+  InvalidArgumentError,
   isSynodError,
   type LogIndex,
+  type Membership,
   type NodeId,
-  type SynodError,
 } from '@synod/core';
-import { BytePool } from '@synod/core/toolkit';
-import { BatchWindow } from './batch-window.js';
+import { BytePool, describeValue } from '@synod/core/toolkit';
+import { BatchWindow } from './calls/batch-window.js';
+import type { CallOptions } from './calls/call-table.js';
+import type { PeerCalls } from './calls/peer-calls.js';
+import type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
+import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
+import { Retries } from './calls/retries.js';
+import { NotLeaderError, type StateDivergedError } from './errors.js';
+import type { NodeEvent } from './events.js';
 import { EarlyElections, handOver } from './leadership.js';
+import type { NodeLoop } from './loop/node-loop.js';
 import type { AddressBook } from './members/address-book.js';
 import type { NodeUrls } from './members/addresses.js';
 import { MemberService } from './members/member-service.js';
-import type { NodeEvent, NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
-import type { PeerCalls } from './peer-calls.js';
+import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
+import { countersOf, type NodeCounters, type NodeState, type NodeStatus, statusOf } from './node-status.js';
 import type { Platform } from './platform.js';
-import {
-  type CallOptions,
-  ClosedError,
-  type EventStream,
-  type HostStatus,
-  NotLeaderError,
-  type Replica,
-  type ReplicaHost,
-  type ReplicaStatus,
-} from './replica/index.js';
-import { Retries } from './retries.js';
 import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-report.js';
-
-/** Lifecycle state of a node. It is `starting` until its peers have admitted it. */
-export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
-
-/** The state of a node at one moment. */
-export interface NodeStatus
-  extends Omit<ReplicaStatus, 'state'>,
-    Pick<HostStatus, 'founders' | 'admission' | 'mismatches' | 'connected'> {
-  /** Lifecycle state. */
-  readonly state: NodeState;
-  /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
-  readonly isReady: boolean;
-  /** Whether the node knows that its removal from the cluster is complete. */
-  readonly isRemoved: boolean;
-  /** Why the node has failed, what it waits for, or which peers it cannot work with; `undefined` if all is well. */
-  readonly reason: string | undefined;
-}
-
-/** Options of {@link ClusterNode.submit}. */
-export interface SubmitOptions {
-  /** Whether the command may use the reserved space of a full disk, as deletions do. Default `false`. */
-  readonly freesSpace?: boolean | undefined;
-}
 
 /** Options of {@link ClusterNode.close}. */
 export interface CloseOptions {
   /** Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. */
   readonly drain?: () => Promise<void>;
-}
-
-/** What `openNode` has assembled. */
-interface NodeParts<Result> {
-  readonly options: NodeOptions<Result>;
-  readonly settings: TimedSettings;
-  readonly host: ReplicaHost;
-  readonly replica: Replica<Result>;
-  readonly peers: PeerCalls;
-  readonly addresses: AddressBook;
-  readonly events: EventStream<NodeEvent['event']>;
-  readonly problems: PeerProblems;
 }
 
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
@@ -79,7 +45,13 @@ const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
 const indexWriter = new ByteWriter(16);
 const delayedCommands = new BytePool();
 
-/** One node of a cluster. Created by {@link openNode}. */
+/**
+ * One node of a cluster. Created by {@link openNode}.
+ *
+ * @remarks Every promise settles: with a value, with a definite error (`effect: 'none'`), or with an error whose effect
+ * is unknown. Besides the errors that it names, a call can be refused with {@link NotAdmittedError},
+ * {@link StateDivergedError}, {@link ClosedError} or {@link ReplicaFailedError}.
+ */
 export class ClusterNode<Result> {
   /** This node. */
   readonly id: NodeId;
@@ -93,142 +65,108 @@ export class ClusterNode<Result> {
   readonly requestTimeoutMs: number;
   /** The platform with which the node was opened. Code on top of the node takes its clock from here. */
   readonly platform: Platform;
-  /** The replica, for metrics, snapshots and reads that need no retry. */
-  readonly replica: Replica<Result>;
-  /** The host of the replica, which is group 0. Further groups can share its storage and connections. */
-  readonly host: ReplicaHost;
   /** Lists and changes the members, and transfers the leadership. */
   readonly members: MemberService;
   /** Named calls to other nodes. */
   readonly peers: PeerCalls;
+  /** Resolves when enough peers have recorded the disk of this node for it to take part. Rejects if it ends before. */
+  readonly admitted: Promise<void>;
   /** Never resolves. Rejects when the node can no longer take part, for example because its disk has failed. */
   readonly failed: Promise<never>;
-  /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that calls get then. */
+  /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that says why. */
   readonly ended: AbortSignal;
-  /** Resolves when the peers have admitted this node. */
-  readonly admitted: Promise<void>;
-  /** See {@link Replica.propose}. */
-  readonly propose: Replica<Result>['propose'];
-  /** See {@link Replica.read}. */
-  readonly read: Replica<Result>['read'];
-  /** See {@link Replica.readBounded}. */
-  readonly readBounded: Replica<Result>['readBounded'];
-  /** See {@link Replica.waitForLeader}. */
-  readonly waitForLeader: Replica<Result>['waitForLeader'];
-  /** See {@link Replica.transferLeadership}. */
-  readonly transferLeadership: Replica<Result>['transferLeadership'];
-  /** See {@link Replica.changeMembership}. */
-  readonly changeMembership: Replica<Result>['changeMembership'];
-  /** See {@link Replica.campaign}. */
-  readonly campaign: Replica<Result>['campaign'];
-  /** See {@link Replica.forgetLeader}. */
-  readonly forgetLeader: Replica<Result>['forgetLeader'];
-  /** See {@link Replica.requestSnapshot}. */
-  readonly requestSnapshot: Replica<Result>['requestSnapshot'];
-  /** See {@link Replica.takeSnapshot}. */
-  readonly takeSnapshot: Replica<Result>['takeSnapshot'];
-  /** See {@link Replica.metrics}. */
-  readonly metrics: Replica<Result>['metrics'];
-  readonly #parts: NodeParts<Result>;
-  readonly #ending = new AbortController();
+  readonly #loop: NodeLoop<Result>;
+  readonly #options: NodeOptions<Result>;
+  readonly #addresses: AddressBook;
   readonly #retries: Retries;
   readonly #writes: BatchWindow;
   readonly #reads: BatchWindow;
   readonly #elections: EarlyElections;
-  readonly #report: WaitingReport;
+  readonly #problems: PeerProblems;
   /** The tasks of {@link ClusterNode.whileLeading}, each with the controller of its current run. */
   readonly #tasks = new Map<(signal: AbortSignal) => void, AbortController | undefined>();
-  #state: NodeState = 'starting';
-  #failure: SynodError | undefined;
   #hasCaughtUp = false;
   #catchingUp: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
 
   /** @internal */
-  constructor(parts: NodeParts<Result>) {
-    const { options, settings, host, replica, peers, addresses, events } = parts;
-    const { platform } = options;
-    this.#parts = parts;
-    this.id = options.id;
+  constructor(
+    loop: NodeLoop<Result>,
+    options: NodeOptions<Result>,
+    { engine, timing }: TimedSettings,
+    addresses: AddressBook,
+    problems: PeerProblems,
+  ) {
+    const { platform, peers } = loop;
+    this.id = loop.id;
     this.cluster = platform.transport.clusterId ?? '';
-    this.engine = settings.engine;
-    this.timing = settings.timing;
-    this.requestTimeoutMs = 5000 + 2 * this.timing.tickMs * this.timing.electionTicks;
+    this.engine = engine;
+    this.timing = timing;
+    this.requestTimeoutMs = 5000 + 2 * timing.tickMs * timing.electionTicks;
     this.platform = platform;
-    this.replica = replica;
-    this.host = host;
     this.peers = peers;
-    this.failed = host.failed;
-    this.admitted = host.admitted;
-    this.propose = replica.propose.bind(replica);
-    this.read = replica.read.bind(replica);
-    this.readBounded = replica.readBounded.bind(replica);
-    this.waitForLeader = replica.waitForLeader.bind(replica);
-    this.transferLeadership = replica.transferLeadership.bind(replica);
-    this.changeMembership = replica.changeMembership.bind(replica);
-    this.campaign = replica.campaign.bind(replica);
-    this.forgetLeader = replica.forgetLeader.bind(replica);
-    this.requestSnapshot = replica.requestSnapshot.bind(replica);
-    this.takeSnapshot = replica.takeSnapshot.bind(replica);
-    this.metrics = replica.metrics.bind(replica);
-    this.ended = this.#ending.signal;
+    this.admitted = loop.incarnations.admitted;
+    this.failed = loop.failed;
+    this.ended = loop.ended;
+    this.#loop = loop;
+    this.#options = options;
+    this.#addresses = addresses;
+    this.#problems = problems;
     this.#retries = new Retries(platform, this.ended);
     this.#writes = new BatchWindow(platform);
     this.#reads = new BatchWindow(platform);
-    this.#elections = new EarlyElections(replica, platform, this.timing);
-    this.#report = new WaitingReport(
-      platform.clock,
-      () => (this.#failure === undefined ? this.status().reason : undefined),
-      (event) => events.emit(undefined, event),
-    );
-    const { cluster, engine } = this;
-    const retries = this.#retries;
-    this.members = new MemberService({ cluster, engine, platform, host, replica, peers, addresses, retries });
-    const { membership, membershipIndex = 0 } = replica.status().engine;
-    addresses.setMembership(membership, membershipIndex);
+    this.#elections = new EarlyElections(this);
+    this.members = new MemberService(this, this.#retries, loop.incarnations);
+    addresses.setMembership(loop.members.membership, loop.members.index);
     peers.handle(methods.submit, (command) => this.#proposeForwarded(command, false));
     peers.handle(methods.submitFreeing, (command) => this.#proposeForwarded(command, true));
-    host.onEvent((event) => this.#follow(event));
-    host.admitted.then(
-      () => this.#admitted(),
+    loop.events.subscribe(({ event }) => this.#follow(event));
+    this.admitted.then(
+      () => this.#elections.plan(),
       () => undefined,
     );
-    host.failed.catch((error: unknown) => {
-      if (this.#state === 'closed') return;
-      this.#failure = isSynodError(error) ? error : new ClosedError(`node ${this.id}`);
-      this.#end('failed', this.#failure);
+    const report = new WaitingReport(this, loop.events);
+    this.ended.addEventListener('abort', () => {
+      report.close();
+      this.#elections.close();
+      this.#leaderChanged();
+      this.#retries.wake();
     });
-  }
-
-  /** The leader as far as this node knows; it can be this node. */
-  get leader(): NodeId | undefined {
-    return this.#hasEnded ? undefined : this.replica.leader;
-  }
-
-  /** Whether this node is the leader, as far as it knows. */
-  get isLeader(): boolean {
-    return this.leader === this.id;
-  }
-
-  /** See {@link Replica.divergence}. */
-  get divergence(): Replica<Result>['divergence'] {
-    return this.replica.divergence;
-  }
-
-  /** Index of the last entry that the state machine has applied. */
-  get appliedIndex(): LogIndex {
-    return this.replica.metrics().appliedIndex;
   }
 
   /** Lifecycle state. */
   get state(): NodeState {
-    return this.#state;
+    return this.#loop.state;
   }
 
-  /** Whether this node has completed a linearizable read since its start. Until then, its state may be very old. */
+  /** The leader as far as this node knows; it can be this node. */
+  get leader(): NodeId | undefined {
+    return this.#loop.leader;
+  }
+
+  /** Whether this node is the leader, as far as it knows. */
+  get isLeader(): boolean {
+    return this.#loop.leader === this.id;
+  }
+
+  /** Index of the last entry that the state machine has applied. */
+  get appliedIndex(): LogIndex {
+    return this.#loop.applier.index;
+  }
+
+  /** Whether this node has completed a {@link ClusterNode.barrier} since its start. Until then, its state may be very old. */
   get hasCaughtUp(): boolean {
     return this.#hasCaughtUp;
+  }
+
+  /**
+   * The error with which calls are refused because the state differs from that of the other nodes; otherwise
+   * `undefined`. It survives restarts. While it is set, nothing may be answered from the state machine directly, such as
+   * the result of a forwarded command. The event `stateRepaired` ends it.
+   */
+  get divergence(): StateDivergedError | undefined {
+    return this.#loop.divergence.error;
   }
 
   /**
@@ -242,16 +180,42 @@ export class ClusterNode<Result> {
    */
   submit(command: Uint8Array, { freesSpace = false }: SubmitOptions = {}): Promise<LogIndex> {
     const outcome = this.#inWindow(command, (bytes) => {
-      const { leader } = this;
+      const { leader, divergence } = this;
       // The caller would take the result from the wrong state.
-      if (this.replica.divergence !== undefined) return Promise.reject(this.replica.divergence);
-      if (leader === this.id) return this.#propose(bytes, freesSpace);
-      if (leader === undefined) return Promise.reject(this.#noLeader());
+      if (divergence !== undefined) return Promise.reject(divergence);
+      if (leader === this.id) return this.#proposeSubmitted(bytes, freesSpace);
+      if (leader === undefined)
+        return Promise.reject(this.ended.reason ?? new NotLeaderError('no leader is known', undefined));
       const method = freesSpace ? methods.submitFreeing : methods.submit;
       return this.peers.callFor(readIndex, leader, method, bytes, this.requestTimeoutMs);
     });
-    this.#parts.options.onSubmit?.(outcome);
+    this.#options.onSubmit?.(outcome);
     return outcome;
+  }
+
+  /**
+   * Proposes a command on the leader, and resolves when it is committed and this node has applied it. Unlike
+   * {@link ClusterNode.submit}, it is not forwarded, and the option `prepare` does not apply.
+   *
+   * @param command - The command. Its bytes are copied.
+   * @returns Position of the command in the log, and the result of the state machine.
+   * @throws {@link NotLeaderError} naming the leader, {@link OverloadedError}, {@link CommandTooLargeError} or
+   * {@link SupersededError}. Until the command is passed to the engine, {@link TimedOutError} and {@link AbortedError}
+   * are also possible. After any of these errors, the command never takes effect.
+   * @throws {@link OutcomeUnknownError} when the call times out, is aborted or is ended by a shutdown after the command
+   * was passed to the engine: the command may take effect.
+   *
+   * @example
+   * ```ts
+   * const { index, result } = await node.propose(new Uint8Array([1]), { timeoutMs: 1000 });
+   * ```
+   */
+  propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
+    const loop = this.#loop;
+    const refusal = loop.refusal() ?? loop.taker.refusal(options?.freesSpace === true);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    loop.schedule();
+    return loop.proposals.propose(command, options);
   }
 
   /**
@@ -266,10 +230,57 @@ export class ClusterNode<Result> {
     return this.retry(
       (timeoutMs) =>
         this.#reads.run(() =>
-          this.replica.read(this.#markCaughtUp, signal === undefined ? { timeoutMs } : { timeoutMs, signal }),
+          this.read(this.#markCaughtUp, signal === undefined ? { timeoutMs } : { timeoutMs, signal }),
         ),
       options,
     );
+  }
+
+  /**
+   * Makes a linearizable read, on any node: the answer reflects every command that was acknowledged on any node before
+   * this call. It is not repeated after an election; call it within {@link ClusterNode.retry} for that.
+   *
+   * @param query - Reads from the state machine, synchronously. It runs when the barrier is confirmed and this node has
+   * applied all entries up to the barrier.
+   * @returns Result of `query`. If `query` throws, the promise rejects with that error.
+   * @throws {@link NotLeaderError}, {@link OverloadedError}, {@link TimedOutError} or {@link AbortedError}.
+   *
+   * @example
+   * ```ts
+   * const total = await node.read(() => counter.total);
+   * ```
+   */
+  read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
+    const loop = this.#loop;
+    const refusal = loop.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    loop.schedule();
+    return loop.reads.read(query, options);
+  }
+
+  /**
+   * Makes a read with bounded staleness, on any node. If the local state is known to be fresh enough, the answer is
+   * immediate and needs no message to other nodes. Otherwise the read is linearizable, like {@link ClusterNode.read}, and
+   * later bounded reads can rely on its barrier. Bounded reads are not linearizable in general: a later read on one
+   * node can return an older state than an earlier read on another node.
+   *
+   * @param query - Reads from the state machine, synchronously.
+   * @returns Result of `query` and its maximum staleness. If `query` throws, the promise rejects with that error.
+   * @throws InvalidArgumentError for a negative bound. If the local state is too old, also the errors of `read`.
+   *
+   * @example
+   * ```ts
+   * const { value, stalenessMs } = await node.readBounded(() => counter.total, { maxStalenessMs: 500 });
+   * ```
+   */
+  readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
+    const loop = this.#loop;
+    const refusal = loop.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const answer = loop.reads.readBounded(query, options, loop.applier);
+    // The engine is needed only if the read requires a barrier.
+    if (loop.reads.isQueued) loop.schedule();
+    return answer;
   }
 
   /**
@@ -286,11 +297,22 @@ export class ClusterNode<Result> {
 
   /** Waits, without a time limit, until this node has caught up with a leader. Rejects when it is closed or has failed. */
   async ready(): Promise<void> {
-    while (!this.#hasCaughtUp || this.#hasEnded)
+    while (!this.#hasCaughtUp || this.ended.aborted)
       await this.barrier().catch((error: unknown) => {
-        if (!isSynodError(error) || !error.retryable || this.#hasEnded) throw error;
+        if (!isSynodError(error) || !error.retryable || this.ended.aborted) throw error;
         return this.#retries.pause(this.timing.tickMs);
       });
+  }
+
+  /**
+   * Waits until this node knows a leader, which can be this node, and returns it.
+   *
+   * @throws {@link TimedOutError} or {@link AbortedError}.
+   */
+  waitForLeader(options: CallOptions = {}): Promise<NodeId> {
+    const loop = this.#loop;
+    if (loop.hasEnded) return Promise.reject(loop.refusal());
+    return loop.leader === undefined ? loop.leaderWaits.wait(options) : Promise.resolve(loop.leader);
   }
 
   /**
@@ -311,84 +333,144 @@ export class ClusterNode<Result> {
     };
   }
 
+  /**
+   * Makes one attempt to transfer the leadership from this node. `members.transferLeadership` works on any node.
+   *
+   * @param to - The new leader. Default: the engine chooses one.
+   * @returns The new leader. It can differ from `to` if there was an election in the meantime.
+   * @throws {@link NotLeaderError}, {@link UnsupportedError}, {@link TimedOutError} or {@link AbortedError}.
+   */
+  async transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    if (to !== undefined && typeof to !== 'string')
+      throw new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`);
+    const loop = this.#loop;
+    const refusal = loop.refusal();
+    if (refusal !== undefined) throw refusal;
+    const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
+    return await loop.leaderWaits.wait(options, () => loop.step(input));
+  }
+
+  /**
+   * Proposes new members on the leader, and resolves when the change is committed and applied here. Prefer
+   * {@link ClusterNode.members}, which works on any node and also protects the new voters against lost disks.
+   *
+   * @throws the errors of {@link ClusterNode.propose}; {@link NotReadyError} while another change is in progress or a
+   * new voter has not caught up; {@link ConflictError} when the current membership's log index differs from
+   * `ifMembershipIndex`; InvalidArgumentError for an invalid target; {@link UnsupportedError}.
+   */
+  changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
+    const loop = this.#loop;
+    const refusal = loop.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    loop.schedule();
+    return loop.proposals.changeMembership(target, options);
+  }
+
+  /** Starts an election immediately, without waiting for an election timeout. For operators and tests. */
+  campaign(): void {
+    if (this.divergence === undefined) this.#loop.step({ type: 'campaign' });
+  }
+
+  /**
+   * Makes this node forget its leader without waiting for the election timeout, so that the node can vote for a
+   * candidate immediately. The term does not change. Intended for operators and failure detectors that know that the
+   * leader has failed. Call it on a quorum of nodes. It has no effect on a leader, nor in a cluster with leases. If the
+   * leader is still alive, this node follows it again after the next heartbeat.
+   */
+  forgetLeader(): void {
+    this.#loop.step({ type: 'forgetLeader' });
+  }
+
+  /**
+   * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. Use it on a node
+   * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
+   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
+   * has no effect on a leader: transfer the leadership first. The request ends when this node becomes leader or is closed.
+   */
+  requestSnapshot(): void {
+    this.#loop.step({ type: 'requestSnapshot' });
+  }
+
+  /**
+   * Stores a snapshot of the current state, so that a restart does not apply the commands up to here again. Resolves when
+   * the attempt has ended, and never rejects: a failure is reported by the event `snapshotFailed`. Does nothing if the
+   * stored snapshot is up to date, or if the node is not running, has diverged, or is being restored.
+   */
+  takeSnapshot(): Promise<void> {
+    return this.#loop.taker.takeLatest();
+  }
+
   /** Returns the addresses of a node, as far as they are known. */
   urlsOf(id: NodeId): NodeUrls {
-    const { addresses } = this.#parts;
-    return id === this.id ? addresses.own : addresses.of(id);
+    return id === this.id ? this.#addresses.own : this.#addresses.of(id);
   }
 
   /** Returns the other nodes to which this one connects, with their addresses. */
   knownPeers(): readonly { readonly id: NodeId; readonly address: string | undefined }[] {
-    return this.#parts.addresses.others();
+    return this.#addresses.others();
   }
 
   /** Returns the state of this node. */
   status(): NodeStatus {
-    const { addresses, problems } = this.#parts;
-    const [host, replica] = [this.#parts.host.status(), this.replica.status()];
-    const { membership, membershipIndex = 0, isMembershipPending } = replica.engine;
+    const status = statusOf(this.#loop);
+    const { membership, membershipIndex = 0, isMembershipPending } = status.engine;
     const isMember = membership.members.some(({ id }) => id === this.id);
     const isRemoved =
-      !isMember && !isMembershipPending && membershipIndex >= Math.max(1, addresses.knownIndex);
-    const isReady = this.#state === 'running' && isMember && this.#hasCaughtUp && this.leader !== undefined;
-    const peers = addresses.others().map(({ id }) => id);
-    const reason = this.#hasEnded
-      ? (this.#failure?.message ?? `${this.id} is closed`)
-      : describeWaiting({ host, replica, isRemoved }, peers, problems);
-    const { founders, admission, mismatches, connected } = host;
-    return {
-      ...replica,
-      founders,
-      admission,
-      mismatches,
-      connected,
-      state: this.#state,
-      isReady: isReady && !replica.diverged,
-      isRemoved,
-      reason,
-    };
+      !isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex);
+    const isServing = status.state === 'running' && this.leader !== undefined && !status.diverged;
+    const peers = this.knownPeers().map(({ id }) => id);
+    const reason = this.ended.aborted
+      ? this.ended.reason.message
+      : describeWaiting(status, isRemoved, peers, this.#problems);
+    return { ...status, isReady: isServing && isMember && this.#hasCaughtUp, isRemoved, reason };
+  }
+
+  /** Returns the counters of this node. */
+  metrics(): NodeCounters {
+    return countersOf(this.#loop);
   }
 
   /**
    * Subscribes to the events of this node.
    *
-   * @param listener - Called in the middle of a step, so it must not call the node.
+   * @param listener - Called in the middle of a step, so it must return quickly and must not call the node. Its errors do
+   * not affect the node: the first one is reported by `process.emitWarning`.
    * @returns A function that ends the subscription.
    */
   onEvent(listener: (event: NodeEvent) => void): () => void {
-    return this.#parts.events.subscribe(listener);
+    return this.#loop.events.subscribe(listener);
   }
 
   /** Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops. */
   close({ drain }: CloseOptions = {}): Promise<void> {
-    this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.#hasEnded ? 0 : drainMs));
+    this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.ended.aborted ? 0 : drainMs));
     return this.#closed;
   }
 
-  /** Stops at once, as in a crash, and closes the transport and the storage. Requests in flight fail. */
+  /** Stops at once, as in a crash. Requests in flight fail. Resolves when the transport and the storage are closed. */
   stop(): Promise<void> {
     return this.#stop(0);
   }
 
-  #stop(drainMs: number): Promise<void> {
-    if (this.#stopped !== undefined) return this.#stopped;
-    this.#end('closed', this.#failure ?? new ClosedError(`node ${this.id}`));
-    this.#stopped = this.#parts.addresses.close().then(() => this.#parts.host.close({ drainMs }));
-    return this.#stopped;
+  async #drain(drain: CloseOptions['drain']): Promise<void> {
+    if (this.ended.aborted) return;
+    this.#loop.state = 'stopping';
+    await handOver(this, transferMs);
+    await drain?.();
+    // Another node that is shutting down may have transferred the leadership to this node in the meantime.
+    await handOver(this, transferMs / 2);
   }
 
-  get #hasEnded(): boolean {
-    return this.#state === 'failed' || this.#state === 'closed';
+  #stop(drainMs: number): Promise<void> {
+    // The saved members are written beside the log, so they must be complete before its directory is unlocked.
+    this.#stopped ??= this.#addresses.close().then(() => this.#loop.close(drainMs));
+    this.#loop.stop();
+    return this.#stopped;
   }
 
   readonly #markCaughtUp = (): void => {
     this.#hasCaughtUp = true;
   };
-
-  #noLeader(): SynodError {
-    if (this.#hasEnded) return this.ended.reason;
-    return new NotLeaderError('no leader is known', undefined);
-  }
 
   #inWindow(command: Uint8Array, start: (command: Uint8Array) => Promise<LogIndex>): Promise<LogIndex> {
     const bytes = this.#writes.isDelaying ? delayedCommands.copy(command) : command;
@@ -396,38 +478,27 @@ export class ClusterNode<Result> {
   }
 
   #proposeForwarded(command: Uint8Array, freesSpace: boolean): Promise<Uint8Array> {
-    return this.#inWindow(command, (bytes) => this.#propose(bytes, freesSpace)).then(writeIndex);
+    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, freesSpace)).then(writeIndex);
   }
 
-  async #propose(command: Uint8Array, freesSpace: boolean): Promise<LogIndex> {
-    if (this.replica.divergence !== undefined)
+  async #proposeSubmitted(command: Uint8Array, freesSpace: boolean): Promise<LogIndex> {
+    if (this.divergence !== undefined)
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
-    if (!this.replica.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.replica.leader);
-    const { prepare } = this.#parts.options;
-    return (await this.replica.propose(prepare?.(command) ?? command, { freesSpace })).index;
+    if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
+    return (await this.propose(this.#options.prepare?.(command) ?? command, { freesSpace })).index;
   }
 
-  #admitted(): void {
-    if (this.#state !== 'starting') return;
-    this.#state = 'running';
-    this.#elections.plan();
-  }
-
-  #follow({ group = 0, event }: NodeEvent): void {
-    if (group !== 0) return;
+  #follow(event: NodeEvent['event']): void {
     if (event.type === 'peerDown') this.#elections.peerDown(event.peer);
     else if (event.type === 'peerUp') this.#elections.plan();
-    else if (event.type === 'membershipChanged')
-      this.#parts.addresses.setMembership(event.membership, event.index);
-    // Deferred, because the replica reports events in the middle of a step.
-    else if (event.type === 'leaderChanged' || this.#changesDivergence(event))
+    else if (event.type === 'membershipChanged') this.#addresses.setMembership(event.membership, event.index);
+    else if (
+      event.type === 'leaderChanged' ||
+      event.type === 'stateRepaired' ||
+      (event.type === 'stateDiverged' && event.differing.includes(this.id))
+    )
+      // Deferred, because events are reported in the middle of a step.
       void Promise.resolve().then(() => this.#leaderChanged());
-  }
-
-  #changesDivergence(event: NodeEvent['event']): boolean {
-    return (
-      event.type === 'stateRepaired' || (event.type === 'stateDiverged' && event.differing.includes(this.id))
-    );
   }
 
   #leaderChanged(): void {
@@ -443,29 +514,9 @@ export class ClusterNode<Result> {
     this.#tasks.get(task)?.abort();
     // A listener of this signal or of another task's may have stopped the task.
     if (!this.#tasks.has(task)) return;
-    const run =
-      this.leader === this.id && this.replica.divergence === undefined ? new AbortController() : undefined;
+    const run = this.isLeader && this.divergence === undefined ? new AbortController() : undefined;
     this.#tasks.set(task, run);
     if (run !== undefined) task(run.signal);
-  }
-
-  async #drain(drain: CloseOptions['drain']): Promise<void> {
-    if (this.#hasEnded) return;
-    this.#state = 'stopping';
-    this.#elections.close();
-    await handOver(this.replica, this.platform, transferMs);
-    await drain?.();
-    // Another node that is shutting down may have transferred the leadership to this node in the meantime.
-    await handOver(this.replica, this.platform, transferMs / 2);
-  }
-
-  #end(state: 'failed' | 'closed', error: SynodError): void {
-    this.#state = state;
-    this.#elections.close();
-    this.#report.close();
-    this.#leaderChanged();
-    this.#ending.abort(error);
-    this.#retries.wake();
   }
 }
 

@@ -6,8 +6,39 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
-export type { CloseOptions, ClusterNode, NodeState, NodeStatus, SubmitOptions } from './cluster-node.js';
+
+export type { CallOptions } from './calls/call-table.js';
+export type { PeerCallHandler, PeerCalls } from './calls/peer-calls.js';
+export type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
+export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
+export type { CloseOptions, ClusterNode } from './cluster-node.js';
 export { type EngineChoice, formatTerm, withEngine } from './engines.js';
+export {
+  AbortedError,
+  ClosedError,
+  CommandTooLargeError,
+  ConflictError,
+  DataLostError,
+  IdentityMismatchError,
+  type IdentityOption,
+  IncarnationLostError,
+  NotAdmittedError,
+  NotLeaderError,
+  NotReadyError,
+  OutcomeUnknownError,
+  OverloadedError,
+  PeersMismatchError,
+  ReplicaFailedError,
+  SkipTooLateError,
+  StateDivergedError,
+  SupersededError,
+  TimedOutError,
+  UnsupportedError,
+} from './errors.js';
+export type { NodeEvent, RuntimeEvent } from './events.js';
+export type { AdmissionStatus } from './identity/admission.js';
+export type { PeerMismatch } from './identity/peer-identities.js';
+export type { NodeLimits } from './limits.js';
 export {
   type KnownMembers,
   type NodeUrls,
@@ -25,17 +56,15 @@ export {
 } from './members/member-request.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
 export {
-  type NodeEvent,
   type NodeOptions,
   type NodeTiming,
   type NodeTuning,
   timingOf,
 } from './node-options.js';
-export { openNode, PeersMismatchError } from './open-node.js';
-export type { PeerCallHandler, PeerCalls } from './peer-calls.js';
+export type { NodeCounters, NodeState, NodeStatus } from './node-status.js';
+export { openNode } from './open-node.js';
 export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
 export { memoryPlatform } from './platform.js';
-export * from './replica/index.js';
 export { Scheduler, WorkQueue } from './scheduler.js';
 export type {
   BaseSettings,
@@ -47,4 +76,5 @@ export type {
 } from './settings/setting.js';
 export * from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
+export { systemClock, systemDefer } from './system/system-clock.js';
 export type { WaitingEvent } from './waiting-report.js';

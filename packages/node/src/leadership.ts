@@ -1,9 +1,7 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
 import { majority, type NodeId, type Term, votersOf } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { NodeTiming } from './node-options.js';
-import type { Platform } from './platform.js';
-import type { Replica } from './replica/index.js';
+import type { ClusterNode } from './cluster-node.js';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;
@@ -18,17 +16,15 @@ const pauseMs = 20;
  * heard. If the evidence is wrong, the other voters refuse the pre-vote (Raft dissertation §9.6), and the leader stays.
  */
 export class EarlyElections {
-  readonly #replica: Replica<unknown>;
-  readonly #platform: Platform;
+  readonly #node: ClusterNode<unknown>;
   readonly #electionMs: number;
   readonly #heartbeatMs: number;
   readonly #turnMs: number;
   #cancel: (() => void) | undefined;
-  #isClosed = false;
 
-  constructor(replica: Replica<unknown>, platform: Platform, timing: NodeTiming) {
-    this.#replica = replica;
-    this.#platform = platform;
+  constructor(node: ClusterNode<unknown>) {
+    const { timing } = node;
+    this.#node = node;
     this.#electionMs = timing.tickMs * timing.electionTicks;
     this.#heartbeatMs = timing.tickMs * timing.heartbeatTicks;
     this.#turnMs = Math.min(turnMsMax, this.#electionMs / 6);
@@ -36,21 +32,21 @@ export class EarlyElections {
 
   /** Must be called when a connection was closed. */
   peerDown(peer: NodeId): void {
-    if (peer !== this.#replica.leader) return;
-    const { term } = this.#replica.status().engine;
-    // Deferred, because the replica reports events in the middle of a step.
-    this.#platform.defer(() => {
+    if (peer !== this.#node.leader) return;
+    const { term } = this.#node.status().engine;
+    // Deferred, because events are reported in the middle of a step.
+    this.#node.platform.defer(() => {
       if (!this.#isUnchanged(term)) return;
-      this.#replica.forgetLeader();
+      this.#node.forgetLeader();
       this.#campaignAfter(firstDelayMs, term);
     });
   }
 
   /** Must be called when this node was admitted or a peer has connected. */
   plan(): void {
-    this.#platform.defer(() => {
-      const { term, membership } = this.#replica.status().engine;
-      if (!this.#isUnchanged(term) || this.#replica.leader !== undefined) return;
+    this.#node.platform.defer(() => {
+      const { term, membership } = this.#node.status().engine;
+      if (!this.#isUnchanged(term) || this.#node.leader !== undefined) return;
       const isAlone = votersOf(membership).length === 1;
       // A leader that exists has three heartbeats' time to be heard.
       this.#campaignAfter(isAlone ? 0 : 3 * this.#heartbeatMs, term);
@@ -58,46 +54,42 @@ export class EarlyElections {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#cancel?.();
   }
 
   /** Campaigns in this node's turn, and again at growing intervals while the other voters refuse the pre-vote. */
   #campaignAfter(delayMs: number, term: Term): void {
     this.#cancel?.();
-    const voters = votersOf(this.#replica.status().engine.membership);
-    const connected = [this.#replica.id, ...this.#platform.transport.connected()];
+    const voters = votersOf(this.#node.status().engine.membership);
+    const connected = [this.#node.id, ...this.#node.platform.transport.connected()];
     const present = voters.filter((id) => connected.includes(id));
-    const turn = present.indexOf(this.#replica.id);
+    const turn = present.indexOf(this.#node.id);
     if (turn < 0 || present.length < majority(voters.length) || delayMs > this.#electionMs) return;
-    this.#cancel = this.#platform.clock.after(delayMs + turn * this.#turnMs, () => {
-      if (!this.#isUnchanged(term) || this.#replica.leader !== undefined) return;
-      this.#replica.campaign();
+    this.#cancel = this.#node.platform.clock.after(delayMs + turn * this.#turnMs, () => {
+      if (!this.#isUnchanged(term) || this.#node.leader !== undefined) return;
+      this.#node.campaign();
       this.#campaignAfter(2 * Math.max(delayMs, present.length * this.#turnMs), term);
     });
   }
 
   #isUnchanged(term: Term): boolean {
-    const { state, engine } = this.#replica.status();
-    return !this.#isClosed && state === 'running' && engine.term === term;
+    const { state, engine } = this.#node.status();
+    return state === 'running' && engine.term === term;
   }
 }
 
 /**
  * Transfers the leadership before a node shuts down (Raft dissertation §3.10), so that clients need not wait for an
- * election timeout. Does nothing unless this replica leads and the other connected voters form a majority.
+ * election timeout. Does nothing unless this node leads and the other connected voters form a majority.
  *
  * @param timeoutMs - Maximum time to wait for another leader.
  */
-export async function handOver(
-  replica: Replica<unknown>,
-  { clock, transport }: Platform,
-  timeoutMs: number,
-): Promise<void> {
+export async function handOver(node: ClusterNode<unknown>, timeoutMs: number): Promise<void> {
+  const { clock, transport } = node.platform;
   const endMs = clock.now() + timeoutMs;
-  while (clock.now() < endMs && replica.isLeader && canElectWithout(replica, transport.connected())) {
+  while (clock.now() < endMs && node.isLeader && canElectWithout(node, transport.connected())) {
     try {
-      await replica.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
+      await node.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
     } catch {
       // The target disconnected or an election intervened. The loop checks again who leads.
       await sleep(clock, pauseMs);
@@ -106,8 +98,8 @@ export async function handOver(
 }
 
 /** Whether the connected voters are a majority without this node. */
-function canElectWithout(replica: Replica<unknown>, connected: readonly NodeId[]): boolean {
-  const voters = votersOf(replica.status().engine.membership);
-  const others = voters.filter((id) => id !== replica.id && connected.includes(id));
+function canElectWithout(node: ClusterNode<unknown>, connected: readonly NodeId[]): boolean {
+  const voters = votersOf(node.status().engine.membership);
+  const others = voters.filter((id) => id !== node.id && connected.includes(id));
   return others.length >= majority(voters.length);
 }

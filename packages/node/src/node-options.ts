@@ -8,14 +8,14 @@ import type {
   NodeId,
   StateMachine,
 } from '@synod/core';
-import { parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import { parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import type { PeerCalls } from './calls/peer-calls.js';
 import type { EngineChoice } from './engines.js';
+import type { NodeEvent } from './events.js';
+import type { NodeLimits } from './limits.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './members/addresses.js';
-import type { PeerCalls } from './peer-calls.js';
-import type { Platform, PlatformEvent } from './platform.js';
-import type { HostEvent, ReplicaLimits } from './replica/index.js';
+import type { Platform } from './platform.js';
 import { type NodeSettings, parseSettings, type SettingOptions } from './settings/settings.js';
-import type { WaitingEvent } from './waiting-report.js';
 
 /** Timing of the consensus engine, derived from the settings `electionTimeoutMs` and `heartbeatMs`. */
 export interface NodeTiming {
@@ -25,12 +25,6 @@ export interface NodeTiming {
   readonly electionTicks: number;
   /** Time between a leader's heartbeats, in ticks. At most a third of `electionTicks`. */
   readonly heartbeatTicks: number;
-}
-
-/** An event of a node's engine, replica, storage or transport, with its time. */
-export interface NodeEvent extends Omit<HostEvent, 'event'> {
-  /** What happened. */
-  readonly event: HostEvent['event'] | PlatformEvent | WaitingEvent;
 }
 
 /** Settings that a simulation varies to reach rare situations. Applications do not need them. */
@@ -72,8 +66,8 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   readonly initialMembers?: KnownMembers | undefined;
   /** Whether a node can join through this one only after `members.add` has added it, as in etcd. Default `false`. */
   readonly joinNeedsAdd?: boolean | undefined;
-  /** Limits of the replica. */
-  readonly limits?: ReplicaLimits | undefined;
+  /** Limits of calls, saves and snapshot transfers. */
+  readonly limits?: NodeLimits | undefined;
   /** Ticks and an engine, for simulations. */
   readonly tuning?: NodeTuning | undefined;
   /**
@@ -117,7 +111,7 @@ const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
   'onEvent',
 ];
 
-/** Checks the options that the replica does not check itself, and fills in the defaults. */
+/** Checks the options that do not depend on the storage, and fills in the defaults. */
 export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSettings {
   const settings = parseSettings(options, 'node', { others: optionNames });
   const { id, join, addresses = {}, tuning } = options;
@@ -126,6 +120,7 @@ export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSet
     const { peer } = parseKnown(urls, `addresses.${node}`, ['peer', 'client']);
     if (peer !== undefined) parseAddress(peer, `the address of ${node}`);
   }
+  if (tuning !== undefined) parseInteger(tuning.timing.tickMs, 'tuning.timing.tickMs', 1, 60_000);
   if (join !== undefined) parseAddress(join, 'join');
   return { ...settings, timing: tuning?.timing ?? timingOf(settings) };
 }

@@ -1,45 +1,18 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import {
-  type EngineMessage,
-  FingerprintBuilder,
-  type Membership,
-  type NodeId,
-  SynodError,
-} from '@synod/core';
-import { parseFunctions, parseObject } from '@synod/core/toolkit';
+import { FingerprintBuilder, type NodeId } from '@synod/core';
+import { parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
+import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
-import { type EngineChoice, withEngine } from './engines.js';
+import { EventStream } from './events.js';
+import { listOf } from './identity/stored-identity.js';
+import { NodeLoop } from './loop/node-loop.js';
+import { recoverNode } from './loop/recovery.js';
 import { AddressBook } from './members/address-book.js';
 import { startIntroductions } from './members/introductions.js';
 import { answerJoin, joinCluster } from './members/joining.js';
-import { type NodeEvent, type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
-import { PeerCalls } from './peer-calls.js';
+import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { closePlatform } from './platform.js';
-import { EventStream, openReplicaHost, type Replica, type ReplicaHost } from './replica/index.js';
 import { PeerProblems } from './waiting-report.js';
-
-/**
- * The configured nodes are neither the founding nor the current members. The operator probably meant to change the
- * members by editing the list. Nothing was changed. Code `IDENTITY_MISMATCH`.
- */
-export class PeersMismatchError extends SynodError {
-  /** The configured nodes, as text. */
-  readonly given: string;
-  /** The founding members, and the current ones if they differ, as text. */
-  readonly recorded: string;
-
-  /** Creates the error from the two lists. */
-  constructor(given: string, recorded: string) {
-    super({
-      code: 'IDENTITY_MISMATCH',
-      message:
-        `peers has the nodes ${given}, but the cluster was founded with ${recorded}: set peers to these nodes, and ` +
-        'change members with node.members. To create another cluster, use an empty directory on each node',
-    });
-    this.given = given;
-    this.recorded = recorded;
-  }
-}
 
 /**
  * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as
@@ -58,54 +31,45 @@ export class PeersMismatchError extends SynodError {
  */
 export async function openNode<Result>(options: NodeOptions<Result>): Promise<ClusterNode<Result>> {
   const platform = parseObject(parseObject(options, 'options').platform, 'platform');
-  const storage = parseFunctions(platform.storage, 'platform.storage', ['close']);
-  let opened: { close(): Promise<void> } | undefined;
+  parseFunctions(platform.storage, 'platform.storage', ['recover', 'close']);
+  parseFunctions(platform.transport, 'platform.transport', ['start', 'send', 'close']);
+  let opened: ClusterNode<Result> | undefined;
   try {
     const settings = parseNodeOptions(options);
-    const { id, onEvent } = options;
-    const { clock, defer, scheduler, network } = platform;
-    const events = new EventStream<NodeEvent['event']>(id, clock);
-    if (onEvent !== undefined) events.subscribe(onEvent);
+    parseFunction(platform.defer, 'platform.defer');
+    const events = new EventStream(
+      options.id,
+      parseFunctions(platform.clock, 'platform.clock', ['now', 'after']),
+    );
+    if (options.onEvent !== undefined) events.subscribe(parseFunction(options.onEvent, 'onEvent'));
     const problems = new PeerProblems();
     platform.onEvent?.((event) => {
       problems.update(event);
-      events.emit(undefined, event);
+      events.emit(event);
     });
     const addresses = new AddressBook(options, settings.engine);
     const { founders, hasJoined } = await findFounders(options, settings, addresses);
     const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
-    const host = await openReplicaHost({
-      id,
-      membershipIds: founders,
-      storage,
-      transport: peers.transport,
-      clock,
-      defer,
-      scheduler,
-      tickMs: settings.timing.tickMs,
-      // Three or more founders admit each other wrongly only if all of them have lost their disks.
-      admissionDelayMs: founders.length < 3 && founders.includes(id) ? (network?.probedWithinMs ?? 0) : 0,
-      onEvent: ({ group, event }) => events.emit(group, event),
-    });
-    opened = host;
-    const replica = openGroup(host, peers, founders, options, settings);
-    const node = new ClusterNode({ options, settings, host, replica, peers, addresses, events, problems });
-    opened = { close: () => node.stop() };
-    network?.onJoin((request) => answerJoin(node, addresses, request, options.joinNeedsAdd === true));
+    const loop = new NodeLoop(platform, events, peers, recoverNode(options, settings, founders, peers));
+    const node = new ClusterNode(loop, options, settings, addresses, problems);
+    opened = node;
     node.ended.addEventListener('abort', () => platform.certificates?.close());
+    await loop.open();
+    platform.network?.onJoin((request) =>
+      answerJoin(node, addresses, request, options.joinNeedsAdd === true),
+    );
     startIntroductions(node, addresses);
     // This node must run first, because the election of a leader, or the change of its address, may need its vote.
     if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
       await joinCluster(options, settings.engine, addresses, node);
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
-    host.admitted.then(
+    node.admitted.then(
       () => addresses.startSaving(founders),
       () => undefined,
     );
     return node;
   } catch (error) {
-    platform.certificates?.close();
-    await (opened?.close() ?? closePlatform(platform));
+    await (opened?.stop() ?? closePlatform(platform));
     throw error;
   }
 }
@@ -117,12 +81,14 @@ async function findFounders<Result>(
   addresses: AddressBook,
 ): Promise<{ readonly founders: readonly NodeId[]; readonly hasJoined: boolean }> {
   const { id, join, platform } = options;
+  // A string is iterable too, so it would be taken for a list of one-letter ids.
+  if (options.founders !== undefined) parseArray(options.founders, 'founders');
   const { identity } = platform.storage.incarnations;
   const recorded = identity?.founders;
   const saved = platform.network?.savedMembers;
   if (join === undefined)
     return { founders: recorded ?? options.founders ?? saved?.founders ?? [id], hasJoined: true };
-  // The host refuses the storage of another node or cluster. Such a node must not be added first.
+  // The recovery refuses the storage of another node or cluster. Such a node must not be added first.
   const { clusterId } = platform.transport;
   if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))
     return { founders: identity.founders, hasJoined: true };
@@ -133,56 +99,4 @@ async function findFounders<Result>(
   if (recorded !== undefined && isSameCluster) return { founders: recorded, hasJoined: saved !== undefined };
   const { founders, waitsFor } = await joinCluster(options, engine, addresses);
   return { founders, hasJoined: waitsFor === undefined };
-}
-
-function openGroup<Result>(
-  host: ReplicaHost,
-  peers: PeerCalls,
-  founders: readonly NodeId[],
-  options: NodeOptions<Result>,
-  settings: TimedSettings,
-): Replica<Result> {
-  const { timing, retainedEntries } = settings;
-  const { electionTicks, heartbeatTicks } = timing;
-  const { tuning } = options;
-  return withEngine(settings.engine, (choice: EngineChoice<EngineMessage>) =>
-    host.openGroup({
-      stateMachine: options.machine,
-      codec: tuning?.codec ?? choice.codec,
-      createEngine: (start) => {
-        const engine =
-          tuning?.createEngine?.(start) ??
-          choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
-        // A node that joined later may list any nodes that it knows.
-        if (options.founders !== undefined && founders.includes(host.id))
-          checkPeers(options.founders, founders, engine.status().membership);
-        return options.wrapEngine?.(engine, choice, start, { timing, peers }) ?? engine;
-      },
-      snapshotEveryEntries: settings.snapshotEntries,
-      ...(tuning?.snapshotEveryBytes === undefined ? {} : { snapshotEveryBytes: tuning.snapshotEveryBytes }),
-      limits: options.limits ?? {},
-      skipCommands: settings.skipCommands,
-    }),
-  );
-}
-
-function checkPeers(
-  configured: readonly NodeId[],
-  founders: readonly NodeId[],
-  { members }: Membership,
-): void {
-  const [given, founding, current] = [
-    listOf(configured),
-    listOf(founders),
-    listOf(members.map(({ id }) => id)),
-  ];
-  if (given === founding || given === current) return;
-  throw new PeersMismatchError(
-    given,
-    founding === current ? founding : `${founding} and now has the members ${current}`,
-  );
-}
-
-function listOf(ids: readonly NodeId[]): string {
-  return [...ids].sort().join(', ');
 }

@@ -14,9 +14,9 @@ import type { WalEvent } from '@synod/storage-wal';
 import type { TransportEvent } from '@synod/transport-ws';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
-import { systemClock, systemDefer } from './replica/index.js';
 import { Scheduler } from './scheduler.js';
 import type { CertificateEvent, CertificatesInUse } from './system/certificates-in-use.js';
+import { systemClock, systemDefer } from './system/system-clock.js';
 
 /** An event of the storage, the transport or the certificates. */
 export type PlatformEvent = TransportEvent | WalEvent | CertificateEvent;

@@ -2,9 +2,11 @@
  * Describes in one sentence why a node is not taking part in the cluster yet. The sentence appears on the console, in
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
-import type { Clock, NodeId } from '@synod/core';
+import type { NodeId } from '@synod/core';
+import type { ClusterNode } from './cluster-node.js';
+import type { EventStream } from './events.js';
+import type { LoopStatus } from './node-status.js';
 import type { PlatformEvent } from './platform.js';
-import type { HostStatus, ReplicaStatus } from './replica/index.js';
 
 /** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
 export type WaitingEvent = {
@@ -71,41 +73,43 @@ export class PeerProblems {
  * @returns The text; `undefined` when the node takes part, knows a leader, and has no conflict with a peer.
  */
 export function describeWaiting(
-  { host, replica, isRemoved }: { host: HostStatus; replica: ReplicaStatus; isRemoved: boolean },
+  status: LoopStatus,
+  isRemoved: boolean,
   peers: readonly NodeId[],
   problems: PeerProblems,
 ): string | undefined {
+  const { id, leader, membership } = status.engine;
   const problemByPeer = new Map<NodeId, string>();
-  for (const { peer, refusal } of host.admission.refusedBy)
+  for (const { peer, refusal } of status.admission.refusedBy)
     problemByPeer.set(peer, `it refused this node (${refusal.code}): ${refusal.reason}`);
-  for (const { peer, refusal } of host.mismatches) problemByPeer.set(peer, refusal.reason);
-  if (replica.diverged) return replica.explanation;
+  for (const { peer, refusal } of status.mismatches) problemByPeer.set(peer, refusal.reason);
+  if (status.diverged) return status.explanation;
   if (isRemoved) {
     return (
-      `${host.id} is not a member of the cluster, because it was removed. Stop it, or add ` +
-      `it again with "synod member add ${host.id}=URL", where URL is its peer address`
+      `${id} is not a member of the cluster, because it was removed. Stop it, or add ` +
+      `it again with "synod member add ${id}=URL", where URL is its peer address`
     );
   }
-  const hasLeader = replica.state === 'running' && replica.engine.leader !== undefined;
+  const hasLeader = status.state !== 'starting' && leader !== undefined;
   for (const peer of peers) {
-    if (problemByPeer.has(peer) || host.connected.includes(peer)) continue;
+    if (problemByPeer.has(peer) || status.connected.includes(peer)) continue;
     const problem = problems.of(peer);
     // While there is a leader, a peer that is down is not reported. A refused certificate is reported, because an
     // operator must fix it.
-    if (!hasLeader) problemByPeer.set(peer, problem ?? notConnected(host.id, peer, problems.incoming));
+    if (!hasLeader) problemByPeer.set(peer, problem ?? notConnected(id, peer, problems.incoming));
     else if (problem !== undefined && /certificate|\b(ssl|tls)\b/i.test(problem))
       problemByPeer.set(peer, problem);
   }
-  const isMember = replica.engine.membership.members.some(({ id }) => id === host.id);
+  const isMember = membership.members.some((member) => member.id === id);
   if (hasLeader && problemByPeer.size === 0)
-    return isMember ? undefined : `${host.id} has not received the log since it joined`;
+    return isMember ? undefined : `${id} has not received the log since it joined`;
   const state = hasLeader
-    ? `${host.id} is running, but has problems with some peers`
-    : `${host.id} has no leader: ${replica.explanation}`;
+    ? `${id} is running, but has problems with some peers`
+    : `${id} has no leader: ${status.explanation}`;
   const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
   // This node was admitted, so it has not lost its disk. If a peer still reports `INCARNATION_LOST`, the two data
   // directories may have been restored separately, as two different clusters.
-  const mayBeRestored = !hasLeader && host.admission.admitted && text.includes('INCARNATION_LOST');
+  const mayBeRestored = !hasLeader && status.admission.admitted && text.includes('INCARNATION_LOST');
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
 }
 
@@ -125,19 +129,16 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
  * is resolved.
  */
 export class WaitingReport {
-  readonly #clock: Clock;
-  readonly #reason: () => string | undefined;
-  readonly #emit: (event: WaitingEvent) => void;
+  readonly #node: ClusterNode<unknown>;
+  readonly #events: EventStream;
   #reported: string | undefined;
   #sinceMs: number | undefined;
   #cancel: () => void;
 
-  /** @param reason - Returns what the node is waiting for now. */
-  constructor(clock: Clock, reason: () => string | undefined, emit: (event: WaitingEvent) => void) {
-    this.#clock = clock;
-    this.#reason = reason;
-    this.#emit = emit;
-    this.#cancel = clock.after(checkMs, () => this.#check());
+  constructor(node: ClusterNode<unknown>, events: EventStream) {
+    this.#node = node;
+    this.#events = events;
+    this.#cancel = node.platform.clock.after(checkMs, () => this.#check());
   }
 
   close(): void {
@@ -145,21 +146,22 @@ export class WaitingReport {
   }
 
   #check(): void {
-    this.#cancel = this.#clock.after(checkMs, () => this.#check());
-    const reason = this.#reason();
+    const { clock } = this.#node.platform;
+    this.#cancel = clock.after(checkMs, () => this.#check());
+    const { reason } = this.#node.status();
     if (reason === undefined) {
       if (this.#reported !== undefined)
-        this.#emit({ type: 'waitingEnded', message: 'no longer waiting: the node is running' });
+        this.#events.emit({ type: 'waitingEnded', message: 'no longer waiting: the node is running' });
       this.#reported = undefined;
       this.#sinceMs = undefined;
       return;
     }
-    const nowMs = this.#clock.now();
+    const nowMs = clock.now();
     this.#sinceMs ??= nowMs;
     // Numbers are ignored in the comparison: tick counts and ports change each time, but the reason is the same.
     const withoutNumbers = reason.replaceAll(/\d+/g, '#');
     if (nowMs - this.#sinceMs < reportAfterMs || withoutNumbers === this.#reported) return;
     this.#reported = withoutNumbers;
-    this.#emit({ type: 'waiting', message: `waiting: ${reason}` });
+    this.#events.emit({ type: 'waiting', message: `waiting: ${reason}` });
   }
 }

@@ -1,7 +1,7 @@
 import { type HelloRefusal, StorageFullError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import { IncarnationLostError } from '../src/replica/index.js';
+import { IncarnationLostError } from '../src/index.js';
 import { settled } from './scripted-engine.js';
 import { incarnation, openSolo } from './single-node.js';
 
@@ -10,73 +10,73 @@ const lost: HelloRefusal = { code: 'INCARNATION_LOST', reason: 'recorded with an
 const voters = ['n1', 'n2', 'n3'];
 
 async function openFirstTime() {
-  const solo = await openSolo({ membershipIds: voters, actsAlone: false });
+  const solo = await openSolo({ founders: voters, actsAlone: false });
   return { ...solo, types: () => solo.events.map(({ event }) => event.type) };
 }
 
 describe('a node before its admission', () => {
   it('does not process ticks, messages or proposals, and reports what it waits for', async () => {
-    const { host, replica, engine, transport, tick } = await openFirstTime();
+    const { node, engine, transport, tick } = await openFirstTime();
     await tick(5);
     transport.handler.onPayload('n2', new Uint8Array([1, 1, 0x61, 0, 0]));
     await settled();
     expect(engine.inputs).toEqual([]);
-    await expect(replica.propose(new Uint8Array())).rejects.toMatchObject({
+    await expect(node.propose(new Uint8Array())).rejects.toMatchObject({
       code: 'NOT_ADMITTED',
       effect: 'none',
       retryable: true,
       message: expect.stringContaining('2 other voters must accept it, but only 0 did'),
     });
-    await expect(replica.read(() => 1)).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
-    expect(replica.status()).toMatchObject({ state: 'waitingForAdmission' });
-    expect(host.status().admission).toEqual({
+    await expect(node.read(() => 1)).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
+    expect(node.status()).toMatchObject({ state: 'starting' });
+    expect(node.status().admission).toEqual({
       admitted: false,
       acceptedBy: [],
       acceptancesNeeded: 2,
       refusedBy: [],
     });
-    await host.close();
-    await expect(host.admitted).rejects.toMatchObject({ code: 'CLOSED' });
+    await node.stop();
+    await expect(node.admitted).rejects.toMatchObject({ code: 'CLOSED' });
   });
 
   it('takes part after enough peers have recorded it, and its admission is durable', async () => {
-    const { host, replica, engine, transport, tick, storage, types } = await openFirstTime();
+    const { node, engine, transport, tick, storage, types } = await openFirstTime();
     transport.connect('n2');
     transport.connect('n2');
     transport.connect('stranger');
     await tick();
-    expect(replica.status().state).toBe('waitingForAdmission');
+    expect(node.status().state).toBe('starting');
     transport.connect('n3');
-    await host.admitted;
+    await node.admitted;
     await tick();
-    expect(replica.status().state).toBe('running');
+    expect(node.status().state).toBe('running');
     expect(engine.inputsOf('tick').length).toBe(1);
     expect(storage.reopen().incarnations.admitted).toBe(true);
     expect(types()).toContain('admitted');
   });
 
   it('stops permanently if a peer has recorded another incarnation, with an error that contains the remedy', async () => {
-    const { host, replica, transport, tick, engine } = await openFirstTime();
+    const { node, transport, tick, engine } = await openFirstTime();
     transport.connect('n2');
     transport.handler.onRefused('n3', lost);
-    const failure: unknown = await host.failed.catch((error: unknown) => error);
+    const failure: unknown = await node.failed.catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(IncarnationLostError);
     expect(failure).toMatchObject({ code: 'INCARNATION_LOST', peer: 'n3', effect: 'none', retryable: false });
     expect(String(failure)).toMatch(/Restore its original directory .*, or remove it .* with a new id/);
-    await expect(host.admitted).rejects.toBe(failure);
-    await expect(replica.failed).rejects.toMatchObject({ cause: failure });
+    await expect(node.admitted).rejects.toBe(failure);
+    await expect(node.read(() => 1)).rejects.toMatchObject({ code: 'REPLICA_FAILED', cause: failure });
     transport.connect('n3');
     await tick(3);
     expect(engine.inputs).toEqual([]);
-    expect(host.status().state).toBe('failed');
+    expect(node.status().state).toBe('failed');
   });
 
   it('continues after other refusals, and removes them when the peer accepts it', async () => {
-    const { host, transport } = await openFirstTime();
+    const { node, transport } = await openFirstTime();
     transport.handler.onRefused('n3', { code: 'UNKNOWN_NODE', reason: 'not configured yet' });
-    expect(host.status().admission.refusedBy.map(({ peer }) => peer)).toEqual(['n3']);
+    expect(node.status().admission.refusedBy.map(({ peer }) => peer)).toEqual(['n3']);
     transport.connect('n3');
-    expect(host.status().admission).toMatchObject({ acceptedBy: ['n3'], refusedBy: [] });
+    expect(node.status().admission).toMatchObject({ acceptedBy: ['n3'], refusedBy: [] });
   });
 });
 
@@ -84,38 +84,38 @@ describe('an admitted node', () => {
   async function openAdmitted() {
     const storage = new MemoryNodeStorage(incarnation);
     await storage.incarnations.admit({ id: 'n1', founders: voters });
-    return openSolo({ membershipIds: voters, actsAlone: false, storage: storage.reopen() });
+    return openSolo({ founders: voters, actsAlone: false, storage: storage.reopen() });
   }
 
   it('takes part immediately after a restart', async () => {
-    const { engine, tick, host } = await openAdmitted();
-    await host.admitted;
+    const { engine, tick, node } = await openAdmitted();
+    await node.admitted;
     await tick();
     expect(engine.inputsOf('tick').length).toBe(1);
   });
 
   it('continues if one peer refuses it, and shows this in its status', async () => {
-    const { host, replica, transport, events } = await openAdmitted();
+    const { node, transport, events } = await openAdmitted();
     transport.handler.onRefused('n3', lost);
-    expect(host.status()).toMatchObject({
+    expect(node.status()).toMatchObject({
       state: 'running',
       admission: { refusedBy: [{ peer: 'n3', refusal: lost }] },
     });
-    expect(replica.status().state).toBe('running');
+    expect(node.status().state).toBe('running');
     expect(events.map(({ event }) => event.type)).toContain('refusedByPeer');
   });
 });
 
 describe('a hello of a peer', () => {
   it('is answered only after the incarnation is recorded durably', async () => {
-    const { transport, storage, saves, host } = await openSolo({ holdsSaves: true });
+    const { transport, storage, saves, node } = await openSolo({ holdsSaves: true });
     const answer = transport.handler.admit({ id: 'n2', incarnation: other });
     await settled();
     expect(storage.incarnations.known('n2')).toBeUndefined();
     await saves.release();
     expect(await answer).toBeUndefined();
     expect(storage.incarnations.known('n2')).toBe(other);
-    await Promise.all([host.close(), settled().then(() => saves.release())]);
+    await Promise.all([node.stop(), settled().then(() => saves.release())]);
   });
 
   it('with the recorded incarnation is accepted, with another one refused with the remedy', async () => {
@@ -141,21 +141,21 @@ describe('a hello of a peer', () => {
   });
 
   it('that cannot be recorded because the disk is full is refused, and the node continues', async () => {
-    const { transport, storage, host } = await openSolo();
+    const { transport, storage, node } = await openSolo();
     const record = storage.incarnations.record.bind(storage.incarnations);
     storage.incarnations.record = () => Promise.reject(new StorageFullError('the register'));
     const refusal = await transport.handler.admit({ id: 'n2', incarnation: other });
     expect(refusal).toMatchObject({ reason: expect.stringContaining('disk is full') });
-    expect(host.status().state).toBe('running');
+    expect(node.status().state).toBe('running');
     storage.incarnations.record = record;
     expect(await transport.handler.admit({ id: 'n2', incarnation: other })).toBeUndefined();
   });
 
   it('that cannot be recorded because the storage failed is refused, and the node stops', async () => {
-    const { transport, storage, host } = await openSolo();
+    const { transport, storage, node } = await openSolo();
     storage.fail('the disk failed');
     const refusal = await transport.handler.admit({ id: 'n2', incarnation: other });
     expect(refusal).toMatchObject({ reason: expect.stringContaining('storage failed') });
-    await expect(host.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+    await expect(node.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
   });
 });

@@ -6,19 +6,19 @@ import { openSolo } from './single-node.js';
 
 describe('a read with bounded staleness', () => {
   it('is answered from the local state while it is fresh enough, with its staleness', async () => {
-    const { replica, engine, counter, tick } = await openSolo();
-    await replica.propose(add(2));
-    await replica.read(() => counter.total);
+    const { node, engine, counter, tick } = await openSolo();
+    await node.propose(add(2));
+    await node.read(() => counter.total);
     await tick(3);
-    const answer = await replica.readBounded(() => counter.total, { maxStalenessMs: 100 });
+    const answer = await node.readBounded(() => counter.total, { maxStalenessMs: 100 });
     expect(answer).toEqual({ value: 2, stalenessMs: 30, appliedIndex: 1 });
     expect(engine.inputsOf('read')).toHaveLength(1);
-    expect(replica.metrics()).toMatchObject({ reads: 1, boundedReadsLocal: 1 });
+    expect(node.metrics()).toMatchObject({ reads: 1, boundedReadsLocal: 1 });
   });
 
   it('requests a barrier otherwise, which also serves later reads', async () => {
-    const { replica, engine, counter, tick } = await openSolo();
-    const read = (maxStalenessMs: number) => replica.readBounded(() => counter.total, { maxStalenessMs });
+    const { node, engine, counter, tick } = await openSolo();
+    const read = (maxStalenessMs: number) => node.readBounded(() => counter.total, { maxStalenessMs });
     expect(await read(1000)).toMatchObject({ stalenessMs: 0 });
     await tick(2);
     expect(await read(20)).toMatchObject({ stalenessMs: 20 });
@@ -29,30 +29,30 @@ describe('a read with bounded staleness', () => {
   });
 
   it('measures staleness from the request of the barrier, not from its confirmation', async () => {
-    const { replica, engine, tick } = await openSolo({ actsAlone: false });
-    const asked = replica.read(() => 1);
+    const { node, engine, tick } = await openSolo({ actsAlone: false });
+    const asked = node.read(() => 1);
     await tick(5);
     engine.emit({ reads: [{ context: 1, index: 0 }] });
-    replica.campaign();
+    node.campaign();
     await asked;
-    expect(await replica.readBounded(() => 1, { maxStalenessMs: 1000 })).toMatchObject({ stalenessMs: 50 });
+    expect(await node.readBounded(() => 1, { maxStalenessMs: 1000 })).toMatchObject({ stalenessMs: 50 });
   });
 
   it('uses a barrier only after the state machine has reached it', async () => {
-    const { replica, engine } = await openSolo({ actsAlone: false });
-    void replica.read(() => 1).catch(() => undefined);
+    const { node, engine } = await openSolo({ actsAlone: false });
+    void node.read(() => 1).catch(() => undefined);
     await settled();
     engine.emit({ reads: [{ context: 1, index: 5 }] });
-    replica.campaign();
+    node.campaign();
     await settled();
-    void replica.readBounded(() => 1, { maxStalenessMs: 1000 }).catch(() => undefined);
+    void node.readBounded(() => 1, { maxStalenessMs: 1000 }).catch(() => undefined);
     await settled();
     expect(engine.inputsOf('read')).toHaveLength(2);
-    await replica.close();
+    await node.stop();
   });
 
   it('is refused like other reads if no leader can confirm a barrier', async () => {
-    const { replica, engine, tick } = await openSolo({ actsAlone: false });
+    const { node, engine, tick } = await openSolo({ actsAlone: false });
     engine.onStep = (input) => {
       if (input.type !== 'read') return;
       const subject = { type: 'read' as const, context: input.context };
@@ -60,31 +60,31 @@ describe('a read with bounded staleness', () => {
         refused: [{ subject, code: 'NO_LEADER', effect: 'none', reason: 'there is no leader' }],
       });
     };
-    await expect(replica.readBounded(() => 1, { maxStalenessMs: 10 })).rejects.toMatchObject({
+    await expect(node.readBounded(() => 1, { maxStalenessMs: 10 })).rejects.toMatchObject({
       code: 'NO_LEADER',
       effect: 'none',
     });
     engine.onStep = () => undefined;
-    const late = replica.readBounded(() => 1, { maxStalenessMs: 10, timeoutMs: 10 });
+    const late = node.readBounded(() => 1, { maxStalenessMs: 10, timeoutMs: 10 });
     await Promise.all([expect(late).rejects.toMatchObject({ code: 'TIMED_OUT' }), tick(4)]);
   });
 
   it('without a limit needs no barrier, and reports an infinite staleness', async () => {
-    const { replica, engine } = await openSolo({ actsAlone: false });
-    const answer = await replica.readBounded(() => 7, { maxStalenessMs: Number.POSITIVE_INFINITY });
+    const { node, engine } = await openSolo({ actsAlone: false });
+    const answer = await node.readBounded(() => 7, { maxStalenessMs: Number.POSITIVE_INFINITY });
     expect(answer).toEqual({ value: 7, stalenessMs: Number.POSITIVE_INFINITY, appliedIndex: 0 });
     expect(engine.inputsOf('read')).toHaveLength(0);
   });
 
   it('rejects with the error of its query, and with an error that names an invalid limit', async () => {
-    const { replica } = await openSolo();
+    const { node } = await openSolo();
     const any = { maxStalenessMs: Number.POSITIVE_INFINITY };
-    await expect(replica.readBounded(() => BigInt(0.5), any)).rejects.toBeInstanceOf(RangeError);
+    await expect(node.readBounded(() => BigInt(0.5), any)).rejects.toBeInstanceOf(RangeError);
     for (const maxStalenessMs of [-1, Number.NaN]) {
-      await expect(replica.readBounded(() => 1, { maxStalenessMs })).rejects.toThrow(/maxStalenessMs is/);
+      await expect(node.readBounded(() => 1, { maxStalenessMs })).rejects.toThrow(/maxStalenessMs is/);
     }
-    await replica.close();
-    await expect(replica.readBounded(() => 1, any)).rejects.toMatchObject({ code: 'CLOSED' });
+    await node.stop();
+    await expect(node.readBounded(() => 1, any)).rejects.toMatchObject({ code: 'CLOSED' });
   });
 });
 
@@ -96,18 +96,18 @@ describe('bounded reads on three replicas', () => {
     cluster = new TestCluster(3);
     await cluster.startAll();
     const leader = await cluster.leader();
-    const reader = cluster.node(cluster.ids.find((id) => id !== leader.id) ?? '');
-    await reader.replica.waitForLeader();
+    const reader = cluster.member(cluster.ids.find((id) => id !== leader.id) ?? '');
+    await reader.node.waitForLeader();
     const others = cluster.ids.filter((id) => id !== reader.id);
     /** Time at which each total was first returned to its writer. */
     const answeredMs: number[] = [performance.now()];
     const outcomes = { local: 0, fresh: 0, refused: 0 };
     for (let round = 1; round <= 5000 && outcomes.refused < 5; round++) {
       if (round === 90) cluster.network.partition([reader.id], others);
-      await leader.replica.propose(add(1));
+      await leader.node.propose(add(1));
       answeredMs[round] = performance.now();
       const calledMs = performance.now();
-      await reader.replica
+      await reader.node
         .readBounded(() => reader.counter.total, { maxStalenessMs: 25, timeoutMs: 10 })
         .then(({ value, stalenessMs }) => {
           expect(stalenessMs).toBeLessThanOrEqual(25);

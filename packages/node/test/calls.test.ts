@@ -5,32 +5,33 @@ import { settled } from './scripted-engine.js';
 import { openSolo, stateOf } from './single-node.js';
 
 /** Opens a replica whose engine accepts proposals and reads but does not answer them. */
-const openSilent = (limits = {}) => openSolo({ actsAlone: false, group: { limits } });
+const openSilent = (limits = {}) => openSolo({ actsAlone: false, limits });
 
 describe('propose', () => {
   it('resolves with index, term and the result of the state machine', async () => {
-    const { replica } = await openSolo();
-    expect(await replica.propose(add(4))).toEqual({ index: 1, term: 1, result: { total: 4, commands: 1 } });
-    expect(await replica.propose(add(5))).toEqual({ index: 2, term: 1, result: { total: 9, commands: 2 } });
+    const { node } = await openSolo();
+    expect(await node.propose(add(4))).toEqual({ index: 1, term: 1, result: { total: 4, commands: 1 } });
+    expect(await node.propose(add(5))).toEqual({ index: 2, term: 1, result: { total: 9, commands: 2 } });
   });
 
   it('passes all proposals of one turn to the engine in one input, for one save', async () => {
-    const { replica, engine, storage } = await openSolo();
-    const results = await Promise.all(Array.from({ length: 1000 }, () => replica.propose(add(1))));
+    const { node, engine, storage } = await openSolo();
+    const results = await Promise.all(Array.from({ length: 1000 }, () => node.propose(add(1))));
     expect(results.map(({ result }) => result.total)).toEqual(
       Array.from({ length: 1000 }, (_, at) => at + 1),
     );
     expect(engine.inputsOf('propose').length).toBe(1);
     expect(storage.stats()).toMatchObject({ saves: 1, entries: 1000 });
-    expect(replica.metrics()).toMatchObject({ proposals: 1000, proposalBatches: 1, pendingProposals: 0 });
+    expect(node.metrics()).toMatchObject({ proposals: 1000, proposalBatches: 1 });
+    expect(node.status().pendingProposals).toBe(0);
   });
 
   it('returns its own result to each of several concurrent callers', async () => {
-    const { replica, counter } = await openSolo();
+    const { node, counter } = await openSolo();
     let sum = 0;
     const rounds = Array.from({ length: 200 }, async (_, round) => {
       await settled(round % 5);
-      const { result } = await replica.propose(add(round % 7));
+      const { result } = await node.propose(add(round % 7));
       sum += round % 7;
       return result.commands;
     });
@@ -54,59 +55,59 @@ describe('propose', () => {
     ['NOT_LEADER', { effect: 'unknown' }, { code: 'OUTCOME_UNKNOWN', effect: 'unknown' }],
   ];
   it.each(refusals)('is refused with %s %o as %o', async (code, more, expected) => {
-    const { replica, engine } = await openSilent();
+    const { node, engine } = await openSilent();
     engine.onStep = (input) => {
       if (input.type !== 'propose') return;
       const subject = { type: 'proposal' as const, proposal: input.commands[0]?.proposal ?? 0 };
       engine.emit({ refused: [{ subject, code, effect: 'none', reason: 'refused by the test', ...more }] });
     };
-    await expect(replica.propose(add(1))).rejects.toMatchObject(expected);
-    await expect(replica.propose(add(1))).rejects.toThrow(/refused by the test/);
+    await expect(node.propose(add(1))).rejects.toMatchObject(expected);
+    await expect(node.propose(add(1))).rejects.toThrow(/refused by the test/);
   });
 
   it('is refused if the command is too large or too many proposals are pending', async () => {
-    const { replica } = await openSilent({
+    const { node } = await openSilent({
       commandBytesMax: 10,
       pendingProposalsMax: 2,
       // Each command counts 32 bytes more than its length.
       pendingBytesMax: 15 + 2 * 32,
     });
     const tooLarge = { code: 'TOO_LARGE', effect: 'none' };
-    await expect(replica.propose(new Uint8Array(11))).rejects.toMatchObject(tooLarge);
-    const first = replica.propose(new Uint8Array(10));
-    await expect(replica.propose(new Uint8Array(6))).rejects.toMatchObject({
+    await expect(node.propose(new Uint8Array(11))).rejects.toMatchObject(tooLarge);
+    const first = node.propose(new Uint8Array(10));
+    await expect(node.propose(new Uint8Array(6))).rejects.toMatchObject({
       code: 'OVERLOADED',
       effect: 'none',
     });
-    const second = replica.propose(new Uint8Array(5));
-    await expect(replica.propose(new Uint8Array(0))).rejects.toMatchObject({ code: 'OVERLOADED' });
+    const second = node.propose(new Uint8Array(5));
+    await expect(node.propose(new Uint8Array(0))).rejects.toMatchObject({ code: 'OVERLOADED' });
     expect(await stateOf(Promise.race([first, second]))).toBe('pending');
   });
 
   it('releases the bytes of a proposal that has ended, in any way', async () => {
-    const { replica, tick } = await openSilent({ pendingBytesMax: 10 + 32 });
+    const { node, tick } = await openSilent({ pendingBytesMax: 10 + 32 });
     const controller = new AbortController();
-    const aborted = replica.propose(new Uint8Array(10), { signal: controller.signal });
+    const aborted = node.propose(new Uint8Array(10), { signal: controller.signal });
     controller.abort();
     await expect(aborted).rejects.toMatchObject({ code: 'ABORTED' });
-    await expect(replica.propose(new Uint8Array(10), { signal: controller.signal })).rejects.toMatchObject({
+    await expect(node.propose(new Uint8Array(10), { signal: controller.signal })).rejects.toMatchObject({
       code: 'ABORTED',
     });
-    await expect(replica.propose(new Uint8Array(10), { timeoutMs: 0 })).rejects.toMatchObject({
+    await expect(node.propose(new Uint8Array(10), { timeoutMs: 0 })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
-    const late = replica.propose(new Uint8Array(10), { timeoutMs: 15 });
+    const late = node.propose(new Uint8Array(10), { timeoutMs: 15 });
     await Promise.all([
       expect(late).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' }),
       settled().then(() => tick(4)),
     ]);
-    expect(await stateOf(replica.propose(new Uint8Array(10)))).toBe('pending');
-    await expect(replica.propose(new Uint8Array(1))).rejects.toMatchObject({ code: 'OVERLOADED' });
+    expect(await stateOf(node.propose(new Uint8Array(10)))).toBe('pending');
+    await expect(node.propose(new Uint8Array(1))).rejects.toMatchObject({ code: 'OVERLOADED' });
   });
 
   it('has an unknown outcome if it times out after it was passed to the engine', async () => {
-    const { replica, tick } = await openSilent();
-    const outcome = replica.propose(add(1), { timeoutMs: 30 });
+    const { node, tick } = await openSilent();
+    const outcome = node.propose(add(1), { timeoutMs: 30 });
     await settled();
     await tick(3);
     expect(await stateOf(outcome)).toBe('pending');
@@ -118,15 +119,15 @@ describe('propose', () => {
     const solo = await openSolo({
       actsAlone: false,
       holdsSaves: true,
-      group: { limits: { savesInFlightMax: 1 } },
+      limits: { savesInFlightMax: 1 },
     });
-    const { replica, engine, saves, clock } = solo;
+    const { node, engine, saves, clock } = solo;
     engine.emit({ save: engine.write() });
-    replica.campaign();
+    node.campaign();
     await settled();
     const controller = new AbortController();
-    const aborted = replica.propose(add(1), { signal: controller.signal });
-    const late = replica.propose(add(1), { timeoutMs: 10 });
+    const aborted = node.propose(add(1), { signal: controller.signal });
+    const late = node.propose(add(1), { timeoutMs: 10 });
     await settled();
     controller.abort(new Error('cancelled by the test'));
     await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', effect: 'none' });
@@ -138,9 +139,9 @@ describe('propose', () => {
   });
 
   it('has an unknown outcome if it is aborted after it was passed to the engine, with the reason of the signal', async () => {
-    const { replica } = await openSilent();
+    const { node } = await openSilent();
     const controller = new AbortController();
-    const outcome = replica.propose(add(1), { signal: controller.signal });
+    const outcome = node.propose(add(1), { signal: controller.signal });
     await settled();
     const reason = new Error('cancelled by the test');
     controller.abort(reason);
@@ -152,30 +153,30 @@ describe('propose', () => {
   });
 
   it('throws for a command that is not bytes, before it reaches the engine', async () => {
-    const { replica } = await openSilent();
+    const { node } = await openSilent();
     const text: unknown = 'add 1';
     // @ts-expect-error possible for callers in JavaScript
-    await expect(replica.propose(text)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', effect: 'none' });
+    await expect(node.propose(text)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', effect: 'none' });
   });
 
   it.each([
     ['a string as timeout', { timeoutMs: '5' }, /timeoutMs is "5": it must be a number above 0/],
     ['an invalid signal', { signal: {} }, /signal is an object: it must be an AbortSignal/],
   ])('is rejected with %s in the options, and leaves nothing pending', async (_, options, message) => {
-    const { replica } = await openSilent({ commandBytesMax: 100, pendingBytesMax: 132 });
+    const { node } = await openSilent({ commandBytesMax: 100, pendingBytesMax: 132 });
     for (let times = 0; times < 3; times++) {
-      const proposal: unknown = Reflect.apply(replica.propose, replica, [new Uint8Array(100), options]);
+      const proposal: unknown = Reflect.apply(node.propose, node, [new Uint8Array(100), options]);
       await expect(proposal).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
         message: expect.stringMatching(message),
       });
     }
-    expect(replica.status().pendingProposals).toBe(0);
+    expect(node.status().pendingProposals).toBe(0);
   });
 
   it('times out correctly also after long times', async () => {
-    const { replica, tick } = await openSilent();
-    const proposal = replica.propose(add(1), { timeoutMs: 25_000 });
+    const { node, tick } = await openSilent();
+    const proposal = node.propose(add(1), { timeoutMs: 25_000 });
     let isPending = true;
     const ended = proposal.catch(() => {
       isPending = false;
@@ -188,7 +189,7 @@ describe('propose', () => {
   });
 
   it('shares one listener among all calls with the same signal, and removes it afterwards', async () => {
-    const { replica } = await openSolo();
+    const { node } = await openSolo();
     const { signal } = new AbortController();
     let listeners = 0;
     const listen = signal.addEventListener.bind(signal);
@@ -201,15 +202,15 @@ describe('propose', () => {
       listeners--;
       remove(...args);
     };
-    const proposals = Array.from({ length: 100 }, () => replica.propose(add(1), { signal }));
+    const proposals = Array.from({ length: 100 }, () => node.propose(add(1), { signal }));
     expect(listeners).toBe(1);
     await Promise.all(proposals);
     expect(listeners).toBe(0);
   });
 
   it('that timed out is still applied, without side effects', async () => {
-    const { replica, counter, saves, clock } = await openSolo({ holdsSaves: true });
-    const outcome = replica.propose(add(3), { timeoutMs: 5 });
+    const { node, counter, saves, clock } = await openSolo({ holdsSaves: true });
+    const outcome = node.propose(add(3), { timeoutMs: 5 });
     await settled();
     clock.advance(10);
     clock.advance(10);
@@ -221,14 +222,14 @@ describe('propose', () => {
 
 describe('changeMembership', () => {
   it('rejects an invalid target', async () => {
-    const { replica } = await openSilent();
-    await expect(replica.changeMembership({ members: [], outgoingVoters: [] })).rejects.toMatchObject({
+    const { node } = await openSilent();
+    await expect(node.changeMembership({ members: [], outgoingVoters: [] })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
   });
 
   it('resolves when the change is applied here', async () => {
-    const { replica, engine } = await openSilent();
+    const { node, engine } = await openSilent();
     const target = createMembership(['n1', 'n2']);
     let committed = 0;
     engine.onStep = (input) => {
@@ -237,25 +238,25 @@ describe('changeMembership', () => {
       const index = ++committed;
       engine.emit({ committed: [{ index, term: 3, kind: 'membership', data, proposal: input.proposal }] });
     };
-    expect(await replica.changeMembership(target)).toEqual({ index: 1, term: 3, result: undefined });
+    expect(await node.changeMembership(target)).toEqual({ index: 1, term: 3, result: undefined });
     expect(engine.inputsOf('changeMembership')[0]?.change).toEqual({ target, admitLagging: false });
-    await replica.changeMembership(target, { admitLagging: true });
+    await node.changeMembership(target, { admitLagging: true });
     expect(engine.inputsOf('changeMembership')[1]?.change).toEqual({ target, admitLagging: true });
-    await replica.changeMembership(target, { ifMembershipIndex: 1 });
+    await node.changeMembership(target, { ifMembershipIndex: 1 });
     expect(engine.inputsOf('changeMembership')[2]?.change).toMatchObject({ ifMembershipIndex: 1 });
-    await expect(replica.changeMembership(target, { ifMembershipIndex: -1 })).rejects.toThrow(
+    await expect(node.changeMembership(target, { ifMembershipIndex: -1 })).rejects.toThrow(
       /ifMembershipIndex is -1/,
     );
   });
 
   it('reports what to wait for if the change is too early', async () => {
-    const { replica, engine } = await openSilent();
+    const { node, engine } = await openSilent();
     engine.onStep = (input) => {
       if (input.type !== 'changeMembership') return;
       const subject = { type: 'proposal' as const, proposal: input.proposal };
       engine.emit({ refused: [{ subject, code: 'NOT_READY', effect: 'none', reason: 'n4 is behind' }] });
     };
-    await expect(replica.changeMembership(createMembership(['n1', 'n2']))).rejects.toMatchObject({
+    await expect(node.changeMembership(createMembership(['n1', 'n2']))).rejects.toMatchObject({
       code: 'NOT_READY',
       retryable: true,
       message: 'n4 is behind',
@@ -265,53 +266,54 @@ describe('changeMembership', () => {
 
 describe('read', () => {
   it('shares one barrier between all reads of a turn', async () => {
-    const { replica, engine, counter } = await openSolo();
-    await replica.propose(add(2));
-    const values = await Promise.all(Array.from({ length: 100 }, () => replica.read(() => counter.total)));
+    const { node, engine, counter } = await openSolo();
+    await node.propose(add(2));
+    const values = await Promise.all(Array.from({ length: 100 }, () => node.read(() => counter.total)));
     expect(new Set(values)).toEqual(new Set([2]));
     expect(engine.inputsOf('read').length).toBe(1);
-    expect(replica.metrics()).toMatchObject({ reads: 100, readBarriers: 1, pendingReads: 0 });
+    expect(node.metrics()).toMatchObject({ reads: 100, readBarriers: 1 });
+    expect(node.status().pendingReads).toBe(0);
   });
 
   it('requests a new barrier if one was already requested', async () => {
-    const { replica, engine } = await openSilent();
-    const reads = [replica.read(() => 1)];
+    const { node, engine } = await openSilent();
+    const reads = [node.read(() => 1)];
     await settled();
-    reads.push(replica.read(() => 2));
+    reads.push(node.read(() => 2));
     await settled();
     expect(engine.inputsOf('read').map(({ context }) => context)).toEqual([1, 2]);
     engine.emit({ reads: [{ context: 1, index: 0 }] });
-    replica.campaign();
+    node.campaign();
     expect(await reads[0]).toBe(1);
     expect(await stateOf(reads[1] ?? Promise.resolve())).toBe('pending');
   });
 
   it('passes mode lease to the engine', async () => {
-    const { replica, engine } = await openSolo();
-    await Promise.all([replica.read(() => 1, { mode: 'lease' }), replica.read(() => 1)]);
+    const { node, engine } = await openSolo();
+    await Promise.all([node.read(() => 1, { mode: 'lease' }), node.read(() => 1)]);
     expect(engine.inputsOf('read').map(({ mode }) => mode)).toEqual(['index', 'lease']);
   });
 
   it('with an invalid mode is rejected', async () => {
-    const { replica } = await openSilent();
+    const { node } = await openSilent();
     const mode: unknown = 'stale';
     // @ts-expect-error possible for callers in JavaScript
-    await expect(replica.read(() => 1, { mode })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(replica.status().pendingReads).toBe(0);
+    await expect(node.read(() => 1, { mode })).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(node.status().pendingReads).toBe(0);
   });
 
   it('rejects with the error of its query, and the replica continues', async () => {
-    const { replica } = await openSolo();
-    await expect(replica.read(() => BigInt(0.5))).rejects.toBeInstanceOf(RangeError);
-    expect(await replica.read(() => 7)).toBe(7);
+    const { node } = await openSolo();
+    await expect(node.read(() => BigInt(0.5))).rejects.toBeInstanceOf(RangeError);
+    expect(await node.read(() => 7)).toBe(7);
   });
 
   it('is refused, times out and is aborted without effect', async () => {
-    const { replica, engine, tick } = await openSilent({ pendingReadsMax: 2 });
+    const { node, engine, tick } = await openSilent({ pendingReadsMax: 2 });
     const controller = new AbortController();
-    const late = replica.read(() => 1, { timeoutMs: 15 });
-    const aborted = replica.read(() => 1, { signal: controller.signal });
-    await expect(replica.read(() => 1)).rejects.toMatchObject({ code: 'OVERLOADED', effect: 'none' });
+    const late = node.read(() => 1, { timeoutMs: 15 });
+    const aborted = node.read(() => 1, { signal: controller.signal });
+    await expect(node.read(() => 1)).rejects.toMatchObject({ code: 'OVERLOADED', effect: 'none' });
     await settled();
     controller.abort();
     await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', effect: 'none' });
@@ -323,7 +325,7 @@ describe('read', () => {
         refused: [{ subject, code: 'NOT_LEADER', effect: 'none', leader: 'n3', reason: 'it stepped down' }],
       });
     };
-    await expect(replica.read(() => 1)).rejects.toMatchObject({
+    await expect(node.read(() => 1)).rejects.toMatchObject({
       code: 'NOT_LEADER',
       effect: 'none',
       leader: 'n3',
@@ -333,28 +335,28 @@ describe('read', () => {
 
 describe('the leader', () => {
   it('can be waited for, and is then available immediately', async () => {
-    const { replica, engine, tick } = await openSilent();
-    const waiting = replica.waitForLeader();
-    const late = replica.waitForLeader({ timeoutMs: 5 });
+    const { node, engine, tick } = await openSilent();
+    const waiting = node.waitForLeader();
+    const late = node.waitForLeader({ timeoutMs: 5 });
     await Promise.all([expect(late).rejects.toMatchObject({ code: 'TIMED_OUT' }), tick(3)]);
-    expect(replica.leader).toBeUndefined();
+    expect(node.leader).toBeUndefined();
     engine.emit({ events: [{ type: 'leaderChanged', leader: 'n1', term: 2 }] });
-    replica.campaign();
+    node.campaign();
     expect(await waiting).toBe('n1');
-    expect(await replica.waitForLeader()).toBe('n1');
-    expect(replica.isLeader).toBe(true);
+    expect(await node.waitForLeader()).toBe('n1');
+    expect(node.isLeader).toBe(true);
   });
 
   it('transfers its leadership: resolves with the next leader, or rejects with the refusal', async () => {
-    const { replica, engine } = await openSilent();
+    const { node, engine } = await openSilent();
     engine.emit({ events: [{ type: 'leaderChanged', leader: 'n1', term: 2 }] });
-    const moved = replica.transferLeadership('n3');
+    const moved = node.transferLeadership('n3');
     await settled();
     expect(engine.inputsOf('transferLeadership')).toEqual([{ type: 'transferLeadership', to: 'n3' }]);
     expect(await stateOf(moved)).toBe('pending');
     engine.emit({ events: [{ type: 'leaderChanged', leader: undefined, term: 3 }] });
     engine.emit({ events: [{ type: 'leaderChanged', leader: 'n3', term: 3 }] });
-    replica.campaign();
+    node.campaign();
     expect(await moved).toBe('n3');
     engine.onStep = (input) => {
       if (input.type !== 'transferLeadership') return;
@@ -363,22 +365,22 @@ describe('the leader', () => {
         refused: [{ subject, code: 'UNSUPPORTED', effect: 'none', reason: 'not supported by this engine' }],
       });
     };
-    await expect(replica.transferLeadership()).rejects.toMatchObject({ code: 'UNSUPPORTED' });
+    await expect(node.transferLeadership()).rejects.toMatchObject({ code: 'UNSUPPORTED' });
   });
 });
 
 describe('forgetLeader()', () => {
   it('is passed to the engine immediately', async () => {
-    const { replica, engine } = await openSilent();
-    replica.forgetLeader();
+    const { node, engine } = await openSilent();
+    node.forgetLeader();
     expect(engine.inputsOf('forgetLeader')).toHaveLength(1);
   });
 });
 
 describe('requestSnapshot()', () => {
   it('is passed to the engine immediately', async () => {
-    const { replica, engine } = await openSilent();
-    replica.requestSnapshot();
+    const { node, engine } = await openSilent();
+    node.requestSnapshot();
     expect(engine.inputsOf('requestSnapshot')).toHaveLength(1);
   });
 });

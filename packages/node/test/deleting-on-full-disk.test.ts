@@ -6,9 +6,9 @@ import type { FileSystem } from '@synod/core';
 import { ManualClock, MemoryNetwork } from '@synod/core/memory';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { expect, it, onTestFinished } from 'vitest';
-import { openReplicaHost } from '../src/replica/index.js';
 import { type Count, Counter } from './counter.js';
 import { engineNames, engines } from './engines.js';
+import { openTestNode } from './open-node.js';
 
 const diskBytes = 3_000_000;
 const valueBytes = 50_000;
@@ -58,16 +58,18 @@ it.each(engineNames)('with %s, writes resume after a part of the data was delete
   const storage = await openWal({ fileSystem: smallDisk(folder), ...settings });
   const clock = new ManualClock();
   const transport = new MemoryNetwork().transport('n1');
-  const host = await openReplicaHost({
+  const counter = new Values();
+  const node = await openTestNode({
+    engine: engines[engine](),
+    machine: counter,
     id: 'n1',
-    membershipIds: ['n1'],
+    founders: ['n1'],
     storage,
     transport,
     clock,
     tickMs: 1000,
   });
-  onTestFinished(() => host.close().then(() => rm(folder, { recursive: true })));
-  const { replica, counter } = engines[engine].open(host, {}, new Values());
+  onTestFinished(() => node.stop().then(() => rm(folder, { recursive: true })));
   const tickUntil = (condition: () => boolean) =>
     expect
       .poll(
@@ -79,18 +81,18 @@ it.each(engineNames)('with %s, writes resume after a part of the data was delete
       )
       .toBe(true);
   const fill = async () => {
-    while (!storage.space.isFull) await replica.propose(new Uint8Array(valueBytes));
+    while (!storage.space.isFull) await node.propose(new Uint8Array(valueBytes));
   };
-  await tickUntil(() => replica.isLeader);
+  await tickUntil(() => node.isLeader);
 
   await fill();
-  await expect(replica.propose(new Uint8Array(valueBytes))).rejects.toMatchObject({ code: 'STORAGE_FULL' });
+  await expect(node.propose(new Uint8Array(valueBytes))).rejects.toMatchObject({ code: 'STORAGE_FULL' });
   // The snapshot still fits, although it is much larger than the reserve, and no entries are retained.
   await tickUntil(() => storage.stats().logBytes < valueBytes);
   await fill();
   expect(counter.total * valueBytes).toBeGreaterThan(diskBytes / 3);
 
-  for (let left = 10; left > 0; left--) await replica.propose(Uint8Array.of(0), { freesSpace: true });
+  for (let left = 10; left > 0; left--) await node.propose(Uint8Array.of(0), { freesSpace: true });
   await tickUntil(() => !storage.space.isFull);
-  await replica.propose(new Uint8Array(valueBytes));
+  await node.propose(new Uint8Array(valueBytes));
 });

@@ -16,7 +16,7 @@ async function openScripted(options: Parameters<typeof openSolo>[0] = {}) {
   const solo = await openSolo({ actsAlone: false, ...options });
   const emit = async (effects: Parameters<typeof solo.engine.emit>[0]) => {
     solo.engine.emit(effects);
-    solo.replica.campaign();
+    solo.node.campaign();
     await settled();
   };
   return { ...solo, emit };
@@ -61,21 +61,21 @@ describe('order of effects', () => {
   });
 
   it('takes no effects while savesInFlightMax saves are pending, and continues when one is durable', async () => {
-    const { engine, transport, saves, emit, replica } = await openScripted({
+    const { engine, transport, saves, emit, node } = await openScripted({
       holdsSaves: true,
-      group: { limits: { savesInFlightMax: 2 } },
+      limits: { savesInFlightMax: 2 },
     });
     await emit({ save: engine.write() });
     await emit({ save: engine.write() });
     await emit({ sendNow: [note('third')] });
     expect(transport.notes()).toEqual([]);
-    expect(replica.status().savesInFlight).toBe(2);
+    expect(node.status().savesInFlight).toBe(2);
     await saves.release();
     expect(transport.notes()).toEqual(['third']);
   });
 
   it('combines all messages to one peer of one turn in one payload, and splits large ones', async () => {
-    const { transport, emit } = await openScripted({ group: { limits: { payloadBytesGoal: 40 } } });
+    const { transport, emit } = await openScripted({ limits: { payloadBytesGoal: 40 } });
     const notes = Array.from({ length: 4 }, (_, number) => note(`note ${number} of 4`));
     await emit({ sendNow: [...notes.slice(0, 2), { from: 'n1', to: 'n3', text: 'other' }] });
     expect(transport.sent.map(({ to, lane }) => `${to} ${lane}`)).toEqual(['n2 protocol', 'n3 protocol']);
@@ -97,25 +97,25 @@ describe('order of effects', () => {
   });
 
   it('applies entries in order, reports the applied index, and skips entries without a command', async () => {
-    const { engine, counter, emit, replica } = await openScripted();
+    const { engine, counter, emit, node } = await openScripted();
     await emit({
       committed: [command(1), { index: 2, term: 1, kind: 'noop', data: new Uint8Array() }, command(3)],
     });
     expect(counter.commands).toBe(2);
     expect(engine.inputsOf('applied')).toEqual([{ type: 'applied', through: 3 }]);
-    expect(replica.metrics()).toMatchObject({ appliedIndex: 3, entriesApplied: 3 });
+    expect([node.appliedIndex, node.metrics().entriesApplied]).toEqual([3, 3]);
   });
 
   it('stops if there is a gap between committed entries', async () => {
-    const { counter, emit, replica } = await openScripted();
+    const { counter, emit, node } = await openScripted();
     await emit({ committed: [command(1)] });
     await emit({ committed: [command(3)] });
     expect(counter.commands).toBe(1);
-    await expect(replica.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED' });
+    await expect(node.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED' });
   });
 
   it('yields to the event loop between slices of a long backlog', async () => {
-    const { counter, engine, replica } = await openScripted({ group: { limits: { applyEntriesMax: 100 } } });
+    const { counter, engine, node } = await openScripted({ limits: { applyEntriesMax: 100 } });
     const seen: number[] = [];
     let isWatching = true;
     const watch = () => {
@@ -123,7 +123,7 @@ describe('order of effects', () => {
       if (isWatching) setImmediate(watch);
     };
     engine.emit({ committed: Array.from({ length: 1000 }, (_, position) => command(position + 1)) });
-    replica.campaign();
+    node.campaign();
     watch();
     await settled(30);
     isWatching = false;
@@ -145,8 +145,8 @@ describe('order of effects', () => {
   });
 
   it('answers a read only after the state machine has reached its barrier', async () => {
-    const { engine, counter, emit, replica } = await openScripted();
-    const read = replica.read(() => counter.total);
+    const { engine, counter, emit, node } = await openScripted();
+    const read = node.read(() => counter.total);
     await settled();
     const context = engine.inputsOf('read')[0]?.context ?? 0;
     await emit({ reads: [{ context, index: 2 }], committed: [command(1)] });
@@ -160,7 +160,7 @@ describe('a stalled disk', () => {
   it('limits the accepted payloads and reports dropped ones', async () => {
     const { engine, emit, transport, events } = await openScripted({
       holdsSaves: true,
-      group: { limits: { savesInFlightMax: 1, stalledBytesMax: 20 } },
+      limits: { savesInFlightMax: 1, stalledBytesMax: 20 },
     });
     await emit({ save: engine.write() });
     const payload = new Uint8Array([1, 3, 0x61, 0x61, 0x61, 0, 0]);

@@ -143,11 +143,13 @@ describe.each([
 
 describe('a Synod node', () => {
   it('refuses values that are not bytes', () => {
-    const node = new SynodNode({ id: 'a', members });
+    const member = new SynodNode({ id: 'a', members });
     const message = throughJson({ from: 'b', to: 'a', type: 'decided', value: Uint8Array.of(1) } as const);
-    expect(() => node.step({ type: 'receive', message })).toThrow('synodMessageCodec');
+    expect(() => member.step({ type: 'receive', message })).toThrow('synodMessageCodec');
     for (const input of [{ type: 'lern' }, { type: 'saved' }])
-      expect(() => node.step(input as never)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
-    expect(() => node.step({ type: 'propose', value: 'red' as never })).toThrow('must be a Uint8Array');
+      expect(() => member.step(input as never)).toThrow(
+        expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
+      );
+    expect(() => member.step({ type: 'propose', value: 'red' as never })).toThrow('must be a Uint8Array');
   });
 });

@@ -1,47 +1,27 @@
-/** Both engines, for tests of the runtime that are independent of the engine. */
+/** Both engines, for tests of the node that are independent of the engine. */
 import type { ConsensusEngine, EngineMessage, EngineStart, MessageCodec } from '@synod/core';
-import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import type { GroupOptions, Replica, ReplicaHost } from '../src/replica/index.js';
-import { type Count, Counter } from './counter.js';
+import { createMultiPaxosEngine, type MultiPaxosLimits, multiPaxosMessageCodec } from '@synod/paxos';
+import { createRaftEngine, type RaftLimits, raftMessageCodec } from '@synod/raft';
 
-/** Options that both engines have. */
-export interface EngineLimits {
-  readonly electionTicks?: number;
-  readonly retainedEntries?: number;
-  readonly lease?: { readonly driftTicks: number };
-}
-
-/** Options of a group that tests change. */
-export type GroupSettings = Pick<GroupOptions<never, never>, 'snapshotEveryEntries' | 'skipCommands'>;
+/** Options of the engines. */
+export type EngineLimits = RaftLimits & MultiPaxosLimits;
 
 /** An engine with its codec. */
-export interface EngineUnderTest {
-  /** Opens a replica with this engine. */
-  open(
-    host: ReplicaHost,
-    limits?: EngineLimits,
-    counter?: Counter,
-    group?: GroupSettings,
-  ): { readonly replica: Replica<Count>; readonly counter: Counter };
-}
-
-function engineUnderTest<Message extends EngineMessage>(
-  create: (options: EngineStart & EngineLimits) => ConsensusEngine<Message>,
-  codec: MessageCodec<Message>,
-): EngineUnderTest {
-  return {
-    open(host, limits = {}, counter = new Counter(), group = {}) {
-      const createEngine = (start: EngineStart) => create({ ...start, ...limits });
-      return { counter, replica: host.openGroup({ createEngine, codec, stateMachine: counter, ...group }) };
-    },
-  };
+export interface TestEngine {
+  createEngine(start: EngineStart): ConsensusEngine<EngineMessage>;
+  readonly codec: MessageCodec<EngineMessage>;
 }
 
 /** The engines by name. */
 export const engines = {
-  raft: engineUnderTest(createRaftEngine, raftMessageCodec),
-  paxos: engineUnderTest(createMultiPaxosEngine, multiPaxosMessageCodec),
+  raft: (limits: RaftLimits = {}): TestEngine => ({
+    createEngine: (start) => createRaftEngine({ ...start, ...limits }),
+    codec: raftMessageCodec,
+  }),
+  paxos: (limits: MultiPaxosLimits = {}): TestEngine => ({
+    createEngine: (start) => createMultiPaxosEngine({ ...start, ...limits }),
+    codec: multiPaxosMessageCodec,
+  }),
 } as const;
 
 /** Names of the engines. */

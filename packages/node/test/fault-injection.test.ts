@@ -12,9 +12,10 @@ import {
   type StateMachineRestore,
 } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
-import { openReplicaHost, type Replica, type ReplicaHost } from '../src/replica/index.js';
+import type { ClusterNode } from '../src/index.js';
+import { engines } from './engines.js';
+import { openTestNode } from './open-node.js';
 import { eventually } from './raft-cluster.js';
 
 /** A state machine that records all commands in order. */
@@ -46,8 +47,7 @@ class Journal implements StateMachine<number> {
 }
 
 interface Node {
-  readonly host: ReplicaHost;
-  readonly replica: Replica<number>;
+  readonly node: ClusterNode<number>;
   readonly journal: Journal;
 }
 
@@ -76,15 +76,10 @@ class FaultTrial {
     if (storage === undefined) throw new Error(`no storage of ${id}`);
     this.#storages.set(id, storage);
     const transport = this.network.transport(id);
-    const host = await openReplicaHost({ id, membershipIds: this.ids, storage, transport, tickMs: 3 });
     const journal = new Journal();
-    const replica = host.openGroup({
-      createEngine: (start) => createRaftEngine({ ...start, retainedEntries: 20 }),
-      codec: raftMessageCodec,
-      stateMachine: journal,
-      snapshotEveryEntries: 50,
-    });
-    this.nodes.set(id, { host, replica, journal });
+    const parts = { id, storage, transport, machine: journal, engine: engines.raft({ retainedEntries: 20 }) };
+    const node = await openTestNode({ ...parts, founders: this.ids, tickMs: 3, snapshotEntries: 50 });
+    this.nodes.set(id, { node, journal });
   }
 
   /**
@@ -102,20 +97,20 @@ class FaultTrial {
     await Promise.all(this.ids.filter((id) => !this.nodes.has(id)).map((id) => this.start(id)));
     await eventually(() => {
       const journals = [...this.nodes.values()].map(({ journal }) => journal.commands.join());
-      const applied = [...this.nodes.values()].map(({ replica }) => replica.status());
+      const applied = [...this.nodes.values()].map(({ node }) => node.status());
       const isSettled = applied.every(({ engine, appliedIndex }) => appliedIndex === engine.lastIndex);
       return isSettled && new Set(journals).size === 1;
     });
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.nodes.values()].map(({ host }) => host.close()));
+    await Promise.all([...this.nodes.values()].map(({ node }) => node.stop()));
   }
 
   async #client(id: NodeId): Promise<void> {
     while (!this.#isOver) {
-      const node = this.nodes.get(id);
-      if (node === undefined) {
+      const member = this.nodes.get(id);
+      if (member === undefined) {
         await pause(2);
         continue;
       }
@@ -123,9 +118,9 @@ class FaultTrial {
       const writer = new ByteWriter();
       writer.varint(command);
       try {
-        await node.replica.propose(writer.take(), { timeoutMs: 60 });
+        await member.node.propose(writer.take(), { timeoutMs: 60 });
         this.acknowledged.push(command);
-        await this.#checkRead(node, command);
+        await this.#checkRead(member, command);
       } catch (error) {
         if (!isSynodError(error)) throw error;
         if (error.effect === 'unknown') this.unknown++;
@@ -136,11 +131,11 @@ class FaultTrial {
   }
 
   /** Every linearizable read must include earlier acknowledged writes; here it is on a random node. */
-  async #checkRead({ replica }: Node, command: number): Promise<void> {
+  async #checkRead({ node }: Node, command: number): Promise<void> {
     const id = this.ids[this.#random.integer(0, this.ids.length)] ?? '';
     const other = this.nodes.get(id);
     if (other === undefined || !this.#random.chance(0.2)) return;
-    const sees = await other.replica
+    const sees = await other.node
       .read(() => other.journal.commands.includes(command), { timeoutMs: 60 })
       .catch((error: unknown) => {
         if (!isSynodError(error) || error.effect !== 'none') throw error;
@@ -148,7 +143,7 @@ class FaultTrial {
       });
     if (!sees)
       this.violations.push(
-        `a read on ${id} does not include ${command}, which ${replica.id} had acknowledged before`,
+        `a read on ${id} does not include ${command}, which ${node.id} had acknowledged before`,
       );
   }
 
@@ -164,9 +159,9 @@ class FaultTrial {
   }
 
   async #restart(id: NodeId): Promise<void> {
-    const node = this.nodes.get(id);
+    const member = this.nodes.get(id);
     this.nodes.delete(id);
-    await node?.host.close();
+    await member?.node.stop();
     await pause(this.#random.integer(0, 60));
     await this.start(id);
   }

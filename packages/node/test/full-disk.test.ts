@@ -4,17 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FileHandle, FileSystem, NodeId } from '@synod/core';
 import { MemoryNetwork } from '@synod/core/memory';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import {
-  type HostEvent,
-  openReplicaHost,
-  type ProposeOptions,
-  type Replica,
-  type ReplicaHost,
-} from '../src/replica/index.js';
+import type { ClusterNode, NodeEvent, ProposeOptions } from '../src/index.js';
 import { add, type Count, Counter } from './counter.js';
+import { engines } from './engines.js';
+import { openTestNode } from './open-node.js';
 
 /** A disk that can be filled. */
 class FillableDisk {
@@ -64,14 +59,13 @@ class FillableDisk {
 interface Node {
   readonly id: NodeId;
   readonly disk: FillableDisk;
-  readonly host: ReplicaHost;
-  readonly replica: Replica<Count>;
+  readonly node: ClusterNode<Count>;
   readonly counter: Counter;
 }
 
 let folder = '';
 let nodes: readonly Node[] = [];
-const events: HostEvent[] = [];
+const events: NodeEvent[] = [];
 
 async function startAll(ids: readonly NodeId[]): Promise<readonly Node[]> {
   const network = new MemoryNetwork();
@@ -81,27 +75,24 @@ async function startAll(ids: readonly NodeId[]): Promise<readonly Node[]> {
       const incarnation = `${position}`.padStart(32, '0');
       await nodeFileSystem(folder).makeDirectory(id);
       const storage = await openWal({ fileSystem: disk.fileSystem, incarnation });
-      const host = await openReplicaHost({
+      const counter = new Counter();
+      const node = await openTestNode({
+        engine: engines.raft(),
+        machine: counter,
         id,
-        membershipIds: ids,
+        founders: ids,
         storage,
         transport: network.transport(id),
         tickMs: 10,
         onEvent: (event) => events.push(event),
       });
-      const counter = new Counter();
-      const replica = host.openGroup({
-        createEngine: createRaftEngine,
-        codec: raftMessageCodec,
-        stateMachine: counter,
-      });
-      return { id, disk, host, replica, counter };
+      return { id, disk, node, counter };
     }),
   );
 }
 
-function isFull(replica: Replica<Count>): boolean {
-  return replica.status().explanation.includes('the disk is full');
+function isFull(node: ClusterNode<Count>): boolean {
+  return node.status().explanation.includes('the disk is full');
 }
 
 async function leading(among: readonly Node[]): Promise<Node> {
@@ -109,7 +100,7 @@ async function leading(among: readonly Node[]): Promise<Node> {
   await expect
     .poll(
       () => {
-        leader = among.find(({ replica }) => replica.isLeader);
+        leader = among.find(({ node }) => node.isLeader);
         return leader;
       },
       { timeout: 10_000 },
@@ -125,7 +116,7 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  await Promise.all(nodes.map(({ host }) => host.close()));
+  await Promise.all(nodes.map(({ node }) => node.stop()));
   await rm(folder, { recursive: true, force: true });
 });
 
@@ -133,28 +124,28 @@ describe('a full disk', () => {
   it('of the leader: it transfers its leadership, refuses proposals, takes part, and catches up when there is space', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
     const full = await leading(nodes);
-    await full.replica.propose(add(1));
+    await full.node.propose(add(1));
     full.disk.isFull = true;
     // The first save detects the full disk; the outcome of its proposal is unknown until another node leads.
-    const open = full.replica.propose(add(10)).then(
+    const open = full.node.propose(add(10)).then(
       () => 'applied',
       (error: { readonly effect: string }) => error.effect,
     );
-    const others = nodes.filter((node) => node !== full);
+    const others = nodes.filter((member) => member !== full);
     const next = await leading(others);
-    expect(await full.replica.propose(add(100)).catch((error: unknown) => error)).toMatchObject({
+    expect(await full.node.propose(add(100)).catch((error: unknown) => error)).toMatchObject({
       code: 'STORAGE_FULL',
       effect: 'none',
       retryable: true,
     });
-    expect(full.replica.status().explanation).toContain('the disk is full');
-    await next.replica.propose(add(50));
+    expect(full.node.status().explanation).toContain('the disk is full');
+    await next.node.propose(add(50));
     const total = next.counter.total;
     expect([51, 61]).toContain(total);
     // New writes do not fit on this disk, but the node still takes part.
-    expect(full.replica.leader).toBe(next.id);
+    expect(full.node.leader).toBe(next.id);
     expect(full.counter.total).toBeLessThan(total);
-    expect(await next.replica.read(() => next.counter.total)).toBe(total);
+    expect(await next.node.read(() => next.counter.total)).toBe(total);
     const story = () => events.filter(({ node }) => node === full.id).map(({ event }) => event.type);
     expect(story()).toContain('storageFull');
     expect(story()).not.toContain('failed');
@@ -163,9 +154,9 @@ describe('a full disk', () => {
     full.disk.isFull = false;
     await expect.poll(() => full.counter.total, { timeout: 10_000 }).toBe(total);
     await expect.poll(story).toContain('storageHasSpace');
-    expect(full.replica.status().snapshotFailure).toBeUndefined();
+    expect(full.node.status().snapshotFailure).toBeUndefined();
     expect(await open).toBe(total === 61 ? 'applied' : 'unknown');
-    await (await leading(nodes)).replica.propose(add(1));
+    await (await leading(nodes)).node.propose(add(1));
     await expect
       .poll(() => nodes.map(({ counter }) => counter.total))
       .toEqual([total + 1, total + 1, total + 1]);
@@ -174,13 +165,13 @@ describe('a full disk', () => {
   it('of a follower: it keeps taking snapshots of new entries, to shorten its log', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
     const leader = await leading(nodes);
-    const full = nodes.find((node) => node !== leader) ?? expect.unreachable();
+    const full = nodes.find((member) => member !== leader) ?? expect.unreachable();
     full.disk.hasSpaceOfReserve = true;
     full.disk.isFull = true;
     for (const amount of [1, 2]) {
-      const { index } = await leader.replica.propose(add(amount));
+      const { index } = await leader.node.propose(add(amount));
       await expect
-        .poll(() => full.replica.status().engine.snapshot.index, { timeout: 10_000 })
+        .poll(() => full.node.status().engine.snapshot.index, { timeout: 10_000 })
         .toBeGreaterThanOrEqual(index);
     }
   }, 30_000);
@@ -188,18 +179,18 @@ describe('a full disk', () => {
   it('of every node: elections, linearizable reads and commands that free space use the reserve', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
     const before = await leading(nodes);
-    await before.replica.propose(add(1));
+    await before.node.propose(add(1));
     for (const { disk } of nodes) {
       disk.hasSpaceOfReserve = true;
       disk.isFull = true;
     }
     // Each node detects the full disk with its next save, and then also tries to transfer its leadership.
-    await before.replica.propose(add(2));
-    await expect.poll(() => nodes.every(({ replica }) => isFull(replica))).toBe(true);
-    await before.replica.transferLeadership().catch(() => undefined);
-    for (const { replica, counter } of nodes) expect(await replica.read(() => counter.total)).toBe(3);
+    await before.node.propose(add(2));
+    await expect.poll(() => nodes.every(({ node }) => isFull(node))).toBe(true);
+    await before.node.transferLeadership().catch(() => undefined);
+    for (const { node, counter } of nodes) expect(await node.read(() => counter.total)).toBe(3);
     const propose = async (options: ProposeOptions) =>
-      (await leading(nodes)).replica.propose(add(4), options).then(
+      (await leading(nodes)).node.propose(add(4), options).then(
         () => 'applied',
         (error: { readonly code: string }) => error.code,
       );
@@ -211,20 +202,20 @@ describe('a full disk', () => {
     nodes = await startAll(['n1']);
     const [alone] = nodes;
     if (alone === undefined) throw new Error('no node');
-    await alone.replica.waitForLeader();
-    await alone.replica.propose(add(1));
+    await alone.node.waitForLeader();
+    await alone.node.propose(add(1));
     alone.disk.isFull = true;
-    const waiting = alone.replica.propose(add(2), { timeoutMs: 30_000 });
-    await expect.poll(() => alone.replica.status().explanation).toContain('the disk is full');
-    expect(await alone.replica.propose(add(4)).catch((error: unknown) => error)).toMatchObject({
+    const waiting = alone.node.propose(add(2), { timeoutMs: 30_000 });
+    await expect.poll(() => alone.node.status().explanation).toContain('the disk is full');
+    expect(await alone.node.propose(add(4)).catch((error: unknown) => error)).toMatchObject({
       code: 'STORAGE_FULL',
     });
-    expect(await alone.replica.read(() => alone.counter.total)).toBe(1);
+    expect(await alone.node.read(() => alone.counter.total)).toBe(1);
     alone.disk.isFull = false;
     await waiting;
     expect(alone.counter.total).toBe(3);
-    await expect.poll(() => alone.replica.status().explanation).not.toContain('full');
-    await alone.replica.propose(add(8));
+    await expect.poll(() => alone.node.status().explanation).not.toContain('full');
+    await alone.node.propose(add(8));
     expect(alone.counter.total).toBe(11);
   }, 30_000);
 
@@ -232,11 +223,11 @@ describe('a full disk', () => {
     nodes = await startAll(['n1']);
     const [alone] = nodes;
     if (alone === undefined) throw new Error('no node');
-    await alone.replica.waitForLeader();
+    await alone.node.waitForLeader();
     alone.disk.isFull = true;
-    const waiting = alone.replica.propose(add(2)).catch((error: unknown) => error);
-    await expect.poll(() => alone.replica.status().explanation).toContain('the disk is full');
-    const closed = alone.host.close();
+    const waiting = alone.node.propose(add(2)).catch((error: unknown) => error);
+    await expect.poll(() => alone.node.status().explanation).toContain('the disk is full');
+    const closed = alone.node.stop();
     expect(await waiting).toMatchObject({ effect: 'unknown' });
     await closed;
   });

@@ -1,11 +1,7 @@
 import type { Member, Membership } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
-import {
-  ConflictError,
-  changeMembershipWhenCaughtUp,
-  NotLeaderError,
-  TimedOutError,
-} from '../src/replica/index.js';
+import { type ClusterNode, ConflictError, NotLeaderError, TimedOutError } from '../src/index.js';
+import { changeMembershipWhenCaughtUp } from '../src/members/gradual-change.js';
 import { add } from './counter.js';
 import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
 
@@ -17,7 +13,7 @@ async function startThree(options?: TestClusterOptions): Promise<TestNode> {
   cluster = new TestCluster(3, options);
   await cluster.startAll();
   const leader = await cluster.leader();
-  for (let count = 0; count < 20; count++) await leader.replica.propose(add(1));
+  for (let count = 0; count < 20; count++) await leader.node.propose(add(1));
   return leader;
 }
 
@@ -27,8 +23,8 @@ function voters(...ids: readonly string[]): Membership {
   return { members, outgoingVoters: [] };
 }
 
-function membersOf({ replica }: TestNode): readonly string[] {
-  return replica.status().engine.membership.members.map(({ id, role }) => `${id} ${role}`);
+function membersOf({ node }: TestNode): readonly string[] {
+  return node.status().engine.membership.members.map(({ id, role }) => `${id} ${role}`);
 }
 
 /** Returns the error of a change that is expected to fail. */
@@ -41,6 +37,14 @@ async function stopped(change: Promise<unknown>): Promise<Error> {
   throw new Error(`an error was expected, not ${String(error)}`);
 }
 
+function changeTo(
+  node: ClusterNode<unknown>,
+  target: Membership,
+  { timeoutMs = 60_000, ifMembershipIndex = node.status().engine.membershipIndex ?? 0 } = {},
+) {
+  return changeMembershipWhenCaughtUp(node, target, timeoutMs, ifMembershipIndex);
+}
+
 /** Learners must have the whole log to be promoted. */
 const strict = { raft: { promotionLagEntriesMax: 0 } };
 
@@ -51,23 +55,23 @@ describe('changeMembershipWhenCaughtUp', () => {
     const newcomer = await cluster.start('n4');
     const target = voters(...cluster.ids.filter((id) => id !== leaver), 'n4');
     const seen: string[] = [];
-    leader.replica.onEvent(({ event }) => {
+    leader.node.onEvent(({ event }) => {
       if (event.type === 'membershipChanged') seen.push(JSON.stringify(event));
     });
-    const index = await changeMembershipWhenCaughtUp(leader.replica, target);
-    expect(leader.replica.status().engine).toMatchObject({ membershipIndex: index, membership: target });
+    const index = await changeTo(leader.node, target);
+    expect(leader.node.status().engine).toMatchObject({ membershipIndex: index, membership: target });
     expect(seen.length).toBe(3);
     await cluster.stop(leaver);
-    expect((await leader.replica.propose(add(1))).result.total).toBe(21);
+    expect((await leader.node.propose(add(1))).result.total).toBe(21);
     await eventually(() => newcomer.counter.total === 21);
   });
 
   it('waits for a node that is down, and continues when it is up', async () => {
     const leader = await startThree(strict);
-    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2', 'n3', 'n4'));
+    const change = changeTo(leader.node, voters('n1', 'n2', 'n3', 'n4'));
     await eventually(() => membersOf(leader).includes('n4 learner'));
     // The voters commit entries without it in the meantime.
-    expect((await leader.replica.propose(add(1))).result.total).toBe(21);
+    expect((await leader.node.propose(add(1))).result.total).toBe(21);
     const newcomer = await cluster.start('n4');
     await change;
     expect(newcomer.counter.total).toBe(21);
@@ -77,22 +81,22 @@ describe('changeMembershipWhenCaughtUp', () => {
   it('times out with the reason for which it waited: the learner remains, and a second call continues', async () => {
     const leader = await startThree(strict);
     const target = voters('n1', 'n2', 'n3', 'n4');
-    const error = await stopped(changeMembershipWhenCaughtUp(leader.replica, target, { timeoutMs: 150 }));
+    const error = await stopped(changeTo(leader.node, target, { timeoutMs: 150 }));
     expect(error).toBeInstanceOf(TimedOutError);
     expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
     expect(membersOf(leader)).toContain('n4 learner');
     await cluster.start('n4');
-    const index = await changeMembershipWhenCaughtUp(leader.replica, target);
+    const index = await changeTo(leader.node, target);
     expect(membersOf(leader)).toContain('n4 voter');
-    expect(await changeMembershipWhenCaughtUp(leader.replica, target)).toBe(index);
+    expect(await changeTo(leader.node, target)).toBe(index);
   });
 
   it('stops if the members are changed concurrently', async () => {
     const leader = await startThree(strict);
-    const change = stopped(changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2', 'n3', 'n4')));
+    const change = stopped(changeTo(leader.node, voters('n1', 'n2', 'n3', 'n4')));
     await eventually(() => membersOf(leader).includes('n4 learner'));
-    await eventually(() => leader.replica.status().pendingProposals === 0);
-    await leader.replica.changeMembership(voters('n1', 'n2', 'n3'));
+    await eventually(() => leader.node.status().pendingProposals === 0);
+    await leader.node.changeMembership(voters('n1', 'n2', 'n3'));
     const error = await change;
     expect(error).toBeInstanceOf(ConflictError);
     expect(membersOf(leader)).toEqual(['n1 voter', 'n2 voter', 'n3 voter']);
@@ -105,8 +109,8 @@ describe('changeMembershipWhenCaughtUp', () => {
       members: [...members, { id, ordinal: 4, role: 'learner' }],
       outgoingVoters: [],
     });
-    await leader.replica.changeMembership(adding('n4'));
-    const change = changeMembershipWhenCaughtUp(leader.replica, adding('n5'), { ifMembershipIndex: 0 });
+    await leader.node.changeMembership(adding('n4'));
+    const change = changeTo(leader.node, adding('n5'), { ifMembershipIndex: 0 });
     expect(await stopped(change)).toBeInstanceOf(ConflictError);
   });
 
@@ -114,7 +118,7 @@ describe('changeMembershipWhenCaughtUp', () => {
     const leader = await startThree();
     const follower = cluster.ids.find((id) => id !== leader.id) ?? '';
     for (const target of [voters('n1', 'n2', 'n3', 'n4'), voters('n1', 'n2', 'n3')]) {
-      const error = await stopped(changeMembershipWhenCaughtUp(cluster.node(follower).replica, target));
+      const error = await stopped(changeTo(cluster.member(follower).node, target));
       expect(error).toMatchObject({ effect: 'none', leader: leader.id });
       expect(error).toBeInstanceOf(NotLeaderError);
     }
@@ -123,7 +127,7 @@ describe('changeMembershipWhenCaughtUp', () => {
 
   it('rejects an invalid target before it changes anything', async () => {
     const leader = await startThree();
-    await expect(changeMembershipWhenCaughtUp(leader.replica, voters())).rejects.toMatchObject({
+    await expect(changeTo(leader.node, voters())).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
     expect(membersOf(leader).length).toBe(3);
@@ -131,7 +135,7 @@ describe('changeMembershipWhenCaughtUp', () => {
 
   it('accepts the membership index that the caller read as a condition', async () => {
     const leader = await startThree();
-    const change = changeMembershipWhenCaughtUp(leader.replica, voters('n1', 'n2'), { ifMembershipIndex: 7 });
+    const change = changeTo(leader.node, voters('n1', 'n2'), { ifMembershipIndex: 7 });
     expect(await stopped(change)).toMatchObject({ code: 'CONFLICT' });
     expect(membersOf(leader).length).toBe(3);
   });

@@ -1,7 +1,7 @@
 /** Tests of starts with a different configuration, and of peers with different founding members. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import { openReplicaHost } from '../src/replica/index.js';
+import { PeersMismatchError } from '../src/index.js';
 import { add, Counter } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';
@@ -10,14 +10,13 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
   it('does not join nodes that were created as separate clusters', async () => {
     const nodes = new Nodes(engine);
     for (const id of ids) {
-      const node = await nodes.start(id, { membershipIds: [id] });
-      await nodes.eventually(() => node.replica.propose(add(1)));
-      await stop([node]);
+      const member = await nodes.start(id, { founders: [id] });
+      await nodes.eventually(() => member.node.propose(add(1)));
+      await stop([member]);
     }
     for (const id of ids) {
       await expect(nodes.start(id)).rejects.toMatchObject({
         code: 'IDENTITY_MISMATCH',
-        option: 'membershipIds',
         recorded: id,
         given: 'n1, n2, n3',
       });
@@ -27,25 +26,28 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
   it('cannot be opened with different founders, but with the same ones in another order', async () => {
     const nodes = new Nodes(engine);
     const first = await Promise.all(ids.map((id) => nodes.start(id)));
-    await nodes.ended(Promise.all(first.map(({ replica }) => replica.waitForLeader())));
+    await nodes.ended(Promise.all(first.map(({ node }) => node.waitForLeader())));
     await stop(first);
-    for (const membershipIds of [['n1'], ['n1', 'n2'], ['n1', 'n2', 'n3', 'n4', 'n5'], ['n1', 'n2', 'n4']])
-      await expect(nodes.start('n1', { membershipIds })).rejects.toMatchObject({ option: 'membershipIds' });
-    await expect(nodes.start('n1', { membershipIds: ['n1', 'n1'] })).rejects.toThrow(/occurs twice/);
-    const again = await nodes.start('n1', { membershipIds: ['n3', 'n1', 'n2'] });
-    await again.host.admitted;
+    for (const founders of [['n1'], ['n1', 'n2'], ['n1', 'n2', 'n3', 'n4', 'n5'], ['n1', 'n2', 'n4']])
+      await expect(nodes.start('n1', { founders })).rejects.toMatchObject({
+        code: 'IDENTITY_MISMATCH',
+        recorded: 'n1, n2, n3',
+      });
+    await expect(nodes.start('n1', { founders: ['n1', 'n1'] })).rejects.toThrow(PeersMismatchError);
+    const again = await nodes.start('n1', { founders: ['n3', 'n1', 'n2'] });
+    await again.node.admitted;
     await stop([again]);
   });
 
   it('cannot be opened with other settings of the state machine once it contains a command', async () => {
     const nodes = new Nodes(engine);
     const start = (settings: object) =>
-      nodes.start('n1', { membershipIds: ['n1'], counter: Object.assign(new Counter(), { settings }) });
+      nodes.start('n1', { founders: ['n1'], counter: Object.assign(new Counter(), { settings }) });
     const mistaken = await start({ limit: 1 });
-    await nodes.eventually(() => mistaken.replica.read(() => 0));
+    await nodes.eventually(() => mistaken.node.read(() => 0));
     await stop([mistaken]);
     const corrected = await start({ limit: 9, unit: 'm' });
-    await nodes.eventually(() => corrected.replica.propose(add(5)));
+    await nodes.eventually(() => corrected.node.propose(add(5)));
     await stop([corrected]);
     await expect(start({ limit: 1, unit: 'm' })).rejects.toMatchObject({
       code: 'IDENTITY_MISMATCH',
@@ -57,11 +59,11 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
 
   it('is not applied twice to one state machine', async () => {
     const nodes = new Nodes(engine);
-    const options = { membershipIds: ['n1'], counter: new Counter() };
+    const options = { founders: ['n1'], counter: new Counter() };
     await stop([await nodes.start('n1', options)]);
-    const node = await nodes.start('n1', options);
-    await nodes.eventually(() => node.replica.propose(add(5)));
-    await stop([node]);
+    const member = await nodes.start('n1', options);
+    await nodes.eventually(() => member.node.propose(add(5)));
+    await stop([member]);
     await expect(nodes.start('n1', options)).rejects.toThrow(/create a new state machine/);
   });
 
@@ -71,11 +73,11 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
     nodes.storages.set('n1', storage);
     const inCluster = (clusterId: string, id = 'n1') => ({
       transport: Object.assign(new MemoryNetwork().transport(id), { clusterId }),
-      membershipIds: ['n1'],
+      founders: ['n1'],
     });
-    const node = await nodes.start('n1', inCluster('orders'));
-    await nodes.eventually(() => node.replica.propose(add(1)));
-    await stop([node]);
+    const member = await nodes.start('n1', inCluster('orders'));
+    await nodes.eventually(() => member.node.propose(add(1)));
+    await stop([member]);
     await expect(nodes.start('n1', inCluster('stock'))).rejects.toMatchObject({ option: 'clusterId' });
     nodes.storages.set('n2', storage);
     await expect(nodes.start('n2', inCluster('orders', 'n2'))).rejects.toMatchObject({ option: 'id' });
@@ -92,35 +94,31 @@ describe.each(engineNames)('nodes of %s with different founders at their first s
   it('refuse each other before they take part, and work after the list is corrected', async () => {
     const nodes = new Nodes(engine);
     const right = await Promise.all(['n1', 'n2'].map((id) => nodes.start(id)));
-    const wrong = await nodes.start('n3', { membershipIds: ['n2', 'n3'] });
+    const wrong = await nodes.start('n3', { founders: ['n2', 'n3'] });
     await nodes.pass(500);
-    expect([...right, wrong].some(({ host }) => host.status().admission.admitted)).toBe(false);
-    const [mismatch] = wrong.host.status().mismatches;
+    expect([...right, wrong].some(({ node }) => node.status().admission.admitted)).toBe(false);
+    const [mismatch] = wrong.node.status().mismatches;
     expect(mismatch?.refusal).toMatchObject({ code: 'IDENTITY_MISMATCH' });
     expect(mismatch?.refusal.reason).toMatch(/n1 are n1, n2, n3, but those of n3 are n2, n3/);
-    expect(right[0]?.host.status().mismatches.map(({ peer }) => peer)).toEqual(['n3']);
+    expect(right[0]?.node.status().mismatches.map(({ peer }) => peer)).toEqual(['n3']);
     await stop([wrong]);
     const corrected = await nodes.start('n3');
-    await nodes.ended(corrected.replica.waitForLeader());
-    expect(right[0]?.host.status().mismatches).toEqual([]);
+    await nodes.ended(corrected.node.waitForLeader());
+    expect(right[0]?.node.status().mismatches).toEqual([]);
     await stop([...right, corrected]);
   });
 });
 
 describe('a joining node', () => {
-  it('needs the founding members, and is admitted by the voters', async () => {
+  it('records the founding members, and is admitted by the voters', async () => {
     const nodes = new Nodes('raft');
     const founders = await Promise.all(ids.map((id) => nodes.start(id)));
-    await nodes.ended(Promise.all(founders.map(({ replica }) => replica.waitForLeader())));
-    const storage = new MemoryNodeStorage('8'.repeat(32));
-    const transport = nodes.network.transport('n4');
-    const options = { id: 'n4', storage, transport, clock: nodes.clock };
-    await expect(openReplicaHost(options)).rejects.toThrow('membershipIds is missing');
-    const host = await openReplicaHost({ ...options, membershipIds: ids });
-    await nodes.ended(host.admitted);
-    expect(storage.incarnations.identity).toEqual({ id: 'n4', founders: ids });
+    await nodes.ended(Promise.all(founders.map(({ node }) => node.waitForLeader())));
+    const { node } = await nodes.start('n4');
+    await nodes.ended(node.admitted);
+    expect(node.platform.storage.incarnations.identity).toEqual({ id: 'n4', founders: ids });
     await stop(founders);
-    await host.close();
+    await node.stop();
   });
 });
 
@@ -129,50 +127,48 @@ describe.each(engineNames)('leases of %s', (engine) => {
 
   it('are never used between nodes with different tick lengths', async () => {
     const nodes = new Nodes(engine);
-    const before = { tickMs: 40, limits: { lease } };
-    const after = { tickMs: 10, limits: { lease } };
+    const before = { tickMs: 40, engineLimits: { lease } };
+    const after = { tickMs: 10, engineLimits: { lease } };
     const first = await Promise.all(ids.map((id) => nodes.start(id, before)));
-    const leaderId = await nodes.ended(first[0]?.replica.waitForLeader() ?? Promise.reject());
+    const leaderId = await nodes.ended(first[0]?.node.waitForLeader() ?? Promise.reject());
     const leader = first.find(({ id }) => id === leaderId);
     if (leader === undefined) throw new Error('there is no leader');
-    await nodes.eventually(() => leader.replica.propose(add(1)));
-    const others = first.filter((node) => node !== leader);
+    await nodes.eventually(() => leader.node.propose(add(1)));
+    const others = first.filter((member) => member !== leader);
     await stop(others);
     const restarted = await Promise.all(others.map(({ id }) => nodes.start(id, after)));
     await nodes.pass(100);
     nodes.network.partition([leaderId]);
     await nodes.eventually(() =>
-      Promise.any(restarted.map(({ replica }) => replica.propose(add(1)))).catch((error: AggregateError) => {
+      Promise.any(restarted.map(({ node }) => node.propose(add(1)))).catch((error: AggregateError) => {
         throw error.errors[0];
       }),
     );
-    const read = leader.replica.read(() => leader.counter.total, { mode: 'lease', timeoutMs: 100 });
+    const read = leader.node.read(() => leader.counter.total, { mode: 'lease', timeoutMs: 100 });
     const answer = await nodes.ended(read.catch(() => 'refused'));
     expect(answer).toBe('refused');
     // The change is complete when all nodes use the new setting.
     await stop([leader]);
     nodes.network.heal();
     const last = await nodes.start(leaderId, after);
-    expect(await nodes.eventually(() => last.replica.read(() => last.counter.total))).toBeGreaterThanOrEqual(
-      2,
-    );
+    expect(await nodes.eventually(() => last.node.read(() => last.counter.total))).toBeGreaterThanOrEqual(2);
     await stop([...restarted, last]);
   });
 
   it('are respected after a restart for as long as the node promised before', async () => {
     const nodes = new Nodes(engine);
-    const alone = { membershipIds: ['n1'] };
-    const before = await nodes.start('n1', { ...alone, tickMs: 100, limits: { lease } });
-    await nodes.eventually(() => before.replica.propose(add(1)));
+    const alone = { founders: ['n1'] };
+    const before = await nodes.start('n1', { ...alone, tickMs: 100, engineLimits: { lease } });
+    await nodes.eventually(() => before.node.propose(add(1)));
     await stop([before]);
-    const { replica, host } = await nodes.start('n1', { ...alone, tickMs: 10 });
+    const { node } = await nodes.start('n1', { ...alone, tickMs: 10 });
     await nodes.pass(950);
-    expect(replica.status()).toMatchObject({
-      state: 'waitingForAdmission',
+    expect(node.status()).toMatchObject({
+      state: 'starting',
       explanation: expect.stringMatching(/takes part after \d+ ms: .* lease with its earlier settings/),
     });
     await nodes.pass(200);
-    expect(replica.status().state).toBe('running');
-    await host.close();
+    expect(node.status().state).toBe('running');
+    await node.stop();
   });
 });

@@ -1,7 +1,9 @@
-import { ByteReader, ByteWriter } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { payloadKinds } from '../src/replica/group/payload.js';
-import { type HostMessage, readHostMessages, writeHostMessage } from '../src/replica/host/host-payload.js';
+import {
+  type IdentityMessage,
+  readIdentityMessage,
+  writeIdentityMessage,
+} from '../src/identity/identity-messages.js';
 import { settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 
@@ -12,18 +14,14 @@ const lost = { code: 'INCARNATION_LOST' } as const;
 
 /** Opens n1, connected to the given peers. Three voters among them admit it. */
 async function open(peers: readonly string[]) {
-  const solo = await openSolo({ membershipIds: founders, actsAlone: false });
+  const solo = await openSolo({ founders: founders, actsAlone: false });
   const { transport } = solo;
   transport.peers = peers;
   for (const peer of peers) transport.connect(peer);
   await settled();
   transport.sent.length = 0;
-  const receive = (from: string, message: HostMessage) => {
-    const writer = new ByteWriter();
-    writer.u8(payloadKinds.host);
-    writeHostMessage(writer, message);
-    transport.handler.onPayload(from, writer.take());
-  };
+  const receive = (from: string, message: IdentityMessage) =>
+    transport.handler.onPayload(from, writeIdentityMessage(message));
   return {
     ...solo,
     handler: transport.handler,
@@ -31,15 +29,16 @@ async function open(peers: readonly string[]) {
     confirm: (from: string, hello = original) => receive(from, { type: 'incarnationConfirmed', ...hello }),
     introduce: (from: string, theirFounders: readonly string[], voters: readonly string[]) =>
       receive(from, {
-        type: 'node',
+        type: 'introduction',
         version: 1,
-        process: 1,
+        processId: 1,
         founders: theirFounders,
         voters,
         index: 9,
+        seen: { processId: 0, writes: 0 },
+        settings: {},
       }),
-    sent: () =>
-      transport.sent.map(({ to, payload }) => [to, ...readHostMessages(new ByteReader(payload.subarray(1)))]),
+    sent: () => transport.sent.map(({ to, payload }) => [to, readIdentityMessage(payload)]),
   };
 }
 
@@ -104,8 +103,8 @@ it('keeps a correct record if only one of three voters confirms a wiped disk', a
 });
 
 it('does not admit a node by the voters of another cluster', async () => {
-  const { host, introduce, tick } = await open(['n2']);
+  const { node, introduce, tick } = await open(['n2']);
   introduce('n3', ['n2', 'n3'], ['n2']);
   await tick(2);
-  expect(host.status().admission).toMatchObject({ admitted: false, acceptancesNeeded: 3 });
+  expect(node.status().admission).toMatchObject({ admitted: false, acceptancesNeeded: 3 });
 });

@@ -2,13 +2,13 @@
  * For any valid combination of limits and any proposals: accepted commands are committed on every node and survive a
  * restart; others are refused immediately with a code that shows whether a retry can succeed.
  */
-import { type ConsensusEngine, type EngineMessage, type EngineStart, isSynodError } from '@synod/core';
+import { isSynodError } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type GroupOptions, openReplicaHost, type Replica, type ReplicaHost } from '../src/replica/index.js';
+import type { ClusterNode } from '../src/index.js';
+import { engines } from './engines.js';
+import { openTestNode, type TestParts } from './open-node.js';
 
 const tickMs = 10;
 /** Calls have no timeout here, so a call that is never answered fails the test. */
@@ -81,46 +81,39 @@ class Sum {
 }
 
 interface Node {
-  readonly host: ReplicaHost;
-  readonly replica: Replica<number>;
+  readonly node: ClusterNode<number>;
   readonly sum: Sum;
 }
 
-function openGroup(host: ReplicaHost, drawn: Shape): Node {
+async function open(
+  drawn: Shape,
+  parts: Omit<TestParts<number>, 'machine' | 'engine'>,
+  founders: readonly string[],
+): Promise<Node> {
   const sum = new Sum(drawn.paddingBytes);
-  const { engine, batchBytesMax, saveBytesMax, uncommittedBytesMax, retainedBytes } = drawn;
+  const { batchBytesMax, saveBytesMax, uncommittedBytesMax, retainedBytes, snapshotEveryBytes } = drawn;
   const given = <Options extends object>(options: Options) =>
     Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-  const sizes = given({ saveBytesMax, uncommittedBytesMax, retainedBytes });
-  const open = <Message extends EngineMessage>(
-    createEngine: (start: EngineStart) => ConsensusEngine<Message>,
-    codec: GroupOptions<Message, number>['codec'],
-  ) =>
-    host.openGroup({
-      createEngine,
-      codec,
-      stateMachine: sum,
-      snapshotEveryBytes: drawn.snapshotEveryBytes,
-      limits: given({
-        commandBytesMax: drawn.commandBytesMax,
-        pendingBytesMax: drawn.pendingBytesMax,
-        pendingProposalsMax: drawn.pendingProposalsMax,
-        snapshotChunkBytes: drawn.snapshotChunkBytes,
-        savesInFlightMax: drawn.savesInFlightMax,
-      }),
-    });
-  const replica =
-    engine === 'raft'
-      ? open(
-          (start) => createRaftEngine({ ...start, ...sizes, ...given({ appendBytesMax: batchBytesMax }) }),
-          raftMessageCodec,
-        )
-      : open(
-          (start) =>
-            createMultiPaxosEngine({ ...start, ...sizes, ...given({ acceptBytesMax: batchBytesMax }) }),
-          multiPaxosMessageCodec,
-        );
-  return { host, replica, sum };
+  const batch =
+    drawn.engine === 'raft' ? { appendBytesMax: batchBytesMax } : { acceptBytesMax: batchBytesMax };
+  const engine = engines[drawn.engine](given({ saveBytesMax, uncommittedBytesMax, retainedBytes, ...batch }));
+  const limits = given({
+    commandBytesMax: drawn.commandBytesMax,
+    pendingBytesMax: drawn.pendingBytesMax,
+    pendingProposalsMax: drawn.pendingProposalsMax,
+    snapshotChunkBytes: drawn.snapshotChunkBytes,
+    savesInFlightMax: drawn.savesInFlightMax,
+  });
+  const node = await openTestNode({
+    ...parts,
+    founders,
+    machine: sum,
+    engine,
+    limits,
+    tickMs,
+    snapshotEveryBytes,
+  });
+  return { node, sum };
 }
 
 /** A cluster whose storage and transport enforce their limits. */
@@ -141,34 +134,23 @@ class Cluster {
     );
   }
 
-  /** Starts all nodes. If an option is invalid, closes all hosts and then throws the error. */
+  /** Starts all nodes. They have the same options, so an invalid one is refused by the first. */
   async start(): Promise<void> {
     const ids = this.#storages.map((_, position) => `n${position + 1}`);
-    const hosts = await Promise.all(
-      this.#storages.map((storage, position) =>
-        openReplicaHost({
-          id: ids[position] ?? '',
-          membershipIds: ids,
-          storage,
-          transport: this.#network.transport(ids[position] ?? ''),
-          clock: this.#clock,
-          tickMs,
-        }),
-      ),
-    );
-    try {
-      this.nodes = hosts.map((host) => openGroup(host, this.#drawn));
-    } catch (error) {
-      await Promise.all(hosts.map((host) => host.close()));
-      throw error;
+    const nodes: Node[] = [];
+    this.nodes = nodes;
+    for (const [position, storage] of this.#storages.entries()) {
+      const id = `n${position + 1}`;
+      const parts = { id, storage, transport: this.#network.transport(id), clock: this.#clock };
+      nodes.push(await open(this.#drawn, parts, ids));
     }
   }
 
   /** Partitions one follower, if there are enough others. */
   async cutOff(): Promise<void> {
     const leader = await this.leader();
-    const follower = this.nodes.find((node) => node !== leader);
-    if (follower !== undefined) this.#network.partition([follower.host.id]);
+    const follower = this.nodes.find((member) => member !== leader);
+    if (follower !== undefined) this.#network.partition([follower.node.id]);
   }
 
   heal(): void {
@@ -182,23 +164,21 @@ class Cluster {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.nodes.map(({ host }) => host.close()));
+    await Promise.all(this.nodes.map(({ node }) => node.stop()));
   }
 
   /** Advances the time until a condition holds. */
   async until(what: string, holds: () => boolean): Promise<void> {
     for (let ticks = 0; !holds(); ticks++) {
       if (ticks > 3000)
-        throw new Error(
-          `${what}: ${this.nodes.map(({ replica }) => replica.status().explanation).join(' | ')}`,
-        );
+        throw new Error(`${what}: ${this.nodes.map(({ node }) => node.status().explanation).join(' | ')}`);
       this.#clock.advance(tickMs);
       for (let turn = 0; turn < 4; turn++) await new Promise((resolve) => setImmediate(resolve));
     }
   }
 
   async leader(): Promise<Node> {
-    const leading = () => this.nodes.find(({ replica }) => replica.status().engine.role === 'leader');
+    const leading = () => this.nodes.find(({ node }) => node.status().engine.role === 'leader');
     await this.until('a leader', () => leading() !== undefined);
     const leader = leading();
     if (leader === undefined) throw new Error('no leader');
@@ -212,11 +192,11 @@ async function proposeAll(cluster: Cluster, burst: readonly number[]): Promise<r
   let left = burst;
   for (let round = 0; left.length > 0; round++) {
     expect(round).toBeLessThanOrEqual(burst.length * 4);
-    const { replica } = await cluster.leader();
+    const { node } = await cluster.leader();
     const again: number[] = [];
     let settled = 0;
     for (const bytes of left) {
-      replica
+      node
         .propose(new Uint8Array(bytes), patient)
         .catch((error: unknown) => {
           if (!isSynodError(error) || error.effect !== 'none') throw error;

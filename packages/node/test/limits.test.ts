@@ -1,61 +1,45 @@
-import type { ConsensusEngine, EngineMessage, EngineStart, Membership } from '@synod/core';
+import type { Membership } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage, type MemoryNodeStorageOptions } from '@synod/core/memory';
-import { createMultiPaxosEngine, type MultiPaxosLimits, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, type RaftLimits, raftMessageCodec } from '@synod/raft';
 import { afterEach, describe, expect, it } from 'vitest';
-import {
-  type GroupOptions,
-  openReplicaHost,
-  type Replica,
-  type ReplicaHost,
-  type ReplicaLimits,
-} from '../src/replica/index.js';
+import type { ClusterNode, NodeLimits } from '../src/index.js';
 import { Counter } from './counter.js';
+import { type EngineLimits, engines } from './engines.js';
+import { openTestNode } from './open-node.js';
 
 const mebibyte = 1024 * 1024;
 const incarnation = '0123456789abcdef0123456789abcdef';
-const hosts: ReplicaHost[] = [];
+const opened: ClusterNode<unknown>[] = [];
 
 afterEach(async () => {
-  await Promise.all(hosts.splice(0).map((host) => host.close()));
+  await Promise.all(opened.splice(0).map((node) => node.stop()));
 });
 
-type EngineLimits = RaftLimits & MultiPaxosLimits;
 type EngineName = 'raft' | 'paxos';
 
 interface Setting {
   readonly engine?: EngineName;
-  readonly limits?: ReplicaLimits;
+  readonly limits?: NodeLimits;
   readonly options?: EngineLimits;
   readonly payloadBytesMax?: number;
   readonly storage?: MemoryNodeStorage | MemoryNodeStorageOptions;
-  readonly membershipIds?: readonly string[];
+  readonly founders?: readonly string[];
 }
 
-/** Opens a single-node group with a transport and a storage that have given limits. */
-async function open(setting: Setting): Promise<Replica<unknown>> {
+/** Opens a single node with a transport and a storage that have given limits. */
+async function open(setting: Setting): Promise<ClusterNode<unknown>> {
   const { engine = 'raft', limits = {}, options = {}, payloadBytesMax, storage = {} } = setting;
-  const host = await openReplicaHost({
+  const node = await openTestNode({
+    engine: engines[engine](options),
+    machine: new Counter(),
+    limits,
     id: 'n1',
-    membershipIds: setting.membershipIds ?? ['n1'],
+    founders: setting.founders ?? ['n1'],
     storage: storage instanceof MemoryNodeStorage ? storage : new MemoryNodeStorage(incarnation, storage),
     transport: new MemoryNetwork(payloadBytesMax === undefined ? {} : { payloadBytesMax }).transport('n1'),
     tickMs: 5,
   });
-  hosts.push(host);
-  const group = <Message extends EngineMessage>(
-    create: (options: EngineStart & EngineLimits) => ConsensusEngine<Message>,
-    codec: GroupOptions<Message, unknown>['codec'],
-  ) =>
-    host.openGroup({
-      createEngine: (start) => create({ ...start, ...options }),
-      codec,
-      stateMachine: new Counter(),
-      limits,
-    });
-  return engine === 'raft'
-    ? group(createRaftEngine, raftMessageCodec)
-    : group(createMultiPaxosEngine, multiPaxosMessageCodec);
+  opened.push(node);
+  return node;
 }
 
 const refused = (message: RegExp) => ({
@@ -63,7 +47,7 @@ const refused = (message: RegExp) => ({
   message: expect.stringMatching(message),
 });
 
-describe('openGroup rejects', () => {
+describe('openNode rejects', () => {
   it.each<[string, Setting, RegExp]>([
     [
       'a command that the transport cannot carry',
@@ -103,7 +87,7 @@ describe('openGroup rejects', () => {
     [
       'more members than fit in an entry',
       {
-        membershipIds: ['n1', ...Array.from({ length: 1022 }, (_, at) => `${at}`.padStart(64, 'a'))],
+        founders: ['n1', ...Array.from({ length: 1022 }, (_, at) => `${at}`.padStart(64, 'a'))],
         payloadBytesMax: 100_000,
       },
       /an entry with the 1023 members has \d+ bytes, but transport and storage accept entries of at most \d+ bytes/,
@@ -117,7 +101,7 @@ describe('openGroup rejects', () => {
     const before = await open({ storage });
     await before.waitForLeader();
     await before.propose(new Uint8Array(5000));
-    await hosts.pop()?.close();
+    await opened.pop()?.close();
     const again = open({ storage: storage.reopen(), payloadBytesMax: 2000 });
     await expect(again).rejects.toMatchObject(refused(/entry 2 of the log has 5000 bytes, but transport/));
   });
@@ -126,32 +110,32 @@ describe('openGroup rejects', () => {
 describe.each<EngineName>(['raft', 'paxos'])('with %s', (engine) => {
   it('a burst of commands with default settings is committed or refused as OVERLOADED', async () => {
     // The limits of a write-ahead log and a WebSocket transport.
-    const replica = await open({
+    const node = await open({
       engine,
       storage: { writeBytesMax: 64 * mebibyte },
       payloadBytesMax: 4 * mebibyte - 26,
     });
-    await replica.waitForLeader();
-    const burst = Array.from({ length: 2048 }, () => replica.propose(new Uint8Array(32_768)));
+    await node.waitForLeader();
+    const burst = Array.from({ length: 2048 }, () => node.propose(new Uint8Array(32_768)));
     const codes = new Set<unknown>();
     for (const outcome of await Promise.allSettled(burst))
       codes.add(outcome.status === 'fulfilled' ? 'committed' : outcome.reason.code);
     expect([...codes].sort()).toEqual(['OVERLOADED', 'committed']);
-    await replica.propose(new Uint8Array(1));
+    await node.propose(new Uint8Array(1));
   });
 
   it('the limits of the engine follow those of the replica', async () => {
-    const replica = await open({ engine, limits: { commandBytesMax: 5 * mebibyte } });
-    await replica.waitForLeader();
-    await replica.propose(new Uint8Array(5 * mebibyte));
-    const tooLong = replica.propose(new Uint8Array(5 * mebibyte + 1));
+    const node = await open({ engine, limits: { commandBytesMax: 5 * mebibyte } });
+    await node.waitForLeader();
+    await node.propose(new Uint8Array(5 * mebibyte));
+    const tooLong = node.propose(new Uint8Array(5 * mebibyte + 1));
     await expect(tooLong).rejects.toMatchObject({ code: 'TOO_LARGE', retryable: false });
   });
 
   it('a membership that does not fit in an entry is refused, and the group continues', async () => {
-    const replica = await open({ engine, payloadBytesMax: 2000 });
-    await replica.waitForLeader();
-    await replica.propose(new Uint8Array(1));
+    const node = await open({ engine, payloadBytesMax: 2000 });
+    await node.waitForLeader();
+    await node.propose(new Uint8Array(1));
     const target: Membership = {
       members: [
         { id: 'n1', ordinal: 1, role: 'voter' },
@@ -163,7 +147,7 @@ describe.each<EngineName>(['raft', 'paxos'])('with %s', (engine) => {
       ],
       outgoingVoters: [],
     };
-    await expect(replica.changeMembership(target)).rejects.toMatchObject({ code: 'TOO_LARGE' });
-    await replica.propose(new Uint8Array(1));
+    await expect(node.changeMembership(target)).rejects.toMatchObject({ code: 'TOO_LARGE' });
+    await node.propose(new Uint8Array(1));
   });
 });

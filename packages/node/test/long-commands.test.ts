@@ -23,30 +23,30 @@ async function openWithLongCommand(finish: () => void = () => {}) {
   const solo = await openSolo({ counter: new SlowCounter() });
   const now = solo.clock.now.bind(solo.clock);
   vi.spyOn(solo.clock, 'now').mockImplementation(() => now() + 10 * control.steps);
-  await solo.replica.propose(add(1));
+  await solo.node.propose(add(1));
   return { control, ...solo };
 }
 
 it('reads, snapshots and later commands wait for the last step, while the event loop turns', async () => {
-  const { replica, counter, control } = await openWithLongCommand();
+  const { node, counter, control } = await openWithLongCommand();
   const snapshot = vi.spyOn(counter, 'snapshot');
-  const [long, next] = [replica.propose(add(7)), replica.propose(add(2))];
+  const [long, next] = [node.propose(add(7)), node.propose(add(2))];
   await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
-  const read = replica.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
-  replica.requestSnapshot();
+  const read = node.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
+  node.requestSnapshot();
   expect(await stateOf(Promise.race([long, next, read]))).toBe('pending');
-  expect([replica.status().applied, snapshot.mock.calls]).toEqual([undefined, []]);
+  expect([node.status().applied, snapshot.mock.calls]).toEqual([undefined, []]);
   control.isHeld = false;
   expect([(await long).result.total, (await next).result.total]).toEqual([8, 10]);
   expect([8, 10]).toContain((await read).value);
 });
 
 it('a requested snapshot is taken after the last step', async () => {
-  const { replica, counter, control } = await openWithLongCommand();
+  const { node, counter, control } = await openWithLongCommand();
   const snapshot = vi.spyOn(counter, 'snapshot');
-  const long = replica.propose(add(7));
+  const long = node.propose(add(7));
   await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
-  const taken = replica.takeSnapshot();
+  const taken = node.takeSnapshot();
   expect(await stateOf(taken)).toBe('pending');
   control.isHeld = false;
   await Promise.all([long, taken]);
@@ -54,10 +54,10 @@ it('a requested snapshot is taken after the last step', async () => {
 });
 
 it('closing ends the command that has begun, and no other', async () => {
-  const { replica, counter, control } = await openWithLongCommand();
-  const calls = Promise.allSettled([replica.propose(add(7)), replica.propose(add(2))]);
+  const { node, counter, control } = await openWithLongCommand();
+  const calls = Promise.allSettled([node.propose(add(7)), node.propose(add(2))]);
   await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
-  const closed = replica.close();
+  const closed = node.stop();
   expect(await calls).toMatchObject(Array(2).fill({ reason: { effect: 'unknown' } }));
   expect(await stateOf(closed)).toBe('pending');
   control.isHeld = false;
@@ -66,9 +66,9 @@ it('closing ends the command that has begun, and no other', async () => {
 });
 
 it('an exception in a step stops the replica, and names the entry', async () => {
-  const { replica, control } = await openWithLongCommand(() => {
+  const { node, control } = await openWithLongCommand(() => {
     throw new Error('division by zero');
   });
   control.isHeld = false;
-  await expect(replica.propose(add(7))).rejects.toThrow(/at index 2 .*division by zero/);
+  await expect(node.propose(add(7))).rejects.toThrow(/at index 2 .*division by zero/);
 });

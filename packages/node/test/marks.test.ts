@@ -3,43 +3,45 @@ import type { NodeId } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { add } from './counter.js';
-import { engineNames, type GroupSettings } from './engines.js';
+import { engineNames } from './engines.js';
 import { ids, Nodes, type Started, stop } from './nodes.js';
+import type { TestSettings } from './open-node.js';
 import { HeldTransport } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 
-async function startCluster(engine: (typeof engineNames)[number], settings: GroupSettings = {}) {
+const incarnationOf = ({ node }: Started) => node.platform.storage.incarnations.own;
+
+async function startCluster(engine: (typeof engineNames)[number], settings: TestSettings = {}) {
   const nodes = new Nodes(engine);
   const running = new Map<NodeId, Started>();
   onTestFinished(() => stop([...running.values()]));
-  const node = (id: NodeId) => running.get(id) ?? expect.unreachable();
-  const restart = async (id: NodeId, group: GroupSettings = {}) => {
-    await running.get(id)?.host.close();
-    running.set(id, await nodes.start(id, { tickMs: 100, group: { ...settings, ...group } }));
+  const member = (id: NodeId) => running.get(id) ?? expect.unreachable();
+  const restart = async (id: NodeId, changed: TestSettings = {}) => {
+    await running.get(id)?.node.stop();
+    running.set(id, await nodes.start(id, { tickMs: 100, ...settings, ...changed }));
   };
   const pass = (seconds: number) => nodes.pass(seconds * 1000, 100);
   const leader = () =>
-    [...running.values()].find(
-      ({ host, replica }) => replica.isLeader && host.status().state === 'running',
-    ) ?? expect.unreachable();
-  const write = () => nodes.ended(leader().replica.propose(add(1)));
+    [...running.values()].find(({ node }) => node.isLeader && node.status().state === 'running') ??
+    expect.unreachable();
+  const write = () => nodes.ended(leader().node.propose(add(1)));
   const read = (id: NodeId) =>
-    nodes.ended(node(id).replica.read(() => node(id).counter.total)).catch((error) => error.code);
-  const diverged = () => ids.filter((id) => node(id).replica.divergence !== undefined);
+    nodes.ended(member(id).node.read(() => member(id).counter.total)).catch((error) => error.code);
+  const diverged = () => ids.filter((id) => member(id).node.divergence !== undefined);
   for (const id of ids) await restart(id);
   await pass(4);
   await write();
   await pass(0.5);
   const [follower = '', other = ''] = ids.filter((id) => id !== leader().id);
-  return { nodes, node, restart, pass, leader, write, read, diverged, follower, other };
+  return { nodes, member, restart, pass, leader, write, read, diverged, follower, other };
 }
 
 describe.each(engineNames)('with %s', (engine) => {
   it('a replica with a wrong snapshot still refuses calls after a restart', async () => {
-    const { node, restart, pass, write, read, follower } = await startCluster(engine, {
-      snapshotEveryEntries: 1,
+    const { member, restart, pass, write, read, follower } = await startCluster(engine, {
+      snapshotEntries: 1,
     });
-    node(follower).counter.total = 77;
+    member(follower).counter.total = 77;
     await write();
     await pass(11);
     await restart(follower);
@@ -47,37 +49,37 @@ describe.each(engineNames)('with %s', (engine) => {
       expect(await read(follower)).toBe('STATE_DIVERGED');
       await pass(0.3);
     }
-    expect(node(follower).replica.divergence?.message).toContain(`synod member replace ${follower}`);
+    expect(member(follower).node.divergence?.message).toContain(`synod member replace ${follower}`);
     if (engine === 'paxos') return;
-    node(follower).replica.requestSnapshot();
+    member(follower).node.requestSnapshot();
     await pass(2);
     await restart(follower);
-    expect(node(follower).replica.divergence).toBeUndefined();
+    expect(member(follower).node.divergence).toBeUndefined();
     await pass(1);
     expect(await read(follower)).toBe(2);
   });
 
   it('a replica that rebuilds the right state answers again as soon as it was compared', async () => {
-    const { nodes, node, restart, pass, read, follower } = await startCluster(engine);
-    node(follower).counter.total = 77;
+    const { nodes, member, restart, pass, read, follower } = await startCluster(engine);
+    member(follower).counter.total = 77;
     await pass(11);
     await restart(follower);
     expect(await read(follower)).toBe('STATE_DIVERGED');
     await pass(1.5);
     expect(await read(follower)).toBe(1);
-    expect(nodes.storages.get(follower)?.incarnations.marks?.has('diverged-0')).toBe(false);
+    expect(nodes.storages.get(follower)?.incarnations.marks?.has('diverged')).toBe(false);
   });
 
   it('one replica stays in service when no two states are equal, whichever is elected', async () => {
-    const cluster = await startCluster(engine, { snapshotEveryEntries: 1 });
-    const { node, restart, pass, leader, write, diverged, follower, other } = cluster;
+    const cluster = await startCluster(engine, { snapshotEntries: 1 });
+    const { member, restart, pass, leader, write, diverged, follower, other } = cluster;
     const { id } = leader();
-    node(follower).counter.total = 77;
-    node(other).counter.total = 88;
+    member(follower).counter.total = 77;
+    member(other).counter.total = 88;
     await write();
     await pass(11);
     for (const each of [follower, other]) await restart(each);
-    await node(id).host.close();
+    await member(id).node.stop();
     await pass(15);
     await restart(id);
     await pass(25);
@@ -86,13 +88,13 @@ describe.each(engineNames)('with %s', (engine) => {
   });
 
   it('the first voter returns to service when all have diverged', async () => {
-    const { nodes, node, restart, pass, write, diverged } = await startCluster(engine, {
-      snapshotEveryEntries: 1,
+    const { nodes, member, restart, pass, write, diverged } = await startCluster(engine, {
+      snapshotEntries: 1,
     });
-    for (const [position, id] of ids.entries()) node(id).counter.total = 10 * position;
+    for (const [position, id] of ids.entries()) member(id).counter.total = 10 * position;
     await write();
     await pass(0.5);
-    for (const id of ids) await nodes.storages.get(id)?.incarnations.mark?.('diverged-0', '1');
+    for (const id of ids) await nodes.storages.get(id)?.incarnations.mark?.('diverged', '1');
     for (const id of ids) await restart(id);
     await pass(15);
     expect(diverged()).toEqual(['n2', 'n3']);
@@ -100,28 +102,28 @@ describe.each(engineNames)('with %s', (engine) => {
   });
 
   it('a node that has lost acknowledged entries stops, and does not start again', async () => {
-    const { nodes, node, restart, pass, follower } = await startCluster(engine);
-    await node(follower).host.close();
-    const older = new MemoryNodeStorage(node(follower).host.status().incarnation);
+    const { nodes, member, restart, pass, follower } = await startCluster(engine);
+    await member(follower).node.stop();
+    const older = new MemoryNodeStorage(incarnationOf(member(follower)));
     await older.incarnations.admit({ id: follower, founders: ids });
     nodes.storages.set(follower, older);
     await restart(follower);
     await pass(2);
     const lost = { code: 'DATA_LOST', message: expect.stringContaining('synod member replace') };
-    await expect(node(follower).host.failed).rejects.toMatchObject(lost);
+    await expect(member(follower).node.failed).rejects.toMatchObject(lost);
     await expect(restart(follower)).rejects.toMatchObject(lost);
   });
 
   it.each(['kept running', 'crashed'])(
     'an older copy never answers peers that have %s under a new leader',
     async (how) => {
-      const { nodes, node, restart, pass, leader, write, follower, other } = await startCluster(engine);
+      const { nodes, member, restart, pass, leader, write, follower, other } = await startCluster(engine);
       const { id } = leader();
-      const { incarnation } = node(follower).host.status();
+      const incarnation = incarnationOf(member(follower));
       await write();
       await pass(1.5);
-      await node(follower).host.close();
-      if (how === 'kept running') await nodes.ended(leader().replica.transferLeadership(other));
+      await member(follower).node.stop();
+      if (how === 'kept running') await nodes.ended(leader().node.transferLeadership(other));
       else {
         for (const each of [id, other]) nodes.storages.get(each)?.fail('crash');
         for (const each of [id, other]) await restart(each);
@@ -132,9 +134,9 @@ describe.each(engineNames)('with %s', (engine) => {
       nodes.storages.set(follower, older);
       await restart(follower);
       await pass(1);
-      expect(node(follower).replica.metrics().messagesReceived).toBe(0);
+      expect(member(follower).node.metrics().messagesReceived).toBe(0);
       const lost = { code: 'DATA_LOST', message: expect.stringContaining('older copy') };
-      await expect(node(follower).host.failed).rejects.toMatchObject(lost);
+      await expect(member(follower).node.failed).rejects.toMatchObject(lost);
       await expect(restart(follower)).rejects.toMatchObject(lost);
       expect((await write()).result.total).toBe(3);
     },
@@ -143,21 +145,21 @@ describe.each(engineNames)('with %s', (engine) => {
   it('a founder that is refused during its delay has taken no command, and does not start again', async () => {
     const nodes = new Nodes(engine);
     const transport = new HeldTransport('n1');
-    const options = { membershipIds: ['n1'], admissionDelayMs: 100 };
-    const { host, replica } = await nodes.start('n1', { ...options, transport });
-    replica.campaign();
+    const options = { founders: ['n1'], probedWithinMs: 100 };
+    const { node } = await nodes.start('n1', { ...options, transport });
+    node.campaign();
     await nodes.pass(90);
-    await expect(replica.propose(add(1))).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
+    await expect(node.propose(add(1))).rejects.toMatchObject({ code: 'NOT_ADMITTED' });
     transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
-    await expect(host.failed).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+    await expect(node.failed).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
     await expect(nodes.start('n1', options)).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
-    const fresh = await nodes.start('n2', { ...options, membershipIds: ['n2'] });
-    await nodes.eventually(() => fresh.replica.propose(add(1)));
+    const fresh = await nodes.start('n2', { ...options, founders: ['n2'] });
+    await nodes.eventually(() => fresh.node.propose(add(1)));
     await stop([fresh]);
   });
 
   it('a command that a snapshot covers cannot be skipped any more', async () => {
-    const { restart, pass, write, read, follower } = await startCluster(engine, { snapshotEveryEntries: 1 });
+    const { restart, pass, write, read, follower } = await startCluster(engine, { snapshotEntries: 1 });
     const { index, term } = await write();
     await pass(0.5);
     await expect(restart(follower, { skipCommands: [{ index, term }] })).rejects.toMatchObject({
@@ -172,7 +174,7 @@ describe.each(engineNames)('with %s', (engine) => {
   it('a replica whose snapshot contains a command that the majority skips stops answering at once', async () => {
     const { restart, pass, leader, write, read, follower, other } = await startCluster(engine);
     const { id } = leader();
-    await restart(follower, { snapshotEveryEntries: 1 });
+    await restart(follower, { snapshotEntries: 1 });
     const { index, term } = await write();
     await pass(1);
     await restart(follower);
@@ -180,16 +182,16 @@ describe.each(engineNames)('with %s', (engine) => {
     await pass(5);
     expect([await read(id), await read(follower)]).toEqual([1, 'STATE_DIVERGED']);
     // The option may stay after a snapshot has covered the command.
-    await restart(id, { skipCommands: [{ index, term }], snapshotEveryEntries: 1 });
+    await restart(id, { skipCommands: [{ index, term }], snapshotEntries: 1 });
     await pass(5);
     await restart(id, { skipCommands: [{ index, term }] });
   });
 });
 
 it('the only founder on an empty disk stops for good when a former peer refuses it', async () => {
-  const { host, transport, storage } = await openSolo();
+  const { node, transport, storage } = await openSolo();
   transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
   const lost = { code: 'INCARNATION_LOST', peer: 'n2' };
-  await expect(host.failed).rejects.toMatchObject(lost);
+  await expect(node.failed).rejects.toMatchObject(lost);
   await expect(openSolo({ storage: storage.reopen() })).rejects.toMatchObject(lost);
 });

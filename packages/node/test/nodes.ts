@@ -1,10 +1,10 @@
 /** Nodes with either engine, in memory and with a manual clock, and with new options at each start. */
 
-import { isSynodError, type NodeId } from '@synod/core';
+import { isSynodError, type NodeId, type Transport } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { type HostOptions, openReplicaHost } from '../src/replica/index.js';
-import type { Counter } from './counter.js';
-import { type EngineLimits, type engineNames, engines, type GroupSettings } from './engines.js';
+import { Counter } from './counter.js';
+import { type EngineLimits, type engineNames, engines } from './engines.js';
+import { openTestNode, type TestSettings } from './open-node.js';
 import { settled } from './scripted-engine.js';
 
 /** The default node ids. */
@@ -23,32 +23,24 @@ export class Nodes {
 
   async start(
     id: NodeId,
-    options: Partial<HostOptions> & {
-      readonly limits?: EngineLimits;
+    options: TestSettings & {
+      readonly transport?: Transport;
+      readonly engineLimits?: EngineLimits;
       readonly counter?: Counter;
-      readonly group?: GroupSettings;
     } = {},
   ) {
     const position = this.storages.size + 1;
     const storage = this.storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${position}`.repeat(32));
     this.storages.set(id, storage);
-    const { limits = {}, counter, group, ...rest } = options;
-    const transport = options.transport ?? this.network.transport(id);
-    try {
-      const host = await openReplicaHost({
-        id,
-        membershipIds: ids,
-        storage,
-        transport,
-        clock: this.clock,
-        tickMs: 10,
-        ...rest,
-      });
-      return { id, host, ...engines[this.#engine].open(host, limits, counter, group) };
-    } catch (error) {
-      await transport.close();
-      throw error;
-    }
+    const {
+      engineLimits,
+      counter = new Counter(),
+      transport = this.network.transport(id),
+      ...settings
+    } = options;
+    const engine = engines[this.#engine](engineLimits);
+    const parts = { id, storage, transport, engine, clock: this.clock, machine: counter };
+    return { id, counter, node: await openTestNode({ ...parts, founders: ids, tickMs: 10, ...settings }) };
   }
 
   /** Advances the time in steps shorter than a tick. */
@@ -88,5 +80,5 @@ export type Started = Awaited<ReturnType<Nodes['start']>>;
 
 /** Stops nodes. */
 export async function stop(nodes: readonly Started[]): Promise<void> {
-  await Promise.all(nodes.map(({ host }) => host.close()));
+  await Promise.all(nodes.map(({ node }) => node.stop()));
 }

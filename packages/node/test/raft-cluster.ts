@@ -1,31 +1,21 @@
 /** A Raft cluster in one process and in memory, with the same components as an application, for tests with faults. */
 import type { NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { createRaftEngine, type RaftLimits, raftMessageCodec } from '@synod/raft';
-import {
-  type GroupOptions,
-  type HostEvent,
-  openReplicaHost,
-  type Replica,
-  type ReplicaHost,
-} from '../src/replica/index.js';
+import type { RaftLimits } from '@synod/raft';
+import type { ClusterNode, NodeEvent } from '../src/index.js';
 import { type Count, Counter } from './counter.js';
+import { engines } from './engines.js';
+import { openTestNode, type TestSettings } from './open-node.js';
 
 /** One running node. */
 export interface TestNode {
   readonly id: NodeId;
-  readonly host: ReplicaHost;
-  readonly replica: Replica<Count>;
+  readonly node: ClusterNode<Count>;
   readonly counter: Counter;
 }
 
-type GroupSettings = Pick<
-  GroupOptions<never, never>,
-  'snapshotEveryEntries' | 'snapshotEveryBytes' | 'limits' | 'skipCommands'
->;
-
 /** Settings of a test cluster. */
-export interface TestClusterOptions extends GroupSettings {
+export interface TestClusterOptions extends TestSettings {
   readonly raft?: RaftLimits;
   readonly padding?: number;
   readonly network?: ConstructorParameters<typeof MemoryNetwork>[0];
@@ -37,7 +27,7 @@ export interface TestClusterOptions extends GroupSettings {
 export class TestCluster {
   readonly ids: readonly NodeId[];
   readonly network: MemoryNetwork;
-  readonly events: HostEvent[] = [];
+  readonly events: NodeEvent[] = [];
   readonly #options: TestClusterOptions;
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
   readonly #nodes = new Map<NodeId, TestNode>();
@@ -54,31 +44,26 @@ export class TestCluster {
    *
    * @param settings - Settings that differ from those of the cluster.
    */
-  async start(id: NodeId, settings: GroupSettings = {}): Promise<TestNode> {
+  async start(id: NodeId, settings: TestSettings = {}): Promise<TestNode> {
     const storage = this.#storages.get(id)?.reopen() ?? this.#blankStorage();
     this.#storages.set(id, storage);
-    const host = await openReplicaHost({
+    const { raft, padding, network: _, createCounter, ...shared } = this.#options;
+    const counter = createCounter?.(id) ?? new Counter(padding);
+    const node = await openTestNode({
       id,
-      membershipIds: this.ids,
+      founders: this.ids,
       storage,
       transport: this.network.transport(id),
+      machine: counter,
+      engine: engines.raft(raft),
       tickMs: 5,
       onEvent: (event) => this.events.push(event),
-    });
-    const counter = this.#options.createCounter?.(id) ?? new Counter(this.#options.padding);
-    const { raft, snapshotEveryEntries = 10_000, snapshotEveryBytes = 1 << 30, limits = {} } = this.#options;
-    const replica = host.openGroup({
-      createEngine: (start) => createRaftEngine({ ...start, ...raft }),
-      codec: raftMessageCodec,
-      stateMachine: counter,
-      snapshotEveryEntries,
-      snapshotEveryBytes,
-      limits,
+      ...shared,
       ...settings,
     });
-    const node = { id, host, replica, counter };
-    this.#nodes.set(id, node);
-    return node;
+    const member = { id, node, counter };
+    this.#nodes.set(id, member);
+    return member;
   }
 
   async startAll(): Promise<readonly TestNode[]> {
@@ -86,7 +71,7 @@ export class TestCluster {
   }
 
   async stop(id: NodeId): Promise<void> {
-    await this.node(id).host.close();
+    await this.member(id).node.stop();
     this.#nodes.delete(id);
   }
 
@@ -95,10 +80,10 @@ export class TestCluster {
     this.#storages.delete(id);
   }
 
-  node(id: NodeId): TestNode {
-    const node = this.#nodes.get(id);
-    if (node === undefined) throw new Error(`node ${id} is not running`);
-    return node;
+  member(id: NodeId): TestNode {
+    const member = this.#nodes.get(id);
+    if (member === undefined) throw new Error(`member ${id} is not running`);
+    return member;
   }
 
   /** Waits for a leader with a majority of followers. */
@@ -110,9 +95,9 @@ export class TestCluster {
   leaderAmong(ids: readonly NodeId[]): Promise<TestNode> {
     return eventually(() => {
       const nodes = [...this.#nodes.values()].filter(({ id }) => ids.includes(id));
-      return nodes.find(({ id, replica }) => {
-        const followers = nodes.filter((other) => other.replica.leader === id);
-        return replica.isLeader && followers.length > this.ids.length / 2;
+      return nodes.find(({ id, node }) => {
+        const followers = nodes.filter((other) => other.node.leader === id);
+        return node.isLeader && followers.length > this.ids.length / 2;
       });
     });
   }

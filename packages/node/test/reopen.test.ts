@@ -4,27 +4,31 @@ import { join } from 'node:path';
 import { MemoryNetwork } from '@synod/core/memory';
 import { openWalDirectory } from '@synod/storage-wal';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openReplicaHost } from '../src/replica/index.js';
 import { add, Counter } from './counter.js';
-import { engineNames, engines } from './engines.js';
+import { type EngineLimits, engineNames, engines } from './engines.js';
+import { openTestNode } from './open-node.js';
 
-describe.each(engineNames)('a group of %s on the write-ahead log', (name) => {
-  it('can be opened again on the same host, after it was closed or refused', async () => {
+describe.each(engineNames)('a node of %s on the write-ahead log', (name) => {
+  it('can be opened again, after it was closed or refused', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'synod-reopen-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
-    const storage = await openWalDirectory(directory);
-    const transport = new MemoryNetwork().transport('n1');
-    const host = await openReplicaHost({ id: 'n1', membershipIds: ['n1'], storage, transport, tickMs: 2 });
-    expect(() => engines[name].open(host, { electionTicks: 0 })).toThrow('electionTicks is 0');
-    for (let round = 1; round <= 4; round++) {
-      const { replica } = engines[name].open(host, { retainedEntries: 0 }, new Counter(), {
-        snapshotEveryEntries: 3,
+    const open = async (limits: EngineLimits) =>
+      openTestNode({
+        id: 'n1',
+        storage: await openWalDirectory(directory),
+        transport: new MemoryNetwork().transport('n1'),
+        machine: new Counter(),
+        engine: engines[name](limits),
+        tickMs: 2,
+        snapshotEntries: 3,
       });
-      await replica.waitForLeader();
-      expect((await replica.propose(add(1))).result.total).toBe(round);
-      if (round === 3) await expect.poll(() => replica.status().engine.snapshot.index).toBeGreaterThan(0);
-      await replica.close();
+    await expect(open({ electionTicks: 0 })).rejects.toThrow('electionTicks is 0');
+    for (let round = 1; round <= 4; round++) {
+      const node = await open({ retainedEntries: 0 });
+      await node.waitForLeader();
+      expect((await node.propose(add(1))).result.total).toBe(round);
+      if (round === 3) await expect.poll(() => node.status().engine.snapshot.index).toBeGreaterThan(0);
+      await node.stop();
     }
-    await host.close();
   });
 });

@@ -22,7 +22,7 @@ import {
   type TransportHandler,
   writeMembership,
 } from '@synod/core';
-import { payloadKinds } from '../src/replica/group/payload.js';
+import { payloadKinds } from '../src/loop/payloads.js';
 
 /** A message of the scripted engine. */
 export interface Note {
@@ -223,7 +223,7 @@ export class HeldTransport implements Transport {
   connect(peer: NodeId): void {
     this.handler.onPeerUp(peer);
     const introduction = this.sent.findLast(
-      ({ to, payload }) => to === peer && payload[0] === payloadKinds.host,
+      ({ to, payload }) => to === peer && payload[0] === payloadKinds.identity,
     );
     if (introduction !== undefined) this.handler.onPayload(peer, introduction.payload);
   }
@@ -231,7 +231,7 @@ export class HeldTransport implements Transport {
   /** Returns the texts of the sent notes, in order. */
   notes(): readonly string[] {
     return this.sent
-      .filter(({ payload }) => payload[0] !== payloadKinds.host)
+      .filter(({ payload }) => payload[0] !== payloadKinds.identity)
       .flatMap(({ payload }) => noteTexts(payload));
   }
 }

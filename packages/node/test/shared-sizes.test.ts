@@ -16,13 +16,13 @@ describe.each(engineNames)('nodes of %s', (engine) => {
     nodes.storages.set('n3', new MemoryNodeStorage('8'.repeat(32), { writeBytesMax: mebibyte }));
     const all = await Promise.all(ids.map((id) => nodes.start(id)));
     const [wide, second] = all;
-    const leaderId = await nodes.ended(second?.replica.waitForLeader() ?? Promise.reject());
+    const leaderId = await nodes.ended(second?.node.waitForLeader() ?? Promise.reject());
     expect(leaderId).not.toBe('n1');
     const leader = all.find(({ id }) => id === leaderId);
     // The longest accepted command is committed.
     const long = new Uint8Array(mebibyte - 4096);
-    await nodes.eventually(() => leader?.replica.propose(long) ?? Promise.reject());
-    const reasons = wide?.host.status().mismatches.map(({ refusal }) => refusal.reason);
+    await nodes.eventually(() => leader?.node.propose(long) ?? Promise.reject());
+    const reasons = wide?.node.status().mismatches.map(({ refusal }) => refusal.reason);
     expect(reasons).toHaveLength(2);
     expect(reasons?.[0]).toMatch(
       /n1 may send entries of 2097184 bytes, but n[23] accepts at most \d+: raise/,
@@ -34,8 +34,8 @@ describe.each(engineNames)('nodes of %s', (engine) => {
     const nodes = new Nodes(engine);
     nodes.storages.set('n2', new MemoryNodeStorage('9'.repeat(32), { writeBytesMax: 16 * mebibyte }));
     const all = await Promise.all(ids.map((id) => nodes.start(id)));
-    await nodes.ended(Promise.all(all.map(({ replica }) => replica.waitForLeader())));
-    expect(all.flatMap(({ host }) => host.status().mismatches)).toEqual([]);
+    await nodes.ended(Promise.all(all.map(({ node }) => node.waitForLeader())));
+    expect(all.flatMap(({ node }) => node.status().mismatches)).toEqual([]);
     await stop(all);
   });
 });

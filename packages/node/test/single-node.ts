@@ -1,27 +1,13 @@
-/** One host with one replica of a scripted engine. The test controls storage, transport and clock. */
-import type { NodeId } from '@synod/core';
+/** One node with a scripted engine. The test controls storage, transport and clock. */
+import type { EngineStart } from '@synod/core';
 import { ManualClock, MemoryNodeStorage } from '@synod/core/memory';
-import {
-  type GroupOptions,
-  type HostEvent,
-  openReplicaHost,
-  type Replica,
-  type ReplicaHost,
-} from '../src/replica/index.js';
+import type { ClusterNode, NodeEvent } from '../src/index.js';
 import { type Count, Counter } from './counter.js';
-import {
-  actAlone,
-  HeldDefer,
-  HeldTransport,
-  type Note,
-  noteCodec,
-  ScriptedEngine,
-  settled,
-} from './scripted-engine.js';
+import { openTestNode, type TestSettings } from './open-node.js';
+import { actAlone, HeldDefer, HeldTransport, noteCodec, ScriptedEngine, settled } from './scripted-engine.js';
 
 /** Options of a test. */
-export interface SoloOptions {
-  readonly membershipIds?: readonly NodeId[];
+export interface SoloOptions extends TestSettings {
   readonly storage?: MemoryNodeStorage;
   /** Delays the syncs of the storage until the test releases them. */
   readonly holdsSaves?: boolean;
@@ -33,20 +19,18 @@ export interface SoloOptions {
    */
   readonly isConnected?: boolean;
   readonly counter?: Counter;
-  readonly group?: Partial<GroupOptions<Note, Count>>;
 }
 
 /** Components for a test. */
 export interface Solo {
-  readonly host: ReplicaHost;
-  readonly replica: Replica<Count>;
+  readonly node: ClusterNode<Count>;
   readonly engine: ScriptedEngine;
   readonly counter: Counter;
   readonly storage: MemoryNodeStorage;
   readonly transport: HeldTransport;
   readonly clock: ManualClock;
   readonly saves: HeldDefer;
-  readonly events: HostEvent[];
+  readonly events: NodeEvent[];
   /** Advances the time by a number of ticks. */
   tick(count?: number): Promise<void>;
 }
@@ -55,35 +39,31 @@ const tickMs = 10;
 export const incarnation = '0123456789abcdef0123456789abcdef';
 
 export async function openSolo(options: SoloOptions = {}): Promise<Solo> {
-  const { membershipIds = ['n1'], actsAlone = true, counter = new Counter(), group = {} } = options;
-  const { isConnected = membershipIds.length === 1 } = options;
+  const { storage: given, holdsSaves, actsAlone = true, counter = new Counter(), ...rest } = options;
+  const { founders = ['n1'], isConnected = founders.length === 1, ...settings } = rest;
   const saves = new HeldDefer();
   const storage =
-    options.storage ??
-    new MemoryNodeStorage(incarnation, options.holdsSaves === true ? { defer: saves.defer } : {});
+    given ?? new MemoryNodeStorage(incarnation, holdsSaves === true ? { defer: saves.defer } : {});
   const transport = new HeldTransport('n1');
   const clock = new ManualClock();
-  const events: HostEvent[] = [];
-  const opening = openReplicaHost({
+  const events: NodeEvent[] = [];
+  let engine: ScriptedEngine | undefined;
+  const createEngine = (start: EngineStart) => {
+    engine = new ScriptedEngine(start);
+    if (actsAlone) actAlone(engine);
+    return engine;
+  };
+  const node = await openTestNode({
     id: 'n1',
-    membershipIds,
+    founders,
     storage,
     transport,
     clock,
     tickMs,
+    machine: counter,
+    engine: { createEngine, codec: noteCodec },
     onEvent: (event) => events.push(event),
-  });
-  const host = await opening;
-  let engine: ScriptedEngine | undefined;
-  const replica = host.openGroup<Note, Count>({
-    createEngine: (start) => {
-      engine = new ScriptedEngine(start);
-      if (actsAlone) actAlone(engine);
-      return engine;
-    },
-    codec: noteCodec,
-    stateMachine: counter,
-    ...group,
+    ...settings,
   });
   if (engine === undefined) throw new Error('no engine was made');
   if (isConnected) transport.connect('n2');
@@ -97,7 +77,7 @@ export async function openSolo(options: SoloOptions = {}): Promise<Solo> {
       await settled(1);
     }
   };
-  return { host, replica, engine, counter, storage, transport, clock, saves, events, tick };
+  return { node, engine, counter, storage, transport, clock, saves, events, tick };
 }
 
 /** Returns the state of a promise after one turn of the event loop. */

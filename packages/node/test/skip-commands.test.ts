@@ -14,7 +14,7 @@ afterEach(() => cluster.stopAll());
 /** A cluster in which some nodes throw on the command 13. */
 function clusterThrowingOn(...throwing: readonly NodeId[]): TestCluster {
   cluster = new TestCluster(3, {
-    snapshotEveryEntries: 20,
+    snapshotEntries: 20,
     createCounter: (id) => {
       const counter = new Counter();
       const { apply } = counter;
@@ -30,9 +30,9 @@ function clusterThrowingOn(...throwing: readonly NodeId[]): TestCluster {
 
 /** Proposes the command 13 and returns its position. */
 async function proposeThrowing(): Promise<{ readonly index: number; readonly term: number }> {
-  const { replica } = await cluster.leader();
-  await replica.propose(add(1));
-  const applied = await replica.propose(add(13)).catch((error: unknown) => error);
+  const { node } = await cluster.leader();
+  await node.propose(add(1));
+  const applied = await node.propose(add(13)).catch((error: unknown) => error);
   if (applied instanceof Error) {
     const { at } = applied.cause as { readonly at: { readonly index: number; readonly term: number } };
     return at;
@@ -41,7 +41,7 @@ async function proposeThrowing(): Promise<{ readonly index: number; readonly ter
   return { index, term };
 }
 
-const failureOf = (id: NodeId) => cluster.node(id).replica.failed.catch((error: unknown) => String(error));
+const failureOf = (id: NodeId) => cluster.member(id).node.failed.catch((error: unknown) => String(error));
 
 describe('a command on which every node throws', () => {
   it('stops all nodes at each start; they continue with skipCommands on all of them', async () => {
@@ -56,21 +56,21 @@ describe('a command on which every node throws', () => {
 
     await cluster.start('n1', { skipCommands: [at] });
     await cluster.start('n2', { skipCommands: [at] });
-    const { replica } = await eventually(() =>
-      ['n1', 'n2'].map((id) => cluster.node(id)).find((node) => node.replica.isLeader),
+    const { node } = await eventually(() =>
+      ['n1', 'n2'].map((id) => cluster.member(id)).find((member) => member.node.isLeader),
     );
-    expect((await replica.propose(add(2))).result).toEqual({ total: 3, commands: 2 });
+    expect((await node.propose(add(2))).result).toEqual({ total: 3, commands: 2 });
     await eventually(() => cluster.eventsOf('n1').includes('commandSkipped'));
-    for (let count = 0; count < 30; count++) await replica.propose(add(1));
+    for (let count = 0; count < 30; count++) await node.propose(add(1));
     await cluster.start('n3', { skipCommands: [at] });
-    await eventually(() => cluster.node('n3').counter.total === 33);
+    await eventually(() => cluster.member('n3').counter.total === 33);
 
     // After a snapshot covers the command, the option is not needed any more.
-    await eventually(() => ids.every((id) => cluster.node(id).replica.metrics().snapshotsSaved > 0));
+    await eventually(() => ids.every((id) => cluster.member(id).node.metrics().snapshotsSaved > 0));
     for (const id of ids) {
       await cluster.stop(id);
       await cluster.start(id);
-      await eventually(() => cluster.node(id).counter.total === 33);
+      await eventually(() => cluster.member(id).counter.total === 33);
     }
   }, 60_000);
 
@@ -78,17 +78,17 @@ describe('a command on which every node throws', () => {
     const storage = new MemoryNodeStorage(incarnation);
     await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'] });
     const at = { index: 1, term: 3 };
-    const { replica, engine, counter, transport, events } = await openSolo({
+    const { node, engine, counter, transport, events } = await openSolo({
       storage: storage.reopen(),
-      membershipIds: ['n1', 'n2', 'n3'],
+      founders: ['n1', 'n2', 'n3'],
       isConnected: true,
       actsAlone: false,
-      group: { skipCommands: [at] },
+      skipCommands: [at],
     });
     engine.emit({ committed: [{ ...at, kind: 'command', data: add(13) }] });
-    replica.campaign();
+    node.campaign();
     await settled();
-    expect(replica.status()).toMatchObject({
+    expect(node.status()).toMatchObject({
       appliedIndex: 0,
       explanation: expect.stringMatching(
         /index 1 will be skipped once a majority of the voters .*: so far only n1$/,
@@ -103,7 +103,7 @@ describe('a command on which every node throws', () => {
     expect(answer?.to).toBe('n2');
     transport.handler.onPayload('n2', answer?.payload ?? new Uint8Array());
     await settled();
-    expect(replica.status()).toMatchObject({ appliedIndex: 1, explanation: 'nothing is pending' });
+    expect(node.status()).toMatchObject({ appliedIndex: 1, explanation: 'nothing is pending' });
     expect(counter.commands).toBe(0);
     expect(events.map(({ event }) => event)).toContainEqual({ type: 'commandSkipped', at, bytes: 1 });
   });
@@ -112,9 +112,9 @@ describe('a command on which every node throws', () => {
 describe('a command whose voters have left', () => {
   const at = { index: 1, term: 3 };
   const entry = { ...at, kind: 'command', data: add(13) } as const;
-  const question = Uint8Array.of(8, 1, 3, 0);
-  const [agrees, decided] = [Uint8Array.of(9, 1, 1), Uint8Array.of(9, 1, 3)];
-  const decision = Uint8Array.of(10, 1, 3);
+  const question = Uint8Array.of(8, 0, 1, 3);
+  const [agrees, decided] = [Uint8Array.of(8, 3, 1, 3), Uint8Array.of(8, 5, 1, 3)];
+  const decision = Uint8Array.of(8, 6, 1, 3);
   const members = ['n1', 'n4', 'n5'].map((id, position) => ({
     id,
     ordinal: position + 1,
@@ -127,40 +127,40 @@ describe('a command whose voters have left', () => {
     await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'] });
     const solo = await openSolo({
       storage: storage.reopen(),
-      membershipIds: ['n1', 'n2', 'n3'],
+      founders: ['n1', 'n2', 'n3'],
       isConnected: true,
       actsAlone: false,
-      group: { skipCommands },
+      skipCommands,
     });
     solo.engine.emit({
       committed: [entry],
       events: [{ type: 'membershipChanged', membership, index: 2, reason: 'appended' }],
     });
-    solo.replica.campaign();
+    solo.node.campaign();
     await settled();
     return solo;
   }
 
   it('is skipped when a current member knows the decision, but not when the current members merely list it', async () => {
-    const { replica, transport, tick } = await reachCommand();
+    const { node, transport, tick } = await reachCommand();
     for (const id of ['n4', 'n5']) transport.connect(id);
     await tick(20);
     expect(transport.sent).toContainEqual(expect.objectContaining({ to: 'n4', payload: question }));
     for (const id of ['n4', 'n5']) transport.handler.onPayload(id, agrees);
     await settled();
-    expect(replica.status().appliedIndex).toBe(0);
+    expect(node.status().appliedIndex).toBe(0);
     transport.handler.onPayload('n4', decided);
     await settled();
-    expect(replica.status().appliedIndex).toBe(1);
+    expect(node.status().appliedIndex).toBe(1);
   });
 
   it('is skipped again after a restart without any answer, and the decision is passed on', async () => {
     const before = await reachCommand();
     before.transport.handler.onPayload('n2', agrees);
     await settled();
-    await before.host.close();
-    const { replica, counter, transport } = await reachCommand(before.storage.reopen());
-    expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
+    await before.node.stop();
+    const { node, counter, transport } = await reachCommand(before.storage.reopen());
+    expect([node.status().appliedIndex, counter.commands]).toEqual([1, 0]);
     transport.handler.onPayload('n2', question);
     expect(transport.sent.at(-1)).toMatchObject({ to: 'n2', payload: decided });
   });
@@ -170,28 +170,28 @@ describe('a command whose voters have left', () => {
     const before = await reachCommand(storage, []);
     before.transport.handler.onPayload('n2', decision);
     await settled();
-    await before.host.close();
-    const { replica, counter } = await reachCommand(before.storage.reopen());
-    expect([replica.status().appliedIndex, counter.commands]).toEqual([1, 0]);
+    await before.node.stop();
+    const { node, counter } = await reachCommand(before.storage.reopen());
+    expect([node.status().appliedIndex, counter.commands]).toEqual([1, 0]);
   });
 
   it('is skipped only once the decision is durable', async () => {
-    const { replica, transport, storage } = await reachCommand();
+    const { node, transport, storage } = await reachCommand();
     const stored = deferred<void>();
     vi.spyOn(storage.incarnations, 'mark').mockReturnValue(stored.promise);
     transport.handler.onPayload('n2', decision);
     await settled();
-    expect(replica.status().appliedIndex).toBe(0);
+    expect(node.status().appliedIndex).toBe(0);
     stored.resolve();
     await settled();
-    expect(replica.status().appliedIndex).toBe(1);
+    expect(node.status().appliedIndex).toBe(1);
   });
 
   it('is not skipped because of a decision about another term', async () => {
-    const { replica, transport } = await reachCommand();
-    transport.handler.onPayload('n2', Uint8Array.of(10, 1, 2));
+    const { node, transport } = await reachCommand();
+    transport.handler.onPayload('n2', Uint8Array.of(8, 6, 1, 2));
     await settled();
-    expect(replica.status().appliedIndex).toBe(0);
+    expect(node.status().appliedIndex).toBe(0);
   });
 
   it('is announced to the members at once, and to a peer whenever it comes back', async () => {
@@ -218,8 +218,8 @@ describe('a command on which only one node throws', () => {
     // A leader that throws would not return the position of the command.
     while ((await cluster.leader()).id === 'n3')
       await cluster
-        .node('n3')
-        .replica.transferLeadership('n1')
+        .member('n3')
+        .node.transferLeadership('n1')
         .catch(() => undefined);
     const at = await proposeThrowing();
     expect(await failureOf('n3')).toContain('unlucky');
@@ -229,40 +229,40 @@ describe('a command on which only one node throws', () => {
       /n[12] has applied the command at index \d+, so it must not be skipped here/,
     );
     expect(cluster.eventsOf('n3')).not.toContain('commandSkipped');
-    expect((await (await cluster.leader()).replica.propose(add(1))).result.total).toBe(15);
+    expect((await (await cluster.leader()).node.propose(add(1))).result.total).toBe(15);
   }, 60_000);
 });
 
 describe('a node that has applied a command which others skip', () => {
   it('objects to skipping it, and stops if a majority has skipped it', async () => {
-    const { replica, transport } = await openSolo();
-    await replica.propose(add(1));
-    const question = (isDecided: number) => Uint8Array.of(8, 1, 1, isDecided);
+    const { node, transport } = await openSolo();
+    await node.propose(add(1));
+    const question = (isDecided: number) => Uint8Array.of(8, isDecided, 1, 1);
     transport.handler.onPayload('n2', question(0));
-    expect(transport.sent).toMatchObject([{ to: 'n2', payload: Uint8Array.of(9, 1, 0) }]);
+    expect(transport.sent).toMatchObject([{ to: 'n2', payload: Uint8Array.of(8, 2, 1, 1) }]);
     transport.handler.onPayload('n2', question(1));
-    await expect(replica.failed).rejects.toThrow(/n2 and a majority skip the command at index 1 \(term 1\)/);
+    await expect(node.failed).rejects.toThrow(/n2 and a majority skip the command at index 1 \(term 1\)/);
   });
 });
 
 describe('skipCommands', () => {
   it('stops the replica if skipCommands names another entry', async () => {
-    const { replica, counter } = await openSolo({ group: { skipCommands: [{ index: 1, term: 7 }] } });
-    const outcome = replica.propose(add(1));
+    const { node, counter } = await openSolo({ skipCommands: [{ index: 1, term: 7 }] });
+    const outcome = node.propose(add(1));
     await expect(outcome).rejects.toMatchObject({ code: 'REPLICA_FAILED' });
-    await expect(replica.failed).rejects.toThrow(/index 1 of term 7, but that entry is a command of term 1/);
+    await expect(node.failed).rejects.toThrow(/index 1 of term 7, but that entry is a command of term 1/);
     expect(counter.commands).toBe(0);
   });
 
   it('ends the proposal of the command, which never takes effect', async () => {
-    const { replica, counter } = await openSolo({ group: { skipCommands: [{ index: 1, term: 1 }] } });
-    await expect(replica.propose(add(1))).rejects.toMatchObject({ code: 'SKIPPED', effect: 'none' });
-    expect((await replica.propose(add(2))).result).toEqual({ total: 2, commands: 1 });
+    const { node, counter } = await openSolo({ skipCommands: [{ index: 1, term: 1 }] });
+    await expect(node.propose(add(1))).rejects.toMatchObject({ code: 'SKIPPED', effect: 'none' });
+    expect((await node.propose(add(2))).result).toEqual({ total: 2, commands: 1 });
     expect(counter.total).toBe(2);
   });
 
   it('rejects invalid log positions', async () => {
-    await expect(openSolo({ group: { skipCommands: [{ index: 0, term: 1 }] } })).rejects.toThrow(
+    await expect(openSolo({ skipCommands: [{ index: 0, term: 1 }] })).rejects.toThrow(
       /index in skipCommands is 0/,
     );
   });

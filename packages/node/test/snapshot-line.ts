@@ -2,18 +2,26 @@
  * The sender and receiver of a snapshot transfer, with a connection that loses, duplicates and delays payloads on
  * request.
  */
-import { ByteReader, createMembership, type Lane, type SnapshotMeta, type Transport } from '@synod/core';
+import {
+  ByteReader,
+  createMembership,
+  type EngineInput,
+  type Lane,
+  type SnapshotMeta,
+  type Transport,
+} from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import { type ReplicaSettings, resolveLimits } from '../src/replica/limits.js';
-import { readSnapshotMessage } from '../src/replica/snapshots/snapshot-messages.js';
-import { SnapshotReceiver } from '../src/replica/snapshots/snapshot-receiver.js';
-import { SnapshotSender } from '../src/replica/snapshots/snapshot-sender.js';
-import { SnapshotStore } from '../src/replica/snapshots/snapshot-store.js';
+import { type Limits, resolveLimits } from '../src/limits.js';
+import type { NodeLoop } from '../src/loop/node-loop.js';
+import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
+import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../src/snapshots/snapshot-sender.js';
+import { SnapshotStore } from '../src/snapshots/snapshot-store.js';
 import { systemScheduler } from '../src/system/paced-input.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
 
 const membership = createMembership(['a', 'b']);
-export const settings: ReplicaSettings = resolveLimits({ snapshotChunkBytes: 100, snapshotRetryTicks: 3 });
+export const settings: Limits = resolveLimits({ snapshotChunkBytes: 100, snapshotRetryTicks: 3 });
 
 export function meta(index: number): SnapshotMeta {
   return { index, term: 1, membership };
@@ -69,11 +77,7 @@ class Line {
   }
 }
 
-export async function openTransfer(
-  bytes: Uint8Array | undefined,
-  index = 10,
-  changed: Partial<ReplicaSettings> = {},
-) {
+export async function openTransfer(bytes: Uint8Array | undefined, index = 10, changed: Partial<Limits> = {}) {
   const line = new Line();
   const from = await storeWith(bytes, index);
   const to = await storeWith(undefined, 0);
@@ -84,40 +88,47 @@ export async function openTransfer(
   const applied = { index: 0 };
   const emit = (event: { readonly type: string; readonly reason?: string; readonly offset?: number }) =>
     events.push(`${event.type} ${event.reason ?? event.offset ?? ''}`.trim());
-  const senderOf = (store: SnapshotStore): SnapshotSender<Note> =>
-    new SnapshotSender({
-      group: 0,
+  const loopOf = (parts: Pick<NodeLoop, 'transport' | 'snapshots'>) =>
+    ({
+      ...parts,
       codec: noteCodec,
-      transport: line.transport('a', (payload) => {
-        const reader = new ByteReader(payload);
-        const sent = readSnapshotMessage(reader);
-        if (sent.type === 'snapshotChunk') receiver.chunk('a', sent);
-        if (sent.type === 'snapshotSeal') receiver.seal('a', sent);
-        if (sent.type === 'snapshotRestart') receiver.restart('a', sent.transfer);
-        if (sent.type !== 'snapshotBegin') return;
-        const message = noteCodec.decode(reader, 'a', 'b');
-        if (message.snapshot !== undefined) receiver.begin('a', sent, message.snapshot, message);
+      limits,
+      events: { emit },
+      applier: applied,
+      divergence: {},
+      step: (input: EngineInput<Note>) => {
+        if (input.type === 'snapshotSent') ended.push(input.delivered);
+        if (input.type === 'receive') durable.push(input.message);
+      },
+      fail: (cause: unknown) => events.push(`failed ${cause}`),
+    }) as unknown as NodeLoop;
+  const senderOf = (store: SnapshotStore): SnapshotSender =>
+    new SnapshotSender(
+      loopOf({
+        transport: line.transport('a', (payload) => {
+          const reader = new ByteReader(payload);
+          const sent = readSnapshotMessage(reader);
+          if (sent.type === 'snapshotChunk') receiver.chunk('a', sent);
+          if (sent.type === 'snapshotSeal') receiver.seal('a', sent);
+          if (sent.type === 'snapshotRestart') receiver.restart('a', sent.transfer);
+          if (sent.type !== 'snapshotBegin') return;
+          const message = noteCodec.decode(reader, 'a', 'b');
+          if (message.snapshot !== undefined) receiver.begin('a', sent, message.snapshot, message);
+        }),
+        snapshots: store,
       }),
-      snapshots: store,
-      settings: limits,
-      emit,
-      ended: (_peer, delivered) => ended.push(delivered),
-    });
+    );
   let sender = senderOf(from.store);
-  const receiver: SnapshotReceiver<Note> = new SnapshotReceiver<Note>({
-    group: 0,
-    transport: line.transport('b', (payload) => {
-      const sent = readSnapshotMessage(new ByteReader(payload));
-      if (sent.type === 'snapshotResume') sender.resume('b', sent);
-      if (sent.type === 'snapshotProgress') sender.progress('b', sent);
+  const receiver: SnapshotReceiver = new SnapshotReceiver(
+    loopOf({
+      transport: line.transport('b', (payload) => {
+        const sent = readSnapshotMessage(new ByteReader(payload));
+        if (sent.type === 'snapshotResume') sender.resume('b', sent);
+        if (sent.type === 'snapshotProgress') sender.progress('b', sent);
+      }),
+      snapshots: to.store,
     }),
-    snapshots: to.store,
-    settings: limits,
-    emit,
-    durable: (message) => durable.push(message),
-    failed: (cause) => events.push(`failed ${cause}`),
-    appliedIndex: () => applied.index,
-  });
+  );
   const offer = (least: number) => {
     const message: Note = { from: 'a', to: 'b', text: 'install', snapshot: meta(least) };
     sender.send({ type: 'send', to: 'b', meta: meta(least), message });

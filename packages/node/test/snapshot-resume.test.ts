@@ -51,7 +51,7 @@ describe('a snapshot whose transfer was interrupted', () => {
   it('is not stored if only the later bytes differ, because the whole snapshot is compared', async () => {
     const { receiver, to, durable, events } = await openTransfer(undefined);
     const begin = (transfer: number) =>
-      receiver.begin('a', { transfer, bytesTotal: 200 }, meta(3), { from: 'a', to: 'b', text: '' });
+      receiver.begin('a', { transfer, bytesTotal: 200 }, meta(3), { from: 'a', to: 'b' });
     begin(1);
     await settled(2);
     receiver.chunk('a', { transfer: 1, offset: 0, bytes: bytesOf(100) });
@@ -111,7 +111,7 @@ describe('a follower that is partitioned while it receives a snapshot', () => {
 
   it('gets only the remaining bytes afterwards', async () => {
     cluster = new TestCluster(3, {
-      snapshotEveryEntries: 20,
+      snapshotEntries: 20,
       padding: 400_000,
       raft: { retainedEntries: 5 },
       limits: { snapshotChunkBytes: 4096 },
@@ -122,14 +122,14 @@ describe('a follower that is partitioned while it receives a snapshot', () => {
     const leader = await cluster.leader();
     const absent = cluster.ids.find((id) => id !== leader.id) ?? '';
     await cluster.stop(absent);
-    for (let count = 0; count < 60; count++) await leader.replica.propose(add(1));
-    await eventually(() => leader.replica.metrics().snapshotsSaved === 3);
-    const { replica, counter } = await cluster.start(absent);
+    for (let count = 0; count < 60; count++) await leader.node.propose(add(1));
+    await eventually(() => leader.node.metrics().snapshotsSaved === 3);
+    const { node, counter } = await cluster.start(absent);
     const delivered = cluster.network.stats().bytesDelivered;
     while (cluster.network.stats().bytesDelivered < delivered + 150_000) await settled(1);
     cluster.network.partition([absent]);
-    await eventually(() => replica.status().receivingSnapshotFrom === undefined);
-    expect(replica.metrics().snapshotsReceived).toBe(0);
+    await eventually(() => node.status().receivingSnapshotFrom === undefined);
+    expect(node.metrics().snapshotsReceived).toBe(0);
     cluster.network.heal();
     await eventually(() => counter.commands === 60);
     const resumed = cluster.events.flatMap(({ event }) =>
@@ -137,6 +137,6 @@ describe('a follower that is partitioned while it receives a snapshot', () => {
     );
     expect(resumed.length).toBe(1);
     expect(resumed[0]).toBeGreaterThan(50_000);
-    expect(replica.metrics().snapshotsReceived).toBe(1);
+    expect(node.metrics().snapshotsReceived).toBe(1);
   });
 });

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readSnapshotMessage } from '../src/replica/snapshots/snapshot-messages.js';
+import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { settled } from './scripted-engine.js';
 import { bytesOf, meta, openTransfer, settings, stored, storeWith } from './snapshot-line.js';
 
@@ -125,7 +125,7 @@ describe('a snapshot transfer', () => {
   it('is refused while another peer sends a snapshot, unless that one has stopped sending', async () => {
     const { receiver, events, durable } = await openTransfer(undefined);
     const begin = (peer: string) =>
-      receiver.begin(peer, { transfer: 1, bytesTotal: 10 }, meta(3), { from: peer, to: 'b', text: peer });
+      receiver.begin(peer, { transfer: 1, bytesTotal: 10 }, meta(3), { from: peer, to: 'b' });
     begin('c');
     await settled(2);
     begin('d');
@@ -143,7 +143,7 @@ describe('a snapshot transfer', () => {
 
   it('is refused if its chunks exceed the announced size', async () => {
     const { receiver, events } = await openTransfer(undefined);
-    receiver.begin('a', { transfer: 1, bytesTotal: 3 }, meta(3), { from: 'a', to: 'b', text: '' });
+    receiver.begin('a', { transfer: 1, bytesTotal: 3 }, meta(3), { from: 'a', to: 'b' });
     await settled(2);
     receiver.chunk('a', { transfer: 1, offset: 0, bytes: bytesOf(4) });
     expect(receiver.peer).toBeUndefined();
@@ -153,7 +153,7 @@ describe('a snapshot transfer', () => {
   it('limits the memory of the receiver to a window, however fast the peer sends', async () => {
     const { receiver } = await openTransfer(undefined);
     const bytes = new Uint8Array(2 * 1024 * 1024);
-    receiver.begin('a', { transfer: 1, bytesTotal: 1e9 }, meta(3), { from: 'a', to: 'b', text: '' });
+    receiver.begin('a', { transfer: 1, bytesTotal: 1e9 }, meta(3), { from: 'a', to: 'b' });
     const before = process.memoryUsage().arrayBuffers;
     for (let count = 0; count < 100; count++) {
       receiver.chunk('a', { transfer: 1, offset: count * bytes.length, bytes });
@@ -166,7 +166,8 @@ describe('a snapshot transfer', () => {
     const { receiver, to, durable } = await openTransfer(undefined);
     const writer = await to.store.begin(meta(8));
     await to.store.commit(writer, meta(8));
-    receiver.begin('a', { transfer: 1, bytesTotal: 10 }, meta(5), { from: 'a', to: 'b', text: 'late' });
+    const offer = { from: 'a', to: 'b', text: 'late' };
+    receiver.begin('a', { transfer: 1, bytesTotal: 10 }, meta(5), offer);
     expect(durable.map(({ text }) => text)).toEqual(['late']);
     expect(receiver.peer).toBeUndefined();
   });

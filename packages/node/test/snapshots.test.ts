@@ -29,69 +29,69 @@ function counted(total: number, commands: number, padding = 0): Counter {
 }
 
 describe('a snapshot of the local state machine', () => {
-  it('is taken after snapshotEveryEntries entries, with the term and membership at its index, and reported to the engine', async () => {
-    const { engine, storage, replica } = await openSolo({
+  it('is taken after snapshotEntries entries, with the term and membership at its index, and reported to the engine', async () => {
+    const { engine, storage, node } = await openSolo({
       actsAlone: false,
-      group: { snapshotEveryEntries: 3 },
+      snapshotEntries: 3,
     });
     const joined = new Uint8Array([2, 2, ...encodeUtf8('n1'), 1, 1, 2, ...encodeUtf8('n2'), 2, 1, 0]);
     engine.emit({ committed: [command(1), { index: 2, term: 4, kind: 'membership', data: joined }] });
-    replica.campaign();
+    node.campaign();
     await settled();
     expect(engine.inputsOf('snapshotSaved')).toEqual([]);
     engine.emit({ committed: [command(3, 5)] });
-    replica.campaign();
+    node.campaign();
     await settled(6);
     const meta = engine.inputsOf('snapshotSaved')[0]?.meta;
     expect(meta).toMatchObject({ index: 3, term: 5 });
     expect(meta?.membership.members.map(({ id }) => id)).toEqual(['n1', 'n2']);
     expect(storage.reopen().recover().snapshot).toEqual(meta);
     expect([...((await storedBytes(storage)) ?? [])]).toEqual([2, 2]);
-    expect(replica.metrics().snapshotsSaved).toBe(1);
+    expect(node.metrics().snapshotsSaved).toBe(1);
   });
 
   it('of a large state is taken only when the log has grown in proportion', async () => {
     const counter = new Counter(9 * 1024 * 1024);
-    const { replica, events } = await openSolo({ counter, group: { snapshotEveryEntries: 1 } });
+    const { node, events } = await openSolo({ counter, snapshotEntries: 1 });
     const startedAfter = async (commandBytes: number) => {
-      await replica.propose(new Uint8Array(commandBytes));
+      await node.propose(new Uint8Array(commandBytes));
       await settled(6);
       return events.filter(({ event }) => event.type === 'snapshotStarted').length;
     };
     await startedAfter(1);
-    while (replica.metrics().snapshotsSaved === 0) await settled();
+    while (node.metrics().snapshotsSaved === 0) await settled();
     expect([await startedAfter(500_000), await startedAfter(50_000)]).toEqual([1, 2]);
-    await replica.close();
+    await node.stop();
   });
 
   it('that became due during the previous one is taken without a further command', async () => {
-    const { replica, tick } = await openSolo({
+    const { node, tick } = await openSolo({
       counter: new Counter(1_000_000),
-      group: { snapshotEveryEntries: 1 },
+      snapshotEntries: 1,
     });
-    await replica.propose(add(1));
-    await replica.propose(add(1));
-    expect(replica.metrics().snapshotsSaved).toBe(0);
+    await node.propose(add(1));
+    await node.propose(add(1));
+    expect(node.metrics().snapshotsSaved).toBe(0);
     for (let ticks = 0; ticks < 100; ticks++) await tick();
-    expect(replica.metrics().snapshotsSaved).toBe(2);
+    expect(node.metrics().snapshotsSaved).toBe(2);
   });
 
   it('is taken after snapshotEveryBytes bytes', async () => {
-    const { replica, engine } = await openSolo({ group: { snapshotEveryBytes: 100 } });
-    await replica.propose(new Uint8Array(60));
+    const { node, engine } = await openSolo({ snapshotEveryBytes: 100 });
+    await node.propose(new Uint8Array(60));
     await settled(6);
     expect(engine.inputsOf('snapshotSaved').length).toBe(0);
-    await replica.propose(new Uint8Array(60));
+    await node.propose(new Uint8Array(60));
     await settled(6);
     expect(engine.inputsOf('snapshotSaved').length).toBe(1);
   });
 
   it('contains the state at its start, while later commands are applied', async () => {
     const counter = new Counter(1_000_000);
-    const { replica, storage, engine } = await openSolo({ counter, group: { snapshotEveryEntries: 5 } });
-    for (let count = 0; count < 5; count++) await replica.propose(add(1));
+    const { node, storage, engine } = await openSolo({ counter, snapshotEntries: 5 });
+    for (let count = 0; count < 5; count++) await node.propose(add(1));
     expect(engine.inputsOf('snapshotSaved')).toEqual([]);
-    for (let count = 0; count < 4; count++) await replica.propose(add(1));
+    for (let count = 0; count < 4; count++) await node.propose(add(1));
     await settled(40);
     expect(engine.inputsOf('snapshotSaved').map(({ meta }) => meta.index)).toEqual([5]);
     const bytes = await storedBytes(storage);
@@ -101,12 +101,12 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is abandoned when the replica closes', async () => {
-    const { replica, host, events, storage } = await openSolo({
+    const { node, events, storage } = await openSolo({
       counter: new Counter(1_000_000),
-      group: { snapshotEveryEntries: 1 },
+      snapshotEntries: 1,
     });
-    await replica.propose(add(1));
-    await host.close();
+    await node.propose(add(1));
+    await node.stop();
     expect(events.map(({ event }) => event.type)).toContain('snapshotAbandoned');
     expect(storage.reopen().recover().snapshot).toBeUndefined();
   });
@@ -116,13 +116,13 @@ describe('installing a snapshot', () => {
   it('restores the state machine from the stored snapshot before later commits are applied', async () => {
     const meta = { index: 7, term: 2, membership: { members: [], outgoingVoters: [] } };
     const storage = await storageWith(meta, counted(40, 7, 600_000));
-    const { engine, counter, replica, events } = await openSolo({ actsAlone: false, storage });
+    const { engine, counter, node, events } = await openSolo({ actsAlone: false, storage });
     engine.emit({ snapshots: [{ type: 'install', meta }] });
     engine.emit({ committed: [command(8, 2)] });
-    const read = replica.read(() => counter.total);
+    const read = node.read(() => counter.total);
     await settled();
     engine.emit({ reads: [{ context: 1, index: 8 }] });
-    replica.campaign();
+    node.campaign();
     expect(await read).toBe(41);
     expect(counter.commands).toBe(8);
     expect(engine.inputsOf('applied')).toEqual([
@@ -137,45 +137,45 @@ describe('installing a snapshot', () => {
   });
 
   it('that is not stored stops the replica', async () => {
-    const { engine, replica } = await openSolo({ actsAlone: false });
+    const { engine, node } = await openSolo({ actsAlone: false });
     const meta = { index: 7, term: 2, membership: { members: [], outgoingVoters: [] } };
     engine.emit({ snapshots: [{ type: 'install', meta }] });
-    replica.campaign();
-    await expect(replica.failed).rejects.toThrow(/snapshot 7 must be stored/);
+    node.campaign();
+    await expect(node.failed).rejects.toThrow(/snapshot 7 must be stored/);
   });
 
   it('uses a newer stored snapshot: the commits that it covers are skipped, and their proposals have an unknown outcome', async () => {
     const membership = { members: [], outgoingVoters: [] };
     const storage = await storageWith({ index: 9, term: 2, membership }, counted(40, 9));
-    const { engine, counter, replica } = await openSolo({ actsAlone: false, storage });
-    const outcome = replica.propose(add(1));
+    const { engine, counter, node } = await openSolo({ actsAlone: false, storage });
+    const outcome = node.propose(add(1));
     await settled();
     const proposal = engine.inputsOf('propose')[0]?.commands[0]?.proposal ?? 0;
     engine.emit({ snapshots: [{ type: 'install', meta: { index: 7, term: 2, membership } }] });
     engine.emit({ committed: [{ ...command(8, 2), proposal }, command(9, 2), command(10, 2)] });
-    replica.campaign();
+    node.campaign();
     await expect(outcome).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
     await settled();
     expect(counter).toMatchObject({ total: 41, commands: 10 });
-    expect(replica.status().appliedIndex).toBe(10);
+    expect(node.status().appliedIndex).toBe(10);
   });
 
   it('abandons a pending snapshot of the local state', async () => {
     const membership = { members: [], outgoingVoters: [] };
     const counter = new Counter(1_000_000);
-    const { engine, replica, events, storage } = await openSolo({
+    const { engine, node, events, storage } = await openSolo({
       actsAlone: false,
       counter,
-      group: { snapshotEveryEntries: 1 },
+      snapshotEntries: 1,
     });
     engine.emit({ committed: [command(1)] });
-    replica.campaign();
+    node.campaign();
     await settled(1);
     const writer = await storage.beginSnapshot({ index: 20, term: 3, membership });
     for (const piece of counted(90, 20).snapshot()) await writer.write(piece);
     await writer.commit();
     engine.emit({ snapshots: [{ type: 'install', meta: { index: 20, term: 3, membership } }] });
-    replica.campaign();
+    node.campaign();
     await settled(20);
     expect(counter.total).toBe(90);
     expect(events.map(({ event }) => event.type)).toContain('snapshotAbandoned');

@@ -1,11 +1,10 @@
 /** Detection of replicas with different states. */
 
-import { ByteWriter, createMembership } from '@synod/core';
+import { createMembership } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
-import { payloadKinds } from '../src/replica/group/payload.js';
-import { StateCheck } from '../src/replica/group/state-check.js';
-import { writeHostMessage } from '../src/replica/host/host-payload.js';
-import type { RuntimeEvent } from '../src/replica/index.js';
+import type { RuntimeEvent } from '../src/index.js';
+import type { NodeLoop } from '../src/loop/node-loop.js';
+import { StateCheck, writeStateMessage } from '../src/state/state-check.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';
@@ -22,32 +21,32 @@ describe.each(engineNames)('a replica of %s whose state differs from the others'
       };
       const all = await Promise.all(ids.map((id) => nodes.start(id, { tickMs: 50, onEvent })));
       const [first] = all;
-      const leaderId = await nodes.eventually(() => first?.replica.waitForLeader() ?? Promise.reject());
+      const leaderId = await nodes.eventually(() => first?.node.waitForLeader() ?? Promise.reject());
       const wrong = all.find(({ id }) => (id === leaderId) === (role === 'leader'));
       if (wrong === undefined) throw new Error(`there is no ${role}`);
       const leader = all.find(({ id }) => id === leaderId);
-      await nodes.eventually(() => leader?.replica.propose(add(1)) ?? Promise.reject());
+      await nodes.eventually(() => leader?.node.propose(add(1)) ?? Promise.reject());
       await nodes.pass(200, 25);
       wrong.counter.total = 77;
       await nodes.pass(11_000, 25);
       expect(alarms.map(({ differing }) => differing.join())).toEqual([wrong.id, wrong.id, wrong.id]);
-      expect(wrong.replica.status()).toMatchObject({ diverged: true });
-      await expect(wrong.replica.read(() => 1)).rejects.toMatchObject({
+      expect(wrong.node.status()).toMatchObject({ diverged: true });
+      await expect(wrong.node.read(() => 1)).rejects.toMatchObject({
         code: 'STATE_DIVERGED',
         effect: 'none',
       });
-      await expect(wrong.replica.propose(add(1))).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
-      const right = all.filter((node) => node !== wrong);
-      expect(right.map(({ replica }) => replica.status().diverged)).toEqual([false, false]);
+      await expect(wrong.node.propose(add(1))).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
+      const right = all.filter((member) => member !== wrong);
+      expect(right.map(({ node }) => node.status().diverged)).toEqual([false, false]);
       // Multi-Paxos cannot request a snapshot: its node must be restarted or replaced.
       if (engine === 'paxos') return stop(all);
       await nodes.eventually(async () => {
-        const next = right.find(({ replica }) => replica.isLeader) ?? right[0];
-        wrong.replica.requestSnapshot();
-        return next?.replica.propose(add(1));
+        const next = right.find(({ node }) => node.isLeader) ?? right[0];
+        wrong.node.requestSnapshot();
+        return next?.node.propose(add(1));
       });
       await nodes.pass(2_000, 25);
-      expect(wrong.replica.status()).toMatchObject({ diverged: false });
+      expect(wrong.node.status()).toMatchObject({ diverged: false });
       expect(wrong.counter.total).toBe(2);
       await stop(all);
     },
@@ -60,12 +59,12 @@ describe.each(engineNames)('an idle group of %s', (engine) => {
     const all = await Promise.all(ids.map((id) => nodes.start(id, { tickMs: 200 })));
     const pass = (seconds: number) => nodes.pass(seconds * 1_000, 100);
     await pass(6);
-    const leader = all.find(({ replica }) => replica.isLeader);
-    const [follower, third] = all.filter((node) => node !== leader);
+    const leader = all.find(({ node }) => node.isLeader);
+    const [follower, third] = all.filter((member) => member !== leader);
     if (leader === undefined || follower === undefined || third === undefined) throw new Error('no leader');
-    await nodes.ended(leader.replica.propose(add(1)));
+    await nodes.ended(leader.node.propose(add(1)));
     await pass(1);
-    const diverged = () => all.filter(({ replica }) => replica.status().diverged).map(({ id }) => id);
+    const diverged = () => all.filter(({ node }) => node.status().diverged).map(({ id }) => id);
     return { nodes, all, pass, leader, follower, third, diverged };
   }
 
@@ -82,9 +81,9 @@ describe.each(engineNames)('an idle group of %s', (engine) => {
     const { nodes, all, pass, leader, follower } = await startGroup();
     follower.counter.total = 77;
     await pass(11);
-    expect(await nodes.ended(leader.replica.transferLeadership(follower.id))).toBe(follower.id);
+    expect(await nodes.ended(leader.node.transferLeadership(follower.id))).toBe(follower.id);
     await pass(6);
-    expect(all.filter(({ replica }) => replica.isLeader).map(({ counter }) => counter.total)).toEqual([1]);
+    expect(all.filter(({ node }) => node.isLeader).map(({ counter }) => counter.total)).toEqual([1]);
     await stop(all);
   });
 
@@ -103,45 +102,36 @@ describe.each(engineNames)('an idle group of %s', (engine) => {
 
 it('the digest of commands does not depend on how entries without a command are batched', () => {
   const digests = [4_095, 4_096].map((endOfBatch) => {
-    const sendState = vi.fn();
-    const check = new StateCheck({
+    const send = vi.fn();
+    const loop = {
       id: 'n2',
+      leader: 'n1',
       tickMs: 50,
-      digest: undefined,
-      isReadable: () => true,
-      members: () => ids.map((id) => ({ id, role: 'voter' })),
-      leader: () => 'n1',
-      lastIndex: () => 4_097,
-      sendState,
-      found: vi.fn(),
-      confirmed: vi.fn(),
-    });
+      applier: { isReadable: true },
+      members: { membership: createMembership(ids) },
+      divergence: {},
+      transport: { send },
+    };
+    const check = new StateCheck(loop as unknown as NodeLoop, undefined);
     check.beforeCommand(4_095, add(1));
     check.applied(endOfBatch);
     check.beforeCommand(4_097, add(2));
     check.applied(4_097);
     check.receive('n1', { type: 'compare', index: 4_097 });
-    return sendState.mock.calls;
+    return send.mock.calls;
   });
   expect(digests[0]).toHaveLength(2);
   expect(digests[0]).toEqual(digests[1]);
 });
 
 it('a diverged replica does not send its stored snapshot', async () => {
-  const { replica, engine, transport, tick } = await openSolo({ group: { snapshotEveryEntries: 1 } });
-  await replica.propose(add(1));
+  const { node, engine, transport, tick } = await openSolo({ snapshotEntries: 1 });
+  await node.propose(add(1));
   const membership = createMembership(['n2']);
   engine.emit({ events: [{ type: 'membershipChanged', index: 1, membership, reason: 'a test' }] });
   await tick(5);
-  const writer = new ByteWriter();
-  writer.u8(payloadKinds.host);
-  writeHostMessage(writer, {
-    type: 'state',
-    group: 0,
-    content: { type: 'digest', index: 1, digest: 'other' },
-  });
-  transport.handler.onPayload('n2', writer.take());
-  expect([replica.status().diverged, replica.metrics().snapshotsSaved]).toEqual([true, 1]);
+  transport.handler.onPayload('n2', writeStateMessage({ type: 'digest', index: 1, digest: 'other' }));
+  expect([node.status().diverged, node.metrics().snapshotsSaved]).toEqual([true, 1]);
   const meta = { index: 1, term: 1, membership };
   const message = { from: 'n1', to: 'n2', text: 'offer', snapshot: meta };
   engine.emit({ snapshots: [{ type: 'send', to: 'n2', meta, message }] });

@@ -30,11 +30,11 @@ describe('ticks of the engine', () => {
     const solo = await openSolo();
     await solo.tick(3);
     pause(solo, 100);
-    await solo.replica.read(() => 0);
+    await solo.node.read(() => 0);
     expect(solo.engine.inputsOf('tick')).toHaveLength(3);
-    await solo.replica.read(() => 0, { mode: 'lease' });
+    await solo.node.read(() => 0, { mode: 'lease' });
     expect(solo.engine.inputsOf('tick').slice(3)).toEqual([{ type: 'tick', missed: 9 }]);
-    await solo.replica.read(() => 0, { mode: 'lease' });
+    await solo.node.read(() => 0, { mode: 'lease' });
     expect(solo.engine.inputsOf('tick')).toHaveLength(4);
   });
 });

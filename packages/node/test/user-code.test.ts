@@ -2,7 +2,7 @@
 import { StorageFullError } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
 import { add, Counter } from './counter.js';
-import { noteCodec, ScriptedEngine, settled } from './scripted-engine.js';
+import { settled } from './scripted-engine.js';
 import { openSolo } from './single-node.js';
 
 describe('a command on which the state machine throws', () => {
@@ -13,18 +13,18 @@ describe('a command on which the state machine throws', () => {
       if (command[0] === 13) throw new Error('division by zero');
       return apply.call(counter, index, command);
     };
-    const { replica, events } = await openSolo({ counter });
-    await replica.propose(add(1));
+    const { node, events } = await openSolo({ counter });
+    await node.propose(add(1));
     const message =
       /apply\(\) threw on the command at index 2 \(term 1, 1 bytes\): division by zero.*skipCommands: \[\{ index: 2, term: 1 \}\]/s;
-    await expect(replica.propose(add(13))).rejects.toMatchObject({
+    await expect(node.propose(add(13))).rejects.toMatchObject({
       code: 'REPLICA_FAILED',
       effect: 'unknown',
       message: expect.stringMatching(message),
       cause: { code: 'STATE_MACHINE_FAILED', method: 'apply', at: { index: 2, term: 1 } },
     });
-    await expect(replica.failed).rejects.toThrow(message);
-    expect(replica.status()).toMatchObject({
+    await expect(node.failed).rejects.toThrow(message);
+    expect(node.status()).toMatchObject({
       state: 'failed',
       appliedIndex: 1,
       applied: undefined,
@@ -44,92 +44,83 @@ describe('a failing snapshot() of the state machine', () => {
       return snapshot.call(counter);
     };
     const {
-      replica,
+      node,
       engine,
       events,
       tick,
       counter: state,
     } = await openSolo({
       counter,
-      group: { snapshotEveryEntries: 2 },
+      snapshotEntries: 2,
     });
     isFull = true;
-    for (let count = 0; count < 20; count++) await replica.propose(add(1));
+    for (let count = 0; count < 20; count++) await node.propose(add(1));
     await settled();
     const failures = events.filter(({ event }) => event.type === 'snapshotFailed');
     expect(failures.map(({ event }) => event)).toMatchObject([
       { at: { index: 2, term: 1 }, reason: expect.stringContaining('the disk is full') },
     ]);
-    expect(replica.status()).toMatchObject({
+    expect(node.status()).toMatchObject({
       state: 'running',
       explanation: expect.stringContaining('the log grows because the last snapshot failed'),
     });
-    expect(await replica.propose(add(1)).catch((error: unknown) => error)).toMatchObject({
+    expect(await node.propose(add(1)).catch((error: unknown) => error)).toMatchObject({
       code: 'OVERLOADED',
       effect: 'none',
       message: expect.stringContaining('the disk is full'),
     });
-    expect(await replica.read(() => state.total)).toBe(20);
+    expect(await node.read(() => state.total)).toBe(20);
 
     // A follower may wait for the snapshot: so the first attempt after a failure comes soon.
     isFull = false;
     await tick(12);
     await settled(6);
     expect(engine.inputsOf('snapshotSaved').map(({ meta }) => meta.index)).toEqual([20]);
-    await replica.propose(add(1));
-    expect(replica.status().explanation).toBe('nothing is pending');
+    await node.propose(add(1));
+    expect(node.status().explanation).toBe('nothing is pending');
   });
 
   it('is not an uncaught error if the disk is full', async () => {
     const counter = new Counter();
-    const { host, replica, storage, tick } = await openSolo({ counter });
-    await replica.propose(add(1));
+    const { node, storage, tick } = await openSolo({ counter });
+    await node.propose(add(1));
     counter.snapshot = () => {
       throw new Error('ENOSPC');
     };
     Object.assign(storage, { space: { isFull: true, retry: () => Promise.resolve() } });
     await tick(3);
-    expect(replica.status().state).toBe('running');
-    await host.close();
+    expect(node.status().state).toBe('running');
+    await node.stop();
   });
 
-  it('with a result of a wrong type is rejected when the group is opened', async () => {
-    const { host, replica } = await openSolo();
-    await replica.close();
-    const stateMachine = Object.assign(new Counter(), { snapshot: () => JSON.parse('"text"') });
-    const open = () =>
-      host.openGroup({
-        createEngine: (start) => new ScriptedEngine(start),
-        codec: noteCodec,
-        stateMachine,
-      });
-    expect(open).toThrow(/snapshot\(\) returned text/);
-    expect(host.status().groups).toEqual([]);
+  it('with a result of a wrong type is rejected when the node is opened', async () => {
+    const counter = Object.assign(new Counter(), { snapshot: () => JSON.parse('"text"') });
+    await expect(openSolo({ counter })).rejects.toThrow(/snapshot\(\) returned text/);
   });
 });
 
 describe('a state machine that calls its replica', () => {
   it('can propose and read: both happen after the current command', async () => {
     const counter = new Counter();
-    const { replica } = await openSolo({ counter });
+    const { node } = await openSolo({ counter });
     const { apply } = counter;
     const calls: Promise<unknown>[] = [];
     counter.apply = (index, command) => {
       counter.total += 100;
       if (command[0] === 1) {
         calls.push(
-          replica.propose(add(2)).then(({ result }) => result.total),
-          replica.read(() => counter.total),
-          replica.readBounded(() => counter.total, { maxStalenessMs: 1_000_000 }).then(({ value }) => value),
+          node.propose(add(2)).then(({ result }) => result.total),
+          node.read(() => counter.total),
+          node.readBounded(() => counter.total, { maxStalenessMs: 1_000_000 }).then(({ value }) => value),
         );
-        expect(replica.status().applied).toBeUndefined();
+        expect(node.status().applied).toBeUndefined();
       }
       counter.total -= 100;
       return apply.call(counter, index, command);
     };
-    await replica.propose(add(0));
-    await replica.read(() => 0);
-    await replica.propose(add(1));
+    await node.propose(add(0));
+    await node.read(() => 0);
+    await node.propose(add(1));
     const [proposed, read, bounded] = await Promise.all(calls);
     expect(proposed).toBe(3);
     expect([1, 3]).toContain(read);
@@ -138,22 +129,22 @@ describe('a state machine that calls its replica', () => {
 
   it('can close it: no further command is applied, and no snapshot is stored', async () => {
     const counter = new Counter();
-    const { replica, engine } = await openSolo({ counter, group: { snapshotEveryEntries: 1 } });
+    const { node, engine } = await openSolo({ counter, snapshotEntries: 1 });
     const { apply, snapshot } = counter;
     counter.apply = (index, command) => {
-      void replica.close();
+      void node.stop();
       return apply.call(counter, index, command);
     };
-    const ended = await Promise.allSettled([replica.propose(add(1)), replica.propose(add(1))]);
+    const ended = await Promise.allSettled([node.propose(add(1)), node.propose(add(1))]);
     expect(ended).toMatchObject([{ reason: { effect: 'unknown' } }, { reason: { effect: 'unknown' } }]);
     expect(counter.commands).toBe(1);
 
-    const other = await openSolo({ group: { snapshotEveryEntries: 1 } });
+    const other = await openSolo({ snapshotEntries: 1 });
     other.counter.snapshot = () => {
-      void other.replica.close();
+      void other.node.stop();
       return snapshot.call(other.counter);
     };
-    await other.replica.propose(add(1)).catch(() => undefined);
+    await other.node.propose(add(1)).catch(() => undefined);
     await settled(6);
     expect(other.events.map(({ event }) => event.type)).toContain('snapshotAbandoned');
     expect([...engine.inputsOf('snapshotSaved'), ...other.engine.inputsOf('snapshotSaved')]).toEqual([]);
@@ -169,9 +160,9 @@ describe('the bytes of a command', () => {
       command.fill(99);
       return count;
     };
-    const { replica, storage } = await openSolo({ counter });
+    const { node, storage } = await openSolo({ counter });
     const buffer = Buffer.from([5]);
-    const proposed = replica.propose(buffer);
+    const proposed = node.propose(buffer);
     buffer.fill(77);
     expect((await proposed).result.total).toBe(5);
     expect(
@@ -185,7 +176,7 @@ describe('the bytes of a command', () => {
 
 describe('a query', () => {
   it('that continues after it has returned is rejected, and the replica continues', async () => {
-    const { replica, counter } = await openSolo();
+    const { node, counter } = await openSolo();
     const queries: readonly (() => unknown)[] = [
       async () => counter.total,
       () => Promise.reject(new Error('late')),
@@ -199,21 +190,21 @@ describe('a query', () => {
         code: 'INVALID_ARGUMENT',
         message: expect.stringContaining('must read the state machine synchronously'),
       };
-      await expect(replica.read(query)).rejects.toMatchObject(refusal);
-      const bounded = replica.readBounded(query, { maxStalenessMs: Number.POSITIVE_INFINITY });
+      await expect(node.read(query)).rejects.toMatchObject(refusal);
+      const bounded = node.readBounded(query, { maxStalenessMs: Number.POSITIVE_INFINITY });
       await expect(bounded).rejects.toMatchObject(refusal);
     }
-    await expect(replica.read(() => JSON.parse('{'))).rejects.toThrow(/JSON/);
-    expect(await replica.read(() => counter.total)).toBe(0);
+    await expect(node.read(() => JSON.parse('{'))).rejects.toThrow(/JSON/);
+    expect(await node.read(() => counter.total)).toBe(0);
   });
 });
 
 describe('a listener of a replica that rejects', () => {
   it('causes one warning and no unhandled rejection', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const { replica } = await openSolo();
-    replica.onEvent((): unknown => Promise.reject(new Error('late')));
-    await replica.propose(add(1));
+    const { node } = await openSolo();
+    node.onEvent((): unknown => Promise.reject(new Error('late')));
+    await node.propose(add(1));
     await settled();
     expect(warn).toHaveBeenCalledOnce();
     warn.mockRestore();

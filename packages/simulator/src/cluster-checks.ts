@@ -20,22 +20,22 @@ export async function recover(cluster: RuntimeCluster): Promise<void> {
   const expected = workload.hash(leader.machine);
   for (const { id, open } of cluster.members)
     if (open !== undefined && workload.hash(open.machine) !== expected)
-      world.fail('equal states', `${id} has a different state than its leader ${leader.replica.id}`);
+      world.fail('equal states', `${id} has a different state than its leader ${leader.node.id}`);
 }
 
 function whyNotRecovered(cluster: RuntimeCluster): string | undefined {
-  const leader = cluster.leader()?.replica.status();
+  const leader = cluster.leader()?.node.status();
   if (leader === undefined) return 'no replica leads';
   const { commitIndex, lastIndex, term, id, membership } = leader.engine;
   if (membership.outgoingVoters.length > 0) return `${id} has not completed a membership change`;
   if (commitIndex !== lastIndex) return `${id} has committed ${commitIndex} of ${lastIndex} entries`;
   for (const member of cluster.members) {
-    const replica = member.open?.replica.status();
-    if (replica === undefined) return `${member.id} has no open replica`;
-    if (replica.appliedIndex !== commitIndex)
-      return `${member.id} has applied ${replica.appliedIndex} of ${commitIndex} entries (${replica.explanation})`;
-    if (replica.engine.term !== term)
-      return `${member.id} is in term ${replica.engine.term}, its leader in ${term}`;
+    const status = member.open?.node.status();
+    if (status === undefined) return `${member.id} has no open node`;
+    if (status.appliedIndex !== commitIndex)
+      return `${member.id} has applied ${status.appliedIndex} of ${commitIndex} entries (${status.explanation})`;
+    if (status.engine.term !== term)
+      return `${member.id} is in term ${status.engine.term}, its leader in ${term}`;
   }
   return undefined;
 }
@@ -55,7 +55,7 @@ export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> 
   const { world, nodes, members, options } = cluster;
   const silenceMs = 2.5 * options.timing.electionTicks * options.tickMs;
   const whoCampaigns = () => {
-    const leader = cluster.leader()?.replica.id ?? '';
+    const leader = cluster.leader()?.node.id ?? '';
     for (const { open } of nodes.filter((node) => !members.includes(node))) {
       if (open === undefined || world.nowMs - (open.campaignedMs ?? -silenceMs) >= silenceMs) continue;
       const { engine, connected } = open.node.status();

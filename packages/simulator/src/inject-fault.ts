@@ -64,19 +64,19 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   transfer: async ({ node, durationMs: timeoutMs }) => {
     await node.call((open) => open.node.members.transferLeadership(undefined, { timeoutMs })).catch(codeOf);
   },
-  campaign: async ({ node }) => node.open?.replica.campaign(),
-  snapshot: async ({ node }) => node.open?.replica.requestSnapshot(),
+  campaign: async ({ node }) => node.open?.node.campaign(),
+  snapshot: async ({ node }) => node.open?.node.requestSnapshot(),
   emptyDisk: startOnEmptyDisk,
   silence: async ({ cluster, random, durationMs }) => {
     cluster.quietUntilMs = Math.max(cluster.quietUntilMs, cluster.world.nowMs + durationMs);
     if (random.chance(0.5)) return;
     // Isolate the idle leader while the others elect a new one.
     await cluster.pause(durationMs / 2);
-    const leader = cluster.node(cluster.leader()?.replica.id);
+    const leader = cluster.node(cluster.leader()?.node.id);
     if (leader !== undefined) await isolate(cluster, leader, durationMs);
   },
   throwingCommand: async ({ cluster, node, random }) => {
-    const leader = cluster.leader()?.replica;
+    const leader = cluster.leader()?.node;
     if (leader === undefined) return;
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
     // The index may already be applied, because a deposed leader can be far behind the other nodes.
@@ -95,7 +95,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   },
   otherEngine: async (fault) => {
     // A wrong engine can be detected only after the first save has recorded the right one.
-    const isRecorded = fault.node.open?.replica.status().engine.commitIndex !== 0;
+    const isRecorded = fault.node.open?.node.status().engine.commitIndex !== 0;
     if (isRecorded) await startWrongly(fault, [fault.node], { hasOtherEngine: true });
   },
   swappedDisks: async (fault) => {
@@ -111,7 +111,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
  */
 export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault): Promise<void> {
   const random = new Random(fault.seed);
-  const leader = fault.node < 0 ? cluster.leader()?.replica.id : undefined;
+  const leader = fault.node < 0 ? cluster.leader()?.node.id : undefined;
   const node = cluster.node(leader) ?? cluster.nodes[Math.max(0, fault.node) % cluster.nodes.length];
   if (node === undefined) return;
   cluster.world.faults.reach(fault.kind);
@@ -124,7 +124,7 @@ export async function injectFault(cluster: RuntimeCluster, fault: RuntimeFault):
  * next start.
  */
 function isFounded({ running, isMisconfigured }: RuntimeNode): boolean {
-  return !isMisconfigured && running?.host.status().admission.admitted === true;
+  return !isMisconfigured && running?.status().admission.admitted === true;
 }
 
 /** Cuts all connections of a node for some time. */
@@ -205,7 +205,7 @@ async function changeTiming({ cluster, random, durationMs }: Fault): Promise<voi
   const hasLeases = options.timing.leaseDriftTicks !== undefined;
   const timing = drawTiming(random, options.tickMs, hasLeases, options.timing);
   options.timing = timing;
-  const leader = cluster.leader()?.replica.id;
+  const leader = cluster.leader()?.node.id;
   const others = nodes.filter(({ id }) => id !== leader);
   // An isolated leader trusts its lease while the others restart, so the restarted nodes must still respect the old
   // lease duration.
@@ -253,7 +253,7 @@ async function startWrongly(
 async function startOnEmptyDisk(fault: Fault): Promise<void> {
   const { cluster, node } = fault;
   // Peers refuse the node only if they have recorded the incarnation of its old disk, so all of them must be connected.
-  const connected = [node.id, ...(node.running?.host.status().connected ?? [])];
+  const connected = [node.id, ...(node.running?.status().connected ?? [])];
   const { founders, members } = cluster;
   if (founders.length > 1 && members.length > 1 && members.every(({ id }) => connected.includes(id)))
     await startWrongly(fault, [node], {}, [node.machine.newDisk('replacement')]);

@@ -114,7 +114,7 @@ async function startAlone(cluster: RuntimeCluster, random: Random): Promise<void
   };
   await Promise.all(founders.map((node) => (alone.includes(node) ? found(node) : node.start())));
   for (const node of founders) {
-    const counted = alone.find(({ id }) => node.running?.host.status().admission.acceptedBy.includes(id));
+    const counted = alone.find(({ id }) => node.running?.status().admission.acceptedBy.includes(id));
     if (counted !== undefined)
       world.fail(
         'identities checked',
@@ -189,7 +189,7 @@ function startClients(cluster: RuntimeCluster, random: Random): () => Promise<vo
  */
 async function crashLast(cluster: RuntimeCluster, random: Random): Promise<void> {
   const { world, options, workload } = cluster;
-  const leader = cluster.node(cluster.leader()?.replica.id);
+  const leader = cluster.node(cluster.leader()?.node.id);
   if (random.chance(0.5) || leader === undefined) return;
   const answered = workload.operate(cluster.client(options.clients, random));
   await Promise.race([leader.machine.nextSync(), world.pause(100)]);
@@ -207,7 +207,7 @@ async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
   // Lets elections and heartbeat timeouts end that the faults have caused.
   await world.pause(1600);
   await recover(cluster);
-  const leaderNow = () => cluster.node(cluster.leader()?.replica.id);
+  const leaderNow = () => cluster.node(cluster.leader()?.node.id);
   const leader = leaderNow();
   if (leader === undefined) return;
   const follower = pick(
@@ -224,7 +224,7 @@ async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
   const node = random.chance(0.7) ? leader : follower;
   const { running } = node;
   running?.ended.addEventListener('abort', () => {
-    if (running.replica.isLeader)
+    if (running.isLeader)
       world.fail('smooth failover', `${node.id} closed without transferring its leadership`);
   });
   // A write is in flight.

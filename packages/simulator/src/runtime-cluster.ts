@@ -3,7 +3,7 @@ import type { LogIndex, Membership, NodeId, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, ThrowingCommands } from './applied-commands.js';
 import { type ClusterOptions, drawClusterOptions } from './cluster-options.js';
-import { type MembershipStatus, type OpenReplica, RuntimeNode, type Surroundings } from './runtime-node.js';
+import { type MembershipStatus, type OpenNode, RuntimeNode, type Surroundings } from './runtime-node.js';
 import {
   NoAnswerError,
   type RuntimeClient,
@@ -106,11 +106,11 @@ export class RuntimeCluster implements Surroundings {
   }
 
   /** Returns the replica that leads; the one with the highest term if there are several. */
-  leader(): OpenReplica | undefined {
-    const termOf = ({ replica }: OpenReplica) => replica.status().engine.term;
+  leader(): OpenNode | undefined {
+    const termOf = ({ node }: OpenNode) => node.status().engine.term;
     return this.nodes
       .flatMap(({ open }) => open ?? [])
-      .filter(({ replica }) => replica.isLeader)
+      .filter(({ node }) => node.isLeader)
       .sort((left, right) => termOf(right) - termOf(left))[0];
   }
 
@@ -132,7 +132,7 @@ export class RuntimeCluster implements Surroundings {
         const target = this.node(id);
         if (target === undefined) return Promise.reject(new NoAnswerError(id, 'none'));
         const timeoutMs = this.options.isTuned ? pick(random, timeoutChoicesMs) : undefined;
-        const outcome = target.call(({ replica, machine, node }) => run(replica, machine, node), timeoutMs);
+        const outcome = target.call(({ node, machine }) => run(node, machine), timeoutMs);
         if (this.phase === 'healthy')
           outcome.catch((error: unknown) => {
             if (target.state === 'up' && !(error instanceof NoAnswerError))

@@ -11,7 +11,6 @@ import {
   type StateMachine,
 } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { Replica } from '@synod/node';
 import { type ClusterNode, type NodeEvent, openNode, type Platform, Scheduler } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, type ThrowingCommands, WatchedStateMachine } from './applied-commands.js';
@@ -42,10 +41,9 @@ export interface Surroundings {
 /** The latest membership of a replica, and how far its log is committed. */
 export type MembershipStatus = Pick<EngineStatus, 'membership' | 'membershipIndex' | 'commitIndex'>;
 
-/** An open replica with its state machine. */
-export interface OpenReplica {
+/** An open node with its state machine. */
+export interface OpenNode {
   readonly node: ClusterNode<unknown>;
-  readonly replica: Replica<unknown>;
   readonly machine: StateMachine<unknown>;
   /** Number of calls that the replica has not answered yet. */
   calls: number;
@@ -73,7 +71,7 @@ export class RuntimeNode {
   readonly id: NodeId;
   readonly machine: Machine;
   /** The replica while the node is up or closing. */
-  open: OpenReplica | undefined;
+  open: OpenNode | undefined;
   state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   /** The node while it is up or closing. */
   running: ClusterNode<unknown> | undefined;
@@ -198,7 +196,7 @@ export class RuntimeNode {
    *
    * @param timeoutMs - Time after which the caller gives up, in case the node is paused. Default: none.
    */
-  call<Value>(run: (open: OpenReplica) => Promise<Value>, timeoutMs?: number): Promise<Value> {
+  call<Value>(run: (open: OpenNode) => Promise<Value>, timeoutMs?: number): Promise<Value> {
     const { world } = this.#cluster;
     const delayUs = this.#random.integer(20, 400);
     return new Promise((resolve, reject) => {
@@ -235,14 +233,14 @@ export class RuntimeNode {
   }
 
   /** Waits for a limited time until the replica has no pending calls. */
-  async #callsEnd(open: OpenReplica): Promise<void> {
+  async #callsEnd(open: OpenNode): Promise<void> {
     const { clock } = this.machine;
     const endMs = clock.now() + drainMs;
     while (open.calls > 0 && clock.now() < endMs) await sleep(clock, 10);
   }
 
   /** Checks that a closed replica settles every call. */
-  async #checkAnswered(open: OpenReplica): Promise<void> {
+  async #checkAnswered(open: OpenNode): Promise<void> {
     const { process } = this.machine;
     await this.#unlessEnded(this.#callsEnd(open));
     if (open.calls === 0 || process !== this.machine.process) return;
@@ -335,24 +333,24 @@ export class RuntimeNode {
     };
   }
 
-  /** Creates the checked state machine. `opened` registers the replica, and returns the workload's machine. */
+  /** Creates the checked state machine. `opened` registers the node, and returns the workload's machine. */
   #createMachine() {
     const { workload, commands, throwing, world } = this.#cluster;
     const machine = workload.createMachine();
-    let own: Replica<unknown> | undefined;
+    let own: ClusterNode<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
       // As the only member of its own cluster, the node applies different commands from those of the main cluster.
       commands: this.isAlone ? new AppliedCommands() : commands,
-      isClosed: () => (this.state !== 'up' || this.open?.replica !== own) && own?.status().state === 'closed',
+      isClosed: () => (this.state !== 'up' || this.open?.node !== own) && own?.state === 'closed',
       throwsAt: (index) => throwing.throwsAt(index, this.id),
       fail: (rule, message) => world.fail(rule, message),
     });
     const skipCommands = throwing.skips.filter(({ index }) => !this.#unlisted.has(index));
     if (this.#wrongSkip !== undefined) skipCommands.push(this.#wrongSkip);
     const opened = (node: ClusterNode<unknown>) => {
-      own = node.replica;
-      this.open = { node, replica: own, machine, calls: 0 };
+      own = node;
+      this.open = { node, machine, calls: 0 };
       return machine;
     };
     return { stateMachine, skipCommands, opened };
@@ -415,7 +413,7 @@ export class RuntimeNode {
     if (event.type === 'commitAdvanced' && throwing.haveMembersChanged) {
       // A node that announces a new address can lead and commit before `openNode` has returned.
       const announced = this.#announced;
-      const status = open?.replica.status().engine ?? (announced && { commitIndex: event.to, ...announced });
+      const status = open?.node.status().engine ?? (announced && { commitIndex: event.to, ...announced });
       if (status !== undefined) this.#cluster.noticeCommit(status);
     }
     if (event.type === 'snapshotReceiveStarted') {

@@ -16,7 +16,7 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import type { ClusterNode, openNode, Replica } from '@synod/node';
+import type { ClusterNode, openNode } from '@synod/node';
 import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeRule } from './world.js';
@@ -92,7 +92,7 @@ export interface RuntimeClient<
    */
   readonly call: <Value>(
     node: NodeId,
-    run: (replica: Replica<Result>, machine: Machine, node: ClusterNode<Result>) => Promise<Value>,
+    run: (node: ClusterNode<Result>, machine: Machine) => Promise<Value>,
   ) => Promise<Value>;
 }
 

@@ -137,7 +137,7 @@ class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
     command: Uint8Array,
   ): Promise<Output> {
     const timeoutMs = pick(client.random, [100, 1000, 5000]);
-    const { index, result } = await client.call(target, (replica) => replica.propose(command, { timeoutMs }));
+    const { index, result } = await client.call(target, (node) => node.propose(command, { timeoutMs }));
     this.#answeredIndex = Math.max(this.#answeredIndex, index);
     return result;
   }
@@ -149,9 +149,9 @@ class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
       return await new Promise(() => undefined);
     }
     const least = this.#answeredIndex;
-    return await client.call(target, (replica, machine) =>
-      replica.read(() => {
-        const { appliedIndex } = replica.status();
+    return await client.call(target, (node, machine) =>
+      node.read(() => {
+        const { appliedIndex } = node.status();
         if (appliedIndex < least)
           this.#report(
             'history',

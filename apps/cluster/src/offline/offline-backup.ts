@@ -126,7 +126,7 @@ function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, st
   if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
   else if (marks.has('lost') || marks.has('wiped'))
     reason = 'the node has found that its disk lacks acknowledged data';
-  else if (marks.has('diverged-0')) reason = 'the state of the node has diverged';
+  else if (marks.has('diverged')) reason = 'the state of the node has diverged';
   else if (!identity.admitted) reason = 'the node was never admitted';
   else if (witness !== undefined)
     reason = `${witness.id} has recorded a different incarnation of this node, so the disk was wiped or replaced`;
@@ -172,7 +172,7 @@ async function backupOf(
 ): Promise<Omit<OfflineBackup, 'unreadable'>> {
   const disk = disks.find(({ id }) => id === log.id);
   if (disk === undefined) throw new InvalidArgumentError(`the disk of ${log.id} is not available`);
-  if (disk.contents.marks.has('diverged-0')) {
+  if (disk.contents.marks.has('diverged')) {
     const message = `the state of ${names.inText(disk.id)} differs from that of the other nodes: back up the directory of another node`;
     throw new SynodError({ code: 'STATE_DIVERGED', message });
   }

@@ -1,13 +1,19 @@
 /**
- * Measures Synod embedded in a process: three replicas, each with its own log on the real disk and real WebSocket
+ * Measures Synod embedded in a process: three nodes, each with its own log on the real disk and real WebSocket
  * connections to the others. Shows how many entries share one fdatasync and one frame.
  */
 
 import { open } from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Random } from '@synod/core';
-import { openReplicaHost, type Replica, type ReplicaHost } from '@synod/node';
+import { Random, type StateMachine } from '@synod/core';
+import {
+  type ClusterNode,
+  systemClock as clock,
+  systemDefer as defer,
+  openNode,
+  Scheduler,
+} from '@synod/node';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
 import { quantile, type Row, times } from '../measuring.js';
@@ -15,8 +21,7 @@ import { type BenchOptions, takeTurns } from './harness.js';
 import { type MeasuredEngine, measuredEngines } from './measured-engines.js';
 
 interface Node {
-  readonly host: ReplicaHost;
-  readonly replica: Replica<number>;
+  readonly node: ClusterNode<number>;
   readonly storage: WalStorage;
   readonly transport: WebSocketTransport;
 }
@@ -56,7 +61,7 @@ export async function measureEmbedded({ directory, durationMs }: BenchOptions): 
     }
     return rows;
   } finally {
-    for (const { nodes } of clusters) for (const node of nodes) await node.host.close();
+    for (const { nodes } of clusters) for (const { node } of nodes) await node.stop();
   }
 }
 
@@ -77,7 +82,7 @@ async function measureDisk(directory: string, durationMs: number): Promise<numbe
   }
 }
 
-/** Starts three connected replicas with their logs in a folder. */
+/** Starts three connected nodes with their logs in a folder. */
 async function startNodes(folder: string, engine: MeasuredEngine): Promise<readonly Node[]> {
   const ids = ['n1', 'n2', 'n3'];
   const nodes = await Promise.all(
@@ -90,20 +95,28 @@ async function startNodes(folder: string, engine: MeasuredEngine): Promise<reado
         peers: [],
         random: new Random(id),
       });
-      const host = await openReplicaHost({ id, membershipIds: ids, storage, transport });
-      const replica = engine.openGroup(host);
-      return { host, replica, storage, transport };
+      const platform = {
+        storage,
+        transport,
+        clock,
+        defer,
+        scheduler: new Scheduler(clock, defer),
+        random: new Random(id),
+      };
+      const settings = { engine: engine.kind, snapshotEntries: 100_000 };
+      const node = await openNode({ id, founders: ids, platform, machine: commandCounter(), ...settings });
+      return { node, storage, transport };
     }),
   );
-  const peers = nodes.map(({ host, transport }) => ({ id: host.id, address: transport.address?.url ?? '' }));
+  const peers = nodes.map(({ node, transport }) => ({ id: node.id, address: transport.address?.url ?? '' }));
   for (const { transport } of nodes) transport.updatePeers(peers);
   return nodes;
 }
 
 /** Runs clients, each of which proposes its next command when the previous one is committed. A warm-up comes first. */
 async function measureRound(nodes: readonly Node[], clients: number, durationMs: number) {
-  const leaderId = await nodes[0]?.replica.waitForLeader();
-  const leader = nodes.find(({ replica }) => replica.id === leaderId);
+  const leaderId = await nodes[0]?.node.waitForLeader();
+  const leader = nodes.find(({ node }) => node.id === leaderId);
   if (leader === undefined) throw new Error('the embedded cluster has no leader');
   const counts = () => ({
     ...leader.storage.stats(),
@@ -116,7 +129,7 @@ async function measureRound(nodes: readonly Node[], clients: number, durationMs:
     while (phase !== 'over') {
       const [beganMs, beganIn] = [performance.now(), phase];
       // An election on a busy machine only lowers the result.
-      const isCommitted = await leader.replica.propose(command).then(
+      const isCommitted = await leader.node.propose(command).then(
         () => true,
         () => sleep(20, false),
       );
@@ -139,5 +152,18 @@ async function measureRound(nodes: readonly Node[], clients: number, durationMs:
     entriesPerSync: entries / Math.max(1, after.syncs - before.syncs),
     // The leader sends each entry to two followers. The frames include heartbeats.
     entriesPerFrame: (2 * entries) / Math.max(1, after.frames - before.frames),
+  };
+}
+
+/** Returns a state machine that only counts commands, so that only the replication is measured. */
+function commandCounter(): StateMachine<number> {
+  let commands = 0;
+  const write = (bytes: Uint8Array) => {
+    commands = Buffer.from(bytes).readDoubleLE();
+  };
+  return {
+    apply: () => ++commands,
+    snapshot: () => [new Uint8Array(Float64Array.of(commands).buffer)],
+    restore: () => ({ write, finish: () => undefined }),
   };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '@synod/core';
 import { expect, it, vi } from 'vitest';
+import { ClosedError } from '../errors.js';
 import type { Platform } from '../platform.js';
-import { ClosedError } from '../replica/index.js';
 import type { AddressBook } from './address-book.js';
 import { joinCluster } from './joining.js';
 

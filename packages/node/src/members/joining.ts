@@ -4,9 +4,9 @@
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/toolkit';
+import { stoppedCodes } from '../calls/peer-calls.js';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
-import { stoppedCodes } from '../peer-calls.js';
 import type { AddressBook } from './address-book.js';
 import { parseUrls } from './addresses.js';
 import { reachesLeader } from './introductions.js';

@@ -1,7 +1,7 @@
 /**
  * Executes a planned membership change on the leader, after two checks. A majority of the new voters must be reachable,
  * or the change could not even be reverted. This majority must also have recorded the incarnations of all new voters.
- * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts` of `@synod/node`).
+ * Otherwise the new voters could admit a member whose disk was lost (see `admission.ts`).
  */
 
 import {
@@ -14,20 +14,15 @@ import {
   votersOf,
 } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { Platform } from '../platform.js';
-import {
-  changeMembershipWhenCaughtUp,
-  NotLeaderError,
-  NotReadyError,
-  type Replica,
-} from '../replica/index.js';
+import type { ClusterNode } from '../cluster-node.js';
+import { NotLeaderError, NotReadyError } from '../errors.js';
+import { changeMembershipWhenCaughtUp } from './gradual-change.js';
 import type { MemberPlan } from './member-plan.js';
 
 /** What a change needs. */
 interface ChangeParts {
-  /** Replica on the leader's node. */
-  readonly replica: Replica<unknown>;
-  readonly platform: Platform;
+  /** The leader. */
+  readonly node: ClusterNode<unknown>;
   /** Makes another node record the incarnations of its peers. Returns whether it has; if not, the call is repeated. */
   readonly record: (to: NodeId, peers: readonly PeerHello[]) => Promise<boolean>;
   /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */
@@ -44,24 +39,20 @@ const retryMs = 100;
  *
  * @returns `undefined` when the change is complete. If the time limit expires between two steps, returns a description
  * of what the change waits for. To continue, plan and make the same change again.
- * @throws NotReadyError when too few of the new voters are connected, and the errors of `Replica.changeMembership`.
+ * @throws NotReadyError when too few of the new voters are connected, and the errors of `ClusterNode.changeMembership`.
  */
 export async function changeMembers(plan: MemberPlan, parts: ChangeParts): Promise<string | undefined> {
-  const { replica, platform, endMs } = parts;
-  const { clock, transport } = platform;
+  const { node, endMs } = parts;
+  const { clock, transport } = node.platform;
   let ifMembershipIndex = parts.membershipIndex;
   const apply = async (target: Membership): Promise<string | undefined> => {
-    checkMajority(target, [replica.id, ...transport.connected()]);
+    checkMajority(target, [node.id, ...transport.connected()]);
     const timeoutMs = Math.max(1, endMs - clock.now());
     try {
-      ifMembershipIndex = await changeMembershipWhenCaughtUp(replica, target, {
-        ifMembershipIndex,
-        timeoutMs,
-        clock,
-      });
+      ifMembershipIndex = await changeMembershipWhenCaughtUp(node, target, timeoutMs, ifMembershipIndex);
       return undefined;
     } catch (error) {
-      const { members } = replica.status().engine.membership;
+      const { members } = node.status().engine.membership;
       const hasAdded = target.members.every(({ id }) => members.some((member) => member.id === id));
       if (hasAdded && isSynodError(error) && error.code === 'TIMED_OUT') return error.message;
       throw error;
@@ -84,23 +75,22 @@ function checkMajority(target: Membership, connected: readonly NodeId[]): void {
 /** Makes a majority of the voters, including the new one, record the incarnations of all voters. */
 async function recordIncarnations(
   { last, newVoter }: MemberPlan,
-  { replica, platform, record, endMs }: ChangeParts,
+  { node, record, endMs }: ChangeParts,
 ): Promise<string | undefined> {
-  const { clock, storage } = platform;
+  const { clock, storage } = node.platform;
   const voters = votersOf(last);
-  const recorded = new Set(voters.filter((id) => id === replica.id));
+  const recorded = new Set(voters.filter((id) => id === node.id));
   const missing = () => voters.filter((id) => !recorded.has(id));
   for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
-    if (!replica.isLeader || replica.status().state !== 'running')
-      throw new NotLeaderError(`${replica.id} no longer leads`, undefined);
+    if (!node.isLeader) throw new NotLeaderError(`${node.id} no longer leads`, undefined);
     const peers = voters.flatMap((id): readonly PeerHello[] => {
-      const incarnation = id === replica.id ? storage.incarnations.own : storage.incarnations.known(id);
+      const incarnation = id === node.id ? storage.incarnations.own : storage.incarnations.known(id);
       return incarnation === undefined ? [] : [{ id, incarnation }];
     });
     const unknown = voters.find((id) => id !== newVoter && !peers.some((peer) => peer.id === id));
     if (unknown !== undefined)
       throw new NotReadyError(
-        `${unknown} was never connected to the leader ${replica.id}: start it, or remove it first`,
+        `${unknown} was never connected to the leader ${node.id}: start it, or remove it first`,
       );
     // The other voters are asked only after the new one has connected.
     const knowsAll = peers.length === voters.length;

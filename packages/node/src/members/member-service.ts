@@ -4,7 +4,6 @@
  */
 import {
   decodeUtf8,
-  type EngineKind,
   encodeUtf8,
   InvalidArgumentError,
   isSynodError,
@@ -14,18 +13,11 @@ import {
   SynodError,
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/toolkit';
-import type { PeerCalls } from '../peer-calls.js';
-import type { Platform } from '../platform.js';
-import {
-  ConflictError,
-  NotLeaderError,
-  NotReadyError,
-  type Replica,
-  type ReplicaHost,
-} from '../replica/index.js';
-import type { Retries } from '../retries.js';
-import type { AddressBook } from './address-book.js';
-import { memberFields, type NodeUrls, parseUrls, readAddress, writeAddress } from './addresses.js';
+import type { Retries } from '../calls/retries.js';
+import type { ClusterNode } from '../cluster-node.js';
+import { ConflictError, NotLeaderError, NotReadyError } from '../errors.js';
+import type { Incarnations } from '../identity/incarnations.js';
+import { memberFields, parseUrls, readAddress, writeAddress } from './addresses.js';
 import { changeMembers } from './member-change.js';
 import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
 import {
@@ -46,18 +38,6 @@ export interface MemberOptions {
   readonly timeoutMs?: number;
 }
 
-/** The components that the service uses. */
-interface MemberServiceParts {
-  readonly cluster: string;
-  readonly engine: EngineKind;
-  readonly platform: Platform;
-  readonly host: ReplicaHost;
-  readonly replica: Replica<unknown>;
-  readonly peers: PeerCalls;
-  readonly addresses: AddressBook;
-  readonly retries: Retries;
-}
-
 const methods = { request: 'members', urls: 'members.urls', record: 'members.record' } as const;
 const defaultTimeoutMs = 30_000;
 /** Time limit of one attempt within a call that continues until the change is complete, in milliseconds. */
@@ -72,24 +52,26 @@ const pauseMs = 50;
  * complete, and can be repeated safely.
  */
 export class MemberService {
-  readonly #parts: MemberServiceParts;
+  readonly #node: ClusterNode<unknown>;
+  readonly #retries: Retries;
 
   /** @internal */
-  constructor(parts: MemberServiceParts) {
-    this.#parts = parts;
-    const { peers, host, addresses } = parts;
-    peers.handle(methods.urls, () => encode(addresses.own));
+  constructor(node: ClusterNode<unknown>, retries: Retries, incarnations: Incarnations) {
+    this.#node = node;
+    this.#retries = retries;
+    const { peers } = node;
+    peers.handle(methods.urls, () => encode(node.urlsOf(node.id)));
     peers.handle(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
-        const refusal = await host.recordPeer({ id, incarnation });
+        const refusal = await incarnations.recordPeer({ id, incarnation });
         if (refusal === undefined) continue;
         // If only this node's disk cannot take the record, the change can wait or rely on the other voters.
         const retryable = refusal.code === 'UNKNOWN_NODE';
         throw new SynodError({ code: refusal.code, message: refusal.reason, retryable });
       }
       // A node cannot vote before its admission, and as a voter it would need more peers to be admitted.
-      if (host.status().admission.admitted) return new Uint8Array();
-      throw new SynodError({ code: 'NOT_READY', message: `${host.id} is not admitted yet`, retryable: true });
+      if (incarnations.admission.admitted) return new Uint8Array();
+      throw new SynodError({ code: 'NOT_READY', message: `${node.id} is not admitted yet`, retryable: true });
     });
     peers.handle(methods.request, async (payload) => {
       const { request, timeoutMs } = decode(payload) as Fields;
@@ -139,20 +121,25 @@ export class MemberService {
    */
   async transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
     const from = to === undefined ? (await this.#complete({ type: 'list' }, options)).leader : undefined;
-    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#parts.replica.id;
+    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#node.id;
   }
 
   /** Returns the members as this node knows them, without asking the leader. */
   known(): MemberList {
-    const { cluster, engine, host, replica } = this.#parts;
-    const { membership, membershipIndex = 0, leader } = replica.status().engine;
+    const { cluster, engine } = this.#node;
+    const status = this.#node.status();
+    const { membership, membershipIndex = 0, leader } = status.engine;
     return {
       cluster,
       engine,
-      founders: host.status().founders,
+      founders: status.founders,
       ...(leader === undefined ? {} : { leader }),
       index: membershipIndex,
-      members: membership.members.map(({ id, role }) => ({ id, role, ...memberFields(this.#urlsOf(id)) })),
+      members: membership.members.map(({ id, role }) => ({
+        id,
+        role,
+        ...memberFields(this.#node.urlsOf(id)),
+      })),
     };
   }
 
@@ -165,7 +152,7 @@ export class MemberService {
    */
   async execute(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
     const checked = parseMemberRequest(request);
-    const outcome = await this.#parts.retries.run(
+    const outcome = await this.#retries.run(
       (leftMs) =>
         this.#askLeader(checked, leftMs).catch((error: unknown) => {
           // The leader's refusal is returned, so that it is not retried.
@@ -181,11 +168,11 @@ export class MemberService {
   /** Repeats a request until the change is complete. */
   async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
     const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'options', ['timeoutMs']);
-    const { clock } = this.#parts.platform;
+    const { clock } = this.#node.platform;
     const endMs = clock.now() + parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     let reason = '';
     let mayHaveEffect = false;
-    for (let next = request; clock.now() < endMs; await this.#parts.retries.pause(pauseMs)) {
+    for (let next = request; clock.now() < endMs; await this.#retries.pause(pauseMs)) {
       try {
         const answer = await this.execute(next, Math.min(endMs - clock.now(), attemptMs));
         if (answer.waitsFor === undefined) return answer;
@@ -197,7 +184,7 @@ export class MemberService {
         // An earlier attempt has removed the member.
         if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
           next = { type: 'list' };
-        else if (isRefused || this.#parts.retries.hasEnded) {
+        else if (isRefused || this.#node.ended.aborted) {
           const { code, message } = error;
           throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
         }
@@ -215,10 +202,9 @@ export class MemberService {
   }
 
   async #askLeader(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const { replica, peers } = this.#parts;
-    const { leader } = replica;
+    const { id, leader, peers } = this.#node;
     if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
-    if (leader === replica.id) return await this.#lead(request, timeoutMs);
+    if (leader === id) return await this.#lead(request, timeoutMs);
     // The leader's time limit is shorter, so that its answer arrives in time and can say what the change waits for.
     const payload = encode({ request, timeoutMs: Math.ceil(timeoutMs * 0.75) });
     const answer = await peers.callFor(decode, leader, methods.request, payload, timeoutMs);
@@ -229,11 +215,11 @@ export class MemberService {
 
   /** Executes a request on the leader. */
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const { replica, platform } = this.#parts;
-    if (!replica.isLeader) throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);
+    const node = this.#node;
+    if (!node.isLeader) throw new NotLeaderError(`${node.id} is not the leader`, node.leader);
     if (request.type === 'list') return this.known();
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
-    const endMs = platform.clock.now() + timeoutMs;
+    const endMs = node.platform.clock.now() + timeoutMs;
     const { membership, membershipIndex } = await this.#committedMembers(endMs);
     const { ifIndex = membershipIndex } = request;
     if (ifIndex !== membershipIndex)
@@ -243,7 +229,7 @@ export class MemberService {
     const current = await this.#withAddresses(membership);
     const plan = request.type === 'remove' ? planRemoval(current, request.id) : this.#plan(current, request);
     const record = this.#record.bind(this);
-    const waitsFor = await changeMembers(plan, { replica, platform, record, membershipIndex, endMs });
+    const waitsFor = await changeMembers(plan, { node, record, membershipIndex, endMs });
     return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
   }
 
@@ -252,34 +238,34 @@ export class MemberService {
    * repeated would seem complete, or be refused as invalid.
    */
   async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
-    const { replica, platform, retries } = this.#parts;
-    for (; replica.isLeader && !retries.hasEnded; await retries.pause(pauseMs / 5)) {
-      const { membership, membershipIndex = 0, isMembershipPending } = replica.status().engine;
+    const node = this.#node;
+    for (; node.isLeader; await this.#retries.pause(pauseMs / 5)) {
+      const { membership, membershipIndex = 0, isMembershipPending } = node.status().engine;
       if (!isMembershipPending) return { membership, membershipIndex };
-      if (platform.clock.now() >= endMs)
+      if (node.platform.clock.now() >= endMs)
         throw new NotReadyError(
           'the previous change of members is not complete yet: check that a majority is running',
         );
     }
-    throw new NotLeaderError(`${replica.id} is not the leader`, replica.leader);
+    throw new NotLeaderError(`${node.id} is not the leader`, node.leader);
   }
 
   async #transfer(
     { to, from }: MemberRequest & { type: 'transfer' },
     timeoutMs: number,
   ): Promise<MemberList> {
-    const { replica } = this.#parts;
+    const node = this.#node;
     const known = this.known();
     if (to !== undefined && !known.members.some(({ id, role }) => id === to && role === 'voter'))
       throw new InvalidArgumentError(`${to} is not a voter: only a voter can become leader`);
-    if (to === replica.id || (from ?? replica.id) !== replica.id) return known;
-    return { ...known, leader: await replica.transferLeadership(to, { timeoutMs }) };
+    if (to === node.id || (from ?? node.id) !== node.id) return known;
+    return { ...known, leader: await node.transferLeadership(to, { timeoutMs }) };
   }
 
   #plan(current: Membership, { id, role, urls = {}, replaces }: MemberRequest & { type: 'set' }): MemberPlan {
     const known = current.members.find((member) => member.id === id);
     // Either all nodes of a cluster use TLS, or none. In memory, nodes have no addresses.
-    const scheme = this.#parts.addresses.own.peer?.split('//')[0];
+    const scheme = this.#node.urlsOf(this.#node.id).peer?.split('//')[0];
     if (scheme !== undefined && urls.peer === undefined && known === undefined && replaces !== id)
       throw new InvalidArgumentError(
         `${id} is not a member yet: start it so that it joins, or add it with its peer address, such as ${id}=${scheme}//HOST:PORT`,
@@ -295,7 +281,7 @@ export class MemberService {
   /** Makes a node record the incarnations of its peers. Returns whether it has done so. */
   async #record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean> {
     try {
-      await this.#parts.peers.call(to, methods.record, encode(peers), 2 * answerMs);
+      await this.#node.peers.call(to, methods.record, encode(peers), 2 * answerMs);
       return true;
     } catch (error) {
       if (isSynodError(error) && error.retryable) return false;
@@ -307,21 +293,16 @@ export class MemberService {
   async #withAddresses(membership: Membership): Promise<Membership> {
     const members = await Promise.all(
       membership.members.map(async (member) => {
-        const reported = await this.#parts.peers
+        const reported = await this.#node.peers
           .callFor(decode, member.id, methods.urls, new Uint8Array(), answerMs)
           .then((urls) => parseUrls(urls, member.id))
           // The node is down, so the known addresses are used.
           .catch(() => ({}));
-        const address = writeAddress({ ...this.#urlsOf(member.id), ...reported });
+        const address = writeAddress({ ...this.#node.urlsOf(member.id), ...reported });
         return address === undefined ? member : { ...member, address };
       }),
     );
     return { ...membership, members };
-  }
-
-  #urlsOf(id: NodeId): NodeUrls {
-    const { addresses, replica } = this.#parts;
-    return id === replica.id ? addresses.own : addresses.of(id);
   }
 }
 

@@ -1,7 +1,6 @@
 /** Rewrites the errors of a node so that their advice names settings as the caller spells them. */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { PeersMismatchError } from '../open-node.js';
-import { IdentityMismatchError } from '../replica/index.js';
+import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
 import { UnprotectedNodeError } from './system-platform.js';

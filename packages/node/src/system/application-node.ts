@@ -2,8 +2,9 @@
 import type { Server } from 'node:http';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue, parseFunction, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import type { NodeEvent } from '../events.js';
 import { type NodeUrls, parseAddress, parseUrls } from '../members/addresses.js';
-import type { NodeEvent, NodeOptions } from '../node-options.js';
+import type { NodeOptions } from '../node-options.js';
 import { type NodeSettings, pickSettings, type SettingOptions } from '../settings/settings.js';
 import type { PeerCredentials } from './join-route.js';
 import { readMemberFile } from './member-file.js';

@@ -2,8 +2,8 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers';
-import { systemClock } from '../replica/index.js';
 import { Scheduler } from '../scheduler.js';
+import { systemClock } from './system-clock.js';
 
 /**
  * The scheduler of all real platforms and sockets, because they share one thread. It does not use the global

@@ -14,13 +14,13 @@ import {
 } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
 import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
-import { systemClock, systemDefer } from '../replica/index.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
 import { endPacing, paceInput, runInOrder, systemScheduler } from './paced-input.js';
 import { processMemory } from './process-memory.js';
+import { systemClock, systemDefer } from './system-clock.js';
 
 /** Options of {@link openSystemPlatform}. */
 export interface SystemPlatformOptions extends PeerCredentials {

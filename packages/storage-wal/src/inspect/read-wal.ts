@@ -21,7 +21,7 @@ export interface WalContents {
   readonly identity: InspectedIdentity;
   /** Reason why the storage was retired; `undefined` if it was not. A retired storage lacks some acknowledged data. */
   readonly retired: string | undefined;
-  /** Marks of the runtime, such as `lost` or `diverged-0`, by name. */
+  /** Marks of the runtime, such as `lost` or `diverged`, by name. */
   readonly marks: ReadonlyMap<string, string>;
   /** The durable state, as an engine would recover it. */
   readonly state: RecoveredState;

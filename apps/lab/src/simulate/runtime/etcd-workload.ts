@@ -183,7 +183,7 @@ class EtcdClients {
       signal,
     };
     try {
-      const value = await call(pick(random, nodes), async (_replica, _machine, node) => {
+      const value = await call(pick(random, nodes), async (node) => {
         const services = this.services.get(node);
         if (services === undefined) throw new Error(`${node.id} runs no server`);
         return await run(services, context, node);

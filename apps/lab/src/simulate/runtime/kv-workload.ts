@@ -110,8 +110,8 @@ class KvClients {
         // Sometimes switches to another node, because an isolated or paused node may not know yet that a new
         // leader was elected.
         const target = random.chance(0.3) ? pick(random, client.nodes) : this.#targetOf(client, memory);
-        const output = await client.call(target, (replica, machine) =>
-          replica.read(() => outputOf(machine, key), options),
+        const output = await client.call(target, (node, machine) =>
+          node.read(() => outputOf(machine, key), options),
         );
         this.#answer(client, call, output);
         return;
@@ -129,9 +129,7 @@ class KvClients {
       throw fault;
     };
     try {
-      await client.call(pick(client.random, client.nodes), (replica) =>
-        replica.read(query, { timeoutMs: 500 }),
-      );
+      await client.call(pick(client.random, client.nodes), (node) => node.read(query, { timeoutMs: 500 }));
     } catch (error) {
       if (error !== fault && !isSynodError(error)) throw error;
     }
@@ -145,12 +143,12 @@ class KvClients {
     const { random } = client;
     const maxStalenessMs = pick(random, [0, 50, 1000, Number.POSITIVE_INFINITY]);
     try {
-      const { calledMs, answer } = await client.call(pick(random, client.nodes), async (replica, machine) => {
+      const { calledMs, answer } = await client.call(pick(random, client.nodes), async (node, machine) => {
         const now = client.nowMs();
         const query = () => machine.revision;
         return {
           calledMs: now,
-          answer: await replica.readBounded(query, { maxStalenessMs, timeoutMs: 500 }),
+          answer: await node.readBounded(query, { maxStalenessMs, timeoutMs: 500 }),
         };
       });
       // The margin is necessary because the clocks of nodes can be up to 10 % slow.
@@ -174,8 +172,8 @@ class KvClients {
     while (client.nowMs() < deadlineMs) {
       try {
         const timeoutMs = pick(random, [30, 300, 3000]);
-        const { result } = await client.call(this.#targetOf(client, memory), (replica) =>
-          replica.propose(command, { timeoutMs }),
+        const { result } = await client.call(this.#targetOf(client, memory), (node) =>
+          node.propose(command, { timeoutMs }),
         );
         return this.#answer(client, call, changeOutput(change, result));
       } catch (error) {

@@ -9,22 +9,22 @@ const inEtcd = bugsIn<typeof import('@synod/etcd-server')>(
 
 const bugs: readonly PlantedBug[] = [
   inNode('forwarded-twice', 'executes a forwarded command again when its payload is duplicated', {
-    file: 'node/peer-calls.ts',
+    file: 'node/calls/peer-calls.ts',
     from: 'if (number <= (this.#highest.get(start) ?? 0)) return;',
     to: '',
   }),
   inNode('lost-answer-called-definite', 'reports a forwarded command without an answer as having no effect', {
-    file: 'node/peer-calls.ts',
+    file: 'node/calls/peer-calls.ts',
     from: "message, effect: 'unknown', retryable: true",
     to: "message, effect: 'none', retryable: true",
   }),
   inNode('call-numbers-reused', 'numbers the calls after a restart like those before it', {
-    file: 'node/peer-calls.ts',
+    file: 'node/calls/peer-calls.ts',
     from: 'platform.random.uint48()',
     to: 'Number(platform.transport.local.slice(1))',
   }),
   inNode('unknown-outcome-retried', 'repeats a request that may have taken effect', {
-    file: 'node/retries.ts',
+    file: 'node/calls/retries.ts',
     from: "error.effect !== 'none' || ",
     to: '',
   }),
@@ -40,12 +40,12 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('no-early-election', 'waits for the election timeout although the leader has died', {
     file: 'node/leadership.ts',
-    from: 'if (peer !== this.#replica.leader) return;',
+    from: 'if (peer !== this.#node.leader) return;',
     to: 'return;',
   }),
   inNode('new-members-ignored', 'does not connect to members that were added', {
     file: 'node/cluster-node.ts',
-    from: 'this.#parts.addresses.setMembership(event.membership, event.index);',
+    from: 'this.#addresses.setMembership(event.membership, event.index);',
     to: 'void 0;',
   }),
   inNode('members-not-saved', 'saves the members without their addresses', {

@@ -1,0 +1,182 @@
+/**
+ * A table of pending calls, indexed by call number, each with a deadline and an optional abort signal. Deadlines are
+ * counted in ticks and grouped by tick, so a call needs neither a timer nor a closure.
+ */
+import { InvalidArgumentError, type SynodError } from '@synod/core';
+import { describeValue, onAbort, parseKnown } from '@synod/core/toolkit';
+import { AbortedError, TimedOutError } from '../errors.js';
+
+/** Time limit and abort signal of a call. */
+export interface CallOptions {
+  /** Aborts the call. */
+  readonly signal?: AbortSignal;
+  /** Time limit in milliseconds, rounded up to a tick. Default {@link NodeLimits.callTimeoutMs}. */
+  readonly timeoutMs?: number;
+}
+
+/** A pending call. */
+export interface PendingCall {
+  /** Rejects the promise of the call. */
+  readonly reject: (error: Error) => void;
+}
+
+/** Callbacks that run when a call ends. */
+export interface CallEnds<Call> {
+  /** Returns the error for a call that timed out or was aborted. */
+  readonly errorOf: (call: Call, end: CallEnd) => Error;
+  /** Called when a call is removed from the table for any reason. */
+  readonly left?: (call: Call) => void;
+}
+
+/** Reason why a call is ended early: its deadline has passed, or its caller aborted it. */
+export type CallEnd = { readonly type: 'timeout' } | { readonly type: 'abort'; readonly reason: unknown };
+
+/**
+ * A call is scheduled for expiry at most this many ticks ahead. If its deadline is later, the call is scheduled again
+ * when that tick arrives. This bounds how long the ids of finished calls stay in memory.
+ */
+const ticksAheadMax = 1000;
+
+/** Pending calls of one kind. */
+export class CallTable<Call extends PendingCall> {
+  readonly #tickMs: number;
+  readonly #timeoutMs: number;
+  readonly #ends: CallEnds<Call>;
+  readonly #calls = new Map<number, Call>();
+  /** Functions that stop listening to the signals of calls, by call id. */
+  readonly #listening = new Map<number, () => void>();
+  readonly #dueAt = new Map<number, number[]>();
+  /** Deadlines that are more than `ticksAheadMax` ticks away, by call id. */
+  readonly #later = new Map<number, number>();
+  #tick = 0;
+  #lastId = 0;
+
+  /**
+   * @param tickMs - Length of a tick in milliseconds.
+   * @param timeoutMs - Timeout of calls that do not set one, in milliseconds.
+   * @param ends - Callbacks that run when a call ends.
+   */
+  constructor(tickMs: number, timeoutMs: number, ends: CallEnds<Call>) {
+    this.#tickMs = tickMs;
+    this.#timeoutMs = timeoutMs;
+    this.#ends = ends;
+  }
+
+  /** Number of pending calls. */
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  /**
+   * Adds a call. If its options are invalid or its signal is already aborted, rejects it instead.
+   *
+   * @returns Number of the call, or `undefined` when it was rejected.
+   * @throws InvalidArgumentError when the options are not an object, or one is unknown.
+   */
+  add(call: Call, options: CallOptions): number | undefined {
+    const { signal, timeoutMs = this.#timeoutMs } = parseKnown(options, 'options', callOptionNames);
+    const problem = optionsProblem(signal, timeoutMs);
+    if (problem !== undefined) {
+      call.reject(new InvalidArgumentError(problem));
+      return undefined;
+    }
+    if (signal?.aborted === true) {
+      call.reject(this.#ends.errorOf(call, { type: 'abort', reason: signal.reason }));
+      return undefined;
+    }
+    const id = ++this.#lastId;
+    this.#calls.set(id, call);
+    // One additional tick, because part of the current one has already passed.
+    if (timeoutMs !== Number.POSITIVE_INFINITY)
+      this.#expireAt(this.#tick + Math.ceil(timeoutMs / this.#tickMs) + 1, id);
+    if (signal !== undefined) this.#watch(id, signal);
+    return id;
+  }
+
+  /** Returns a pending call. */
+  get(id: number): Call | undefined {
+    return this.#calls.get(id);
+  }
+
+  /** Removes a call and returns it, so that the caller can settle it. */
+  take(id: number): Call | undefined {
+    const call = this.#calls.get(id);
+    if (call === undefined) return undefined;
+    this.#calls.delete(id);
+    this.#ends.left?.(call);
+    if (this.#later.size > 0) this.#later.delete(id);
+    if (this.#listening.size > 0) this.#unwatch(id);
+    return call;
+  }
+
+  /** Removes all calls, or those that match, and returns them in the order in which they were added. */
+  takeAll(matches: (call: Call) => boolean = () => true): Call[] {
+    return [...this.#calls].flatMap(([id, call]) => (matches(call) ? (this.take(id) ?? []) : []));
+  }
+
+  /** Advances the time by one tick and rejects the calls whose deadline has passed. */
+  tick(): void {
+    this.#tick++;
+    const due = this.#dueAt.get(this.#tick);
+    if (due === undefined) return;
+    this.#dueAt.delete(this.#tick);
+    for (const id of due) {
+      const later = this.#later.get(id);
+      if (later === undefined) this.#end(id, { type: 'timeout' });
+      else this.#expireAt(later, id);
+    }
+  }
+
+  #end(id: number, end: CallEnd): void {
+    const call = this.take(id);
+    call?.reject(this.#ends.errorOf(call, end));
+  }
+
+  /**
+   * Schedules the expiry of a call, at most `ticksAheadMax` ticks ahead. The id stays in `#dueAt` until that tick, even
+   * if the call is answered earlier.
+   */
+  #expireAt(dueTick: number, id: number): void {
+    const tick = Math.min(dueTick, this.#tick + ticksAheadMax);
+    if (tick < dueTick) this.#later.set(id, dueTick);
+    else if (this.#later.size > 0) this.#later.delete(id);
+    const due = this.#dueAt.get(tick);
+    if (due === undefined) this.#dueAt.set(tick, [id]);
+    else due.push(id);
+  }
+
+  #watch(id: number, signal: AbortSignal): void {
+    const abort = () => this.#end(id, { type: 'abort', reason: signal.reason });
+    this.#listening.set(id, onAbort(signal, abort));
+  }
+
+  #unwatch(id: number): void {
+    this.#listening.get(id)?.();
+    this.#listening.delete(id);
+  }
+}
+
+/** Returns the error of a call that has ended early without any effect. */
+export function endError(what: string, end: CallEnd): SynodError {
+  return end.type === 'timeout' ? new TimedOutError(`${what} timed out`) : new AbortedError(what, end.reason);
+}
+
+/** The options of all kinds of calls. */
+const callOptionNames = [
+  'timeoutMs',
+  'signal',
+  'mode',
+  'maxStalenessMs',
+  'freesSpace',
+  'admitLagging',
+  'ifMembershipIndex',
+];
+
+function optionsProblem(signal: unknown, timeoutMs: unknown): string | undefined {
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
+    return `timeoutMs is ${describeValue(timeoutMs)}: it must be a number above 0`;
+  // Avoids `instanceof`, which would reject signals from another realm.
+  const isSignal = typeof signal === 'object' && signal !== null && 'aborted' in signal;
+  if (signal === undefined || (isSignal && 'addEventListener' in signal)) return undefined;
+  return `signal is ${describeValue(signal)}: it must be an AbortSignal`;
+}

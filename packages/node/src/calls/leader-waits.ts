@@ -1,0 +1,53 @@
+/** The calls that wait for a leader, or for another leader. */
+import type { NodeId, Refusal, SynodError } from '@synod/core';
+import { refusalError } from '../errors.js';
+import type { Limits } from '../limits.js';
+import { type CallOptions, CallTable, endError } from './call-table.js';
+
+interface LeaderCall {
+  /** Whether the call waits for a different node to become leader. */
+  readonly isTransfer: boolean;
+  readonly resolve: (leader: NodeId) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** The calls of `waitForLeader` and `transferLeadership` on one node. */
+export class LeaderWaits {
+  readonly #id: NodeId;
+  readonly #calls: CallTable<LeaderCall>;
+
+  constructor(id: NodeId, limits: Limits, tickMs: number) {
+    this.#id = id;
+    this.#calls = new CallTable<LeaderCall>(tickMs, limits.callTimeoutMs, {
+      errorOf: ({ isTransfer }, end) =>
+        endError(isTransfer ? 'the leadership transfer' : 'the wait for a leader', end),
+    });
+  }
+
+  /** @param transfer - Requests a transfer, unless the options are invalid. The call then waits for another node. */
+  wait(options: CallOptions, transfer?: () => void): Promise<NodeId> {
+    return new Promise((resolve, reject) => {
+      const call = { isTransfer: transfer !== undefined, resolve, reject };
+      if (this.#calls.add(call, options) !== undefined) transfer?.();
+    });
+  }
+
+  changed(leader: NodeId | undefined): void {
+    if (leader === undefined) return;
+    for (const call of this.#calls.takeAll(({ isTransfer }) => !isTransfer || leader !== this.#id))
+      call.resolve(leader);
+  }
+
+  transferRefused(refusal: Refusal): void {
+    for (const call of this.#calls.takeAll(({ isTransfer }) => isTransfer))
+      call.reject(refusalError(refusal));
+  }
+
+  tick(): void {
+    this.#calls.tick();
+  }
+
+  endAll(error: SynodError): void {
+    for (const { reject } of this.#calls.takeAll()) reject(error);
+  }
+}

@@ -1,0 +1,84 @@
+import { ByteReader, Random, SynodError, type Transport } from '@synod/core';
+import { ManualClock } from '@synod/core/memory';
+import { expect, it } from 'vitest';
+import type { Platform } from '../platform.js';
+import { PeerCalls } from './peer-calls.js';
+
+/** Nodes whose payloads the test delivers by hand. */
+function network() {
+  const clock = new ManualClock();
+  const nodes = new Map<string, PeerCalls>();
+  /** Functions that deliver the payloads, in the order in which they were sent. */
+  const sent: (() => void)[] = [];
+  let starts = 0;
+  const start = (local: string, cluster = 'aaaaaaaa') => {
+    const transport: Partial<Transport> = {
+      local,
+      send: (to, payload) => {
+        const copy = payload.slice();
+        return sent.push(() => nodes.get(to)?.receive(local, new ByteReader(copy))) > 0;
+      },
+    };
+    const calls = new PeerCalls(
+      { clock, transport, random: new Random(++starts) } as unknown as Platform,
+      cluster,
+    );
+    nodes.set(local, calls);
+    return calls;
+  };
+  const deliver = async (...positions: readonly number[]) => {
+    for (const position of positions) {
+      sent[position]?.();
+      await new Promise(setImmediate);
+    }
+  };
+  return { clock, nodes, start, deliver };
+}
+
+const call = (from: PeerCalls, byte = 0) =>
+  from.call('b', 'echo', Uint8Array.of(byte), 100).catch((error: unknown) => error);
+
+it('runs a handler at most once for a call, and never after a later call', async () => {
+  const { clock, start, deliver } = network();
+  const [a, b] = [start('a'), start('b')];
+  const seen: number[] = [];
+  b.handle('echo', (request) => Uint8Array.of(seen.push(...request)));
+  const calls = [call(a, 1), call(a, 2)];
+  await deliver(1, 1, 0, 2);
+  clock.advance(150);
+  expect(seen).toEqual([2]);
+  expect(await Promise.all(calls)).toMatchObject([
+    { code: 'NO_ANSWER', effect: 'unknown' },
+    Uint8Array.of(1),
+  ]);
+});
+
+it('ignores an answer to a call from before a restart', async () => {
+  const { start, deliver } = network();
+  start('b').handle('echo', (request) => request.slice());
+  void call(start('a'), 1);
+  await deliver(0);
+  const later = call(start('a'), 2);
+  await deliver(1, 2, 3);
+  expect(await later).toEqual(Uint8Array.of(2));
+});
+
+it('ends a call with an unknown outcome when its connection is lost', async () => {
+  const { nodes, start } = network();
+  const open = call(start('a'));
+  nodes.get('a')?.peerDown('b', 'reset');
+  expect(await open).toMatchObject({ code: 'NO_ANSWER', effect: 'unknown' });
+});
+
+it.each([
+  ['a node that has stopped', 'aaaaaaaa', 'PEER_STOPPED'],
+  ['a node with other founders', 'bbbbbbbb', 'IDENTITY_MISMATCH'],
+])('lets the caller try again after a refusal by %s', async (_, cluster, code) => {
+  const { start, deliver } = network();
+  start('b', cluster).handle('echo', () =>
+    Promise.reject(new SynodError({ code: 'CLOSED', message: 'closed' })),
+  );
+  const refused = call(start('a'));
+  await deliver(0, 1);
+  expect(await refused).toMatchObject({ code, effect: 'none', retryable: true });
+});

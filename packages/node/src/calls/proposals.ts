@@ -1,0 +1,334 @@
+/**
+ * Proposals of a node. A proposal is first queued. In the next turn of the event loop, all queued proposals are
+ * passed to the engine as one input. A proposal is then pending until its entry is applied here or the engine refuses
+ * it. A proposal that times out or is aborted while queued has no effect. If a pending proposal times out or is
+ * aborted, its outcome is unknown.
+ */
+
+import {
+  type ConsensusEngine,
+  checkMembership,
+  type EngineMessage,
+  type Entry,
+  InvalidArgumentError,
+  isSynodError,
+  type LogIndex,
+  type Membership,
+  type MembershipChange,
+  type ProposalId,
+  type ProposedCommand,
+  type Refusal,
+  StorageFullError,
+  type StorageSpace,
+  SynodError,
+  type Term,
+} from '@synod/core';
+import { BytePool, describeValue, entryBytes, invariant, isBytes } from '@synod/core/toolkit';
+import { hasReserveFor } from '../disk/disk-space-watch.js';
+import {
+  AbortedError,
+  CommandTooLargeError,
+  OutcomeUnknownError,
+  OverloadedError,
+  ReplicaFailedError,
+  refusalError,
+  TimedOutError,
+} from '../errors.js';
+import type { Limits } from '../limits.js';
+import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
+
+/** Options of {@link ClusterNode.submit}. */
+export interface SubmitOptions {
+  /**
+   * Whether the command frees space, as a deletion does. Such commands are accepted even on a full disk, as long as
+   * enough of the storage's reserve is left. Default `false`.
+   */
+  readonly freesSpace?: boolean | undefined;
+}
+
+/** Options of {@link ClusterNode.propose}. */
+export interface ProposeOptions extends CallOptions, SubmitOptions {}
+
+/** Options of {@link ClusterNode.changeMembership}. */
+export interface ChangeOptions extends CallOptions {
+  /**
+   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until that node has
+   * caught up. Default `false`: such a change is refused, and the node should be added as a learner first.
+   */
+  readonly admitLagging?: boolean;
+  /**
+   * Makes the change conditional: it is made only if the current membership was set by the log entry at this index.
+   * This keeps two operators who change the members at the same time from undoing each other's change. Take
+   * `membershipIndex` and the members from the same engine status, and only once that index is committed.
+   */
+  readonly ifMembershipIndex?: LogIndex;
+}
+
+/** Result of a command that was committed and applied here. */
+export interface Applied<Result> {
+  /** Index of the command in the log. */
+  readonly index: LogIndex;
+  /** Term or ballot of its entry. */
+  readonly term: Term;
+  /** Result of the state machine. */
+  readonly result: Result;
+}
+
+/** Once a batch has had this many commands, the node is busy enough to copy commands into shared buffers. */
+const pooledCommandsMin = 4;
+
+interface CallBase {
+  /** Bytes that count towards `pendingBytesMax`. */
+  readonly bytes: number;
+  readonly reject: (error: Error) => void;
+  submitted: boolean;
+}
+
+interface CommandCall<Result> extends CallBase {
+  readonly type: 'command';
+  // A method, so that a node with any result is assignable to a node with an unknown one.
+  resolve(applied: Applied<Result>): void;
+}
+
+interface ChangeCall extends CallBase {
+  readonly type: 'change';
+  readonly resolve: (applied: Applied<undefined>) => void;
+}
+
+type ProposalCall<Result> = CommandCall<Result> | ChangeCall;
+
+interface QueuedChange {
+  readonly proposal: ProposalId;
+  readonly change: MembershipChange;
+}
+
+/** Proposals of one node. */
+export class Proposals<Result> {
+  readonly #limits: Limits;
+  readonly #space: StorageSpace | undefined;
+  readonly #calls: CallTable<ProposalCall<Result>>;
+  #queued: ProposedCommand[] = [];
+  #pool: BytePool | undefined;
+  #changes: QueuedChange[] = [];
+  #bytes = 0;
+  /** Number of proposals accepted so far. */
+  #count = 0;
+  /** Number of batches in which proposals were passed to the engine. */
+  #batches = 0;
+  /** Counters of refused and applied proposals. */
+  #refused = 0;
+  #applied = 0;
+
+  constructor(limits: Limits, tickMs: number, space?: StorageSpace) {
+    this.#limits = limits;
+    this.#space = space;
+    this.#calls = new CallTable<ProposalCall<Result>>(tickMs, limits.callTimeoutMs, {
+      errorOf: endError,
+      left: ({ bytes }) => {
+        this.#bytes -= bytes;
+      },
+    });
+  }
+
+  /** Number of proposals without an outcome. */
+  get pending(): number {
+    return this.#calls.size;
+  }
+
+  get counts() {
+    const proposalsFailed = this.#refused + this.#count - this.#applied - this.pending;
+    return { proposals: this.#count, proposalsFailed, proposalBatches: this.#batches };
+  }
+
+  propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
+    if (!isBytes(command)) {
+      const problem = `the command is ${describeValue(command)}`;
+      return Promise.reject(new InvalidArgumentError(`${problem}: it must be a Uint8Array`));
+    }
+    const refusal = this.#refusal(command.length, options?.freesSpace === true);
+    if (refusal !== undefined) {
+      this.#refused++;
+      return Promise.reject(refusal);
+    }
+    return new Promise((resolve, reject) => {
+      const data = this.#copy(command);
+      const bytes = entryBytes(data.length);
+      const proposal = this.#add({ type: 'command', bytes, resolve, reject, submitted: false }, options);
+      if (proposal !== undefined) this.#queued.push({ proposal, data });
+    });
+  }
+
+  changeMembership(target: Membership, options: ChangeOptions): Promise<Applied<undefined>> {
+    const refusal = membershipError(target) ?? indexError(options ?? {}) ?? this.#refusal(0, false);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    return new Promise((resolve, reject) => {
+      const proposal = this.#add({ type: 'change', bytes: 0, resolve, reject, submitted: false }, options);
+      if (proposal !== undefined) this.#changes.push({ proposal, change: changeOf(target, options) });
+    });
+  }
+
+  /** Passes the queued proposals to the engine, with all commands in one input. */
+  submit(engine: ConsensusEngine<EngineMessage>): void {
+    if (this.#queued.length > 0) {
+      const commands = this.#queued.filter(({ proposal }) => this.#markSubmitted(proposal));
+      this.#queued = [];
+      if (commands.length > 0) {
+        this.#batches++;
+        engine.step({ type: 'propose', commands });
+      }
+    }
+    if (this.#changes.length > 0) {
+      const changes = this.#changes.filter(({ proposal }) => this.#markSubmitted(proposal));
+      this.#changes = [];
+      for (const { proposal, change } of changes) {
+        this.#batches++;
+        engine.step({ type: 'changeMembership', change, proposal });
+      }
+    }
+  }
+
+  /** Resolves the proposal of an applied command, if this node proposed it. */
+  commandApplied({ proposal, index, term }: Entry, result: Result): void {
+    if (proposal === undefined) return;
+    const call = this.#calls.take(proposal);
+    if (call === undefined) return;
+    invariant(call.type === 'command', 'a proposal must be a command if its entry is one');
+    this.#applied++;
+    call.resolve({ index, term, result });
+  }
+
+  /** Rejects the proposal of a skipped command, if this node proposed it. */
+  commandSkipped({ proposal, index }: Entry): void {
+    if (proposal === undefined) return;
+    const message = `the command at index ${index} was skipped because of skipCommands: it never takes effect`;
+    this.#calls.take(proposal)?.reject(new SynodError({ code: 'SKIPPED', message }));
+  }
+
+  /** Resolves the proposal of an applied membership change, if this node proposed it. */
+  changeApplied({ proposal, index, term }: Entry): void {
+    if (proposal === undefined) return;
+    const call = this.#calls.take(proposal);
+    if (call === undefined) return;
+    invariant(call.type === 'change', `proposal ${proposal} must be a membership change, like its entry`);
+    this.#applied++;
+    call.resolve({ index, term, result: undefined });
+  }
+
+  /** Rejects the proposal of an entry that a snapshot covers: its result is not known here. */
+  coveredBySnapshot(entry: Entry): void {
+    if (entry.proposal === undefined) return;
+    const reason = `a snapshot covers index ${entry.index}, so its result is not known here`;
+    this.#calls.take(entry.proposal)?.reject(new OutcomeUnknownError(reason));
+  }
+
+  refused(proposal: ProposalId, refusal: Refusal): void {
+    this.#calls.take(proposal)?.reject(refusalError(refusal));
+  }
+
+  tick(): void {
+    this.#calls.tick();
+  }
+
+  /** Rejects all proposals, because the node has ended or diverged. */
+  endAll(error: SynodError): void {
+    this.#queued = [];
+    this.#changes = [];
+    for (const { submitted, reject } of this.#calls.takeAll()) reject(submitted ? unknownEnd(error) : error);
+  }
+
+  /**
+   * Copies a command, because the caller may reuse its bytes. If they changed before every node has them, the logs would
+   * differ. Consecutive commands share memory, because the log also discards them at about the same time.
+   */
+  #copy(command: Uint8Array): Uint8Array {
+    if (this.#queued.length >= pooledCommandsMin) this.#pool ??= new BytePool();
+    // Not slice(), which for a Buffer returns a view of the same memory.
+    return this.#pool?.copy(command) ?? new Uint8Array(command);
+  }
+
+  #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {
+    const { commandBytesMax, pendingProposalsMax, pendingBytesMax } = this.#limits;
+    // This is the last chance to refuse a proposal, because an entry cannot be withdrawn once the engine has it.
+    if (this.#space?.isFull && !(freesSpace && hasReserveFor(this.#space, 'commandsThatFreeSpace')))
+      return new StorageFullError('a proposal');
+    if (bytes > commandBytesMax) {
+      return new CommandTooLargeError(`command has ${bytes} bytes: at most ${commandBytesMax} are allowed`);
+    }
+    if (this.#calls.size >= pendingProposalsMax) {
+      return new OverloadedError(`${this.#calls.size} proposals are pending, which is the maximum`);
+    }
+    if (this.#bytes + entryBytes(bytes) > pendingBytesMax) {
+      return new OverloadedError(
+        `proposals of ${this.#bytes} bytes are pending: at most ${pendingBytesMax} bytes are allowed`,
+      );
+    }
+    return undefined;
+  }
+
+  #add(call: ProposalCall<Result>, options: CallOptions): ProposalId | undefined {
+    const proposal = this.#calls.add(call, options);
+    if (proposal === undefined) return undefined;
+    this.#bytes += call.bytes;
+    this.#count++;
+    return proposal;
+  }
+
+  #markSubmitted(proposal: ProposalId): boolean {
+    const call = this.#calls.get(proposal);
+    if (call === undefined) return false;
+    call.submitted = true;
+    return true;
+  }
+}
+
+function endError({ submitted }: CallBase, end: CallEnd): SynodError {
+  const what = 'the proposal';
+  if (end.type === 'timeout') {
+    if (submitted) return new OutcomeUnknownError(`${what} timed out`);
+    return new TimedOutError(`${what} timed out before it was passed to the engine`);
+  }
+  if (submitted)
+    return new OutcomeUnknownError(
+      `${what} was aborted by its caller after it was passed to the engine`,
+      end.reason,
+    );
+  return new AbortedError(what, end.reason);
+}
+
+function unknownEnd(error: SynodError): SynodError {
+  if (error instanceof ReplicaFailedError)
+    return new ReplicaFailedError(error.reason, 'unknown', error.cause);
+  return new OutcomeUnknownError(error.message, error);
+}
+
+function changeOf(target: Membership, { admitLagging, ifMembershipIndex }: ChangeOptions): MembershipChange {
+  return {
+    target: copyMembership(target),
+    admitLagging: admitLagging === true,
+    ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
+  };
+}
+
+function indexError({ ifMembershipIndex }: ChangeOptions): SynodError | undefined {
+  if (ifMembershipIndex === undefined || (Number.isSafeInteger(ifMembershipIndex) && ifMembershipIndex >= 0))
+    return undefined;
+  return new InvalidArgumentError(
+    `ifMembershipIndex is ${ifMembershipIndex}: it must be the index of an entry, or 0`,
+  );
+}
+
+function membershipError(target: Membership): SynodError | undefined {
+  try {
+    checkMembership(target);
+    return undefined;
+  } catch (error) {
+    if (isSynodError(error)) return error;
+    throw error;
+  }
+}
+
+/** Returns a deep copy, so that a caller cannot change the cluster by modifying a membership that it passed or received. */
+export function copyMembership(membership: Membership): Membership {
+  const members = membership.members.map((member) => ({ ...member }));
+  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters] };
+}

@@ -1,0 +1,85 @@
+/** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
+import { type Clock, isSynodError, type SynodError } from '@synod/core';
+import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '../errors.js';
+import type { Platform } from '../platform.js';
+import { WorkQueue } from '../scheduler.js';
+
+const delayMsMax = 40;
+/** Maximum number of requests that wait for their next attempt. */
+const waitingMax = 16_384;
+/** With more requests in progress, only some continue in each turn, because one event can settle all attempts. */
+const unpacedMax = 1024;
+
+/** The requests of one node that wait for their next attempt. */
+export class Retries {
+  readonly #clock: Clock;
+  /** Functions that end a pause. */
+  readonly #waiting = new Set<() => void>();
+  readonly #ended: AbortSignal;
+  readonly #settled: WorkQueue;
+  #running = 0;
+
+  /** @param ended - Rejects all requests with its reason. */
+  constructor({ clock, scheduler }: Pick<Platform, 'clock' | 'scheduler'>, ended: AbortSignal) {
+    this.#clock = clock;
+    this.#ended = ended;
+    this.#settled = new WorkQueue(scheduler);
+  }
+
+  /** Implements `ClusterNode.retry`. */
+  async run<Value>(
+    attempt: (timeoutMs: number) => Promise<Value>,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<Value> {
+    const endMs = this.#clock.now() + timeoutMs;
+    for (let delayMs = 1, leftMs = timeoutMs; ; delayMs = Math.min(2 * delayMs, delayMsMax)) {
+      this.#ended.throwIfAborted();
+      if (signal?.aborted === true) throw new AbortedError('the request', signal.reason);
+      let failure: SynodError;
+      this.#running++;
+      try {
+        return await attempt(Math.max(1, Math.ceil(leftMs)));
+      } catch (error) {
+        if (!isSynodError(error) || error.effect !== 'none' || !error.retryable || isLasting(error))
+          throw error;
+        if (this.#waiting.size >= waitingMax)
+          throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
+        failure = error;
+        await this.pause(delayMs);
+      } finally {
+        if (this.#running > unpacedMax) await new Promise<void>((resume) => this.#settled.run(resume));
+        this.#running--;
+      }
+      leftMs = endMs - this.#clock.now();
+      if (leftMs > 0) continue;
+      throw failure.code === 'TIMED_OUT'
+        ? failure
+        : new TimedOutError(`the request timed out (${failure.message})`);
+    }
+  }
+
+  /** Resolves after a time, or earlier when a leader was elected or the node has ended. */
+  pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = () => {
+        cancel();
+        this.#waiting.delete(end);
+        resolve();
+      };
+      const cancel = this.#clock.after(delayMs, end);
+      this.#waiting.add(end);
+    });
+  }
+
+  /** Ends all pauses. */
+  wake(): void {
+    for (const end of this.#waiting) end();
+  }
+}
+
+/** Returns whether a retryable error does not pass within the time of a request, or would be worsened by a retry. */
+function isLasting(error: SynodError): boolean {
+  if (error instanceof StateDivergedError) return !error.awaitsComparison;
+  return ['OVERLOADED', 'STORAGE_FULL', 'STATE_DIVERGED'].includes(error.code);
+}

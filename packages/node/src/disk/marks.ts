@@ -1,0 +1,69 @@
+/**
+ * Durable findings of a node about its own data. They are kept as marks in the storage, so that a restart does not make
+ * a node serve again that has found its disk or state to be wrong.
+ *
+ * | name | content |
+ * |---|---|
+ * | `lost` | why the disk is known to lack acknowledged data |
+ * | `wiped` | the peer that has recorded another incarnation of this node |
+ * | `peer-writes` | the number of durable writes that each peer has reported |
+ * | `diverged` | the index at which the state differed |
+ * | `skipped` | the commands that were listed in `skipCommands` before a snapshot covered them |
+ * | `decided` | the commands that a majority has agreed to skip |
+ */
+import { isSynodError } from '@synod/core';
+import type { NodeLoop } from '../loop/node-loop.js';
+
+/** Number of ticks between two attempts to store a mark on a full disk. */
+const retryTicks = 20;
+
+/** The marks of one node. */
+export class Marks {
+  readonly #loop: NodeLoop;
+  /** The current marks, including changes that are not durable yet. */
+  readonly #texts: Map<string, string>;
+  /** Names of the marks that did not fit on the disk. */
+  readonly #unsaved = new Set<string>();
+  #ticks = 0;
+
+  constructor(loop: NodeLoop) {
+    this.#loop = loop;
+    this.#texts = new Map(loop.storage.incarnations.marks);
+  }
+
+  get(name: string): string | undefined {
+    return this.#texts.get(name);
+  }
+
+  /**
+   * Sets a mark, or removes it if `text` is `undefined`. Resolves when the change is durable or the attempt has failed.
+   * On a full disk, the attempt is repeated.
+   */
+  async set(name: string, text: string | undefined): Promise<void> {
+    if (this.#texts.get(name) === text) return;
+    if (text === undefined) this.#texts.delete(name);
+    else this.#texts.set(name, text);
+    await this.#save(name);
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    if (this.#unsaved.size === 0 || ++this.#ticks % retryTicks !== 0) return;
+    for (const name of [...this.#unsaved]) void this.#save(name);
+  }
+
+  async #save(name: string): Promise<void> {
+    this.#unsaved.delete(name);
+    try {
+      await this.#loop.storage.incarnations.mark?.(name, this.#texts.get(name));
+    } catch (cause) {
+      if (isStorageFull(cause)) this.#unsaved.add(name);
+      else this.#loop.failWith(cause);
+    }
+  }
+}
+
+/** Returns whether a write was refused because the disk is full. */
+export function isStorageFull(cause: unknown): boolean {
+  return isSynodError(cause) && cause.code === 'STORAGE_FULL';
+}

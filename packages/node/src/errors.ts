@@ -1,0 +1,342 @@
+/**
+ * Errors of a node. Callers must distinguish two kinds. After a definite error, the command never takes
+ * effect. After an unknown outcome, it may have taken effect.
+ */
+import {
+  type Effect,
+  type EngineKind,
+  InvalidArgumentError,
+  type LogIndex,
+  type NodeId,
+  type Refusal,
+  SynodError,
+} from '@synod/core';
+import { unreachable } from '@synod/core/toolkit';
+
+/** This node is not the leader. Try the leader if one is known, or try again soon. Definite error. */
+export class NotLeaderError extends SynodError {
+  /** The node to try instead, if known. */
+  readonly leader: NodeId | undefined;
+
+  constructor(reason: string, leader: NodeId | undefined) {
+    const code = leader === undefined ? 'NO_LEADER' : 'NOT_LEADER';
+    const advice =
+      leader === undefined
+        ? 'try again soon, or try another member'
+        : `send the request to the leader, ${leader}`;
+    super({ code, message: `${reason}: ${advice}`, retryable: true });
+    this.leader = leader;
+  }
+}
+
+/** Too many calls are pending: send fewer, or try again later. Definite error. */
+export class OverloadedError extends SynodError {
+  /** @param reason - The limit that was reached. */
+  constructor(reason: string) {
+    super({ code: 'OVERLOADED', message: `${reason}: try again later`, retryable: true });
+  }
+}
+
+/** The operation is not possible yet; the message says what to wait for. Definite error. */
+export class NotReadyError extends SynodError {
+  /** @param reason - What has to happen first. */
+  constructor(reason: string) {
+    super({ code: 'NOT_READY', message: reason, retryable: true });
+  }
+}
+
+/** The condition of the call does not hold; the message says what was found instead. Definite error. */
+export class ConflictError extends SynodError {
+  /** @param reason - What was found instead of the expected state. */
+  constructor(reason: string) {
+    super({ code: 'CONFLICT', message: reason });
+  }
+}
+
+/** The command exceeds the maximum size of an entry. Definite error. */
+export class CommandTooLargeError extends SynodError {
+  /** @param reason - The size and the limit. */
+  constructor(reason: string) {
+    super({ code: 'TOO_LARGE', message: reason });
+  }
+}
+
+/**
+ * Another entry was committed at the index of this command. The command never takes effect and can be proposed again.
+ * Definite error.
+ */
+export class SupersededError extends SynodError {
+  /** @param reason - What was committed instead. */
+  constructor(reason: string) {
+    super({ code: 'SUPERSEDED', message: `${reason}: propose it again`, retryable: true });
+  }
+}
+
+/** The engine does not support the operation. Definite error. */
+export class UnsupportedError extends SynodError {
+  /** @param reason - The unsupported operation. */
+  constructor(reason: string) {
+    super({ code: 'UNSUPPORTED', message: reason });
+  }
+}
+
+/**
+ * It is unknown whether the command takes effect, and this node cannot find out. Propose it again only if the state
+ * machine detects repeated commands, for example through a client session or a condition in the command.
+ */
+export class OutcomeUnknownError extends SynodError {
+  /** @param reason - Why the outcome is unknown. */
+  constructor(reason: string, cause?: unknown) {
+    super({
+      code: 'OUTCOME_UNKNOWN',
+      message: `${reason}: the command may or may not take effect`,
+      effect: 'unknown',
+      cause,
+    });
+  }
+}
+
+/** The call timed out before it had any effect. Definite error. */
+export class TimedOutError extends SynodError {
+  /** @param what - What was not finished in time, and the time limit. */
+  constructor(what: string) {
+    super({ code: 'TIMED_OUT', message: `${what}: try again, or use a longer timeout`, retryable: true });
+  }
+}
+
+/** The caller's signal was aborted before the call had any effect. Definite error. */
+export class AbortedError extends SynodError {
+  /**
+   * @param what - What was aborted.
+   * @param cause - The signal's abort reason.
+   */
+  constructor(what: string, cause: unknown) {
+    super({ code: 'ABORTED', message: `${what} was aborted by its caller`, cause });
+  }
+}
+
+/** The node is closed or closing. Definite error. */
+export class ClosedError extends SynodError {
+  /** @param what - Name of the closed object. */
+  constructor(what: string) {
+    super({ code: 'CLOSED', message: `${what} is closed: open it again` });
+  }
+}
+
+/**
+ * This node does not take part in consensus yet, because too few peers have recorded its incarnation. Definite error.
+ */
+export class NotAdmittedError extends SynodError {
+  /** @param reason - Number of peers that have answered, and the number needed. */
+  constructor(reason: string) {
+    super({ code: 'NOT_ADMITTED', message: reason, retryable: true });
+  }
+}
+
+/**
+ * A peer has recorded another incarnation of this node. This means that this node's disk was replaced or wiped, and its
+ * votes are lost. The node must not take part, because it could vote twice.
+ */
+export class IncarnationLostError extends SynodError {
+  /** The peer that has recorded another incarnation. */
+  readonly peer: NodeId;
+  /** Reason that the peer gave. */
+  readonly reason: string;
+
+  /**
+   * @param peer - The peer that refused it.
+   * @param reason - Reason that the peer gave.
+   */
+  constructor(id: NodeId, peer: NodeId, reason: string) {
+    super({
+      code: 'INCARNATION_LOST',
+      message:
+        `${peer} has recorded another incarnation of ${id}: the disk of ${id} was replaced or wiped, so ` +
+        'its votes are lost and it must not vote again. Restore its original directory (not an older copy, ' +
+        'which also lacks votes), or ' +
+        replacement(id),
+    });
+    this.peer = peer;
+    this.reason = reason;
+  }
+}
+
+/**
+ * The disk of this node lacks data that the node had acknowledged, most likely because an older copy of its directory
+ * was restored. Its votes may be lost too, so it never runs on this storage again. Code `DATA_LOST`.
+ */
+export class DataLostError extends SynodError {
+  /** @param reason - What is missing. */
+  constructor(id: NodeId, reason: string) {
+    super({
+      code: 'DATA_LOST',
+      message: `${id} must not run on this storage again, because ${reason}. To repair this, ${replacement(id)}`,
+    });
+  }
+}
+
+function replacement(id: NodeId): string {
+  return `remove it from the cluster and add a node with a new id and an empty directory ("synod member replace ${id} NEW")`;
+}
+
+/**
+ * `skipCommands` names a command that the stored snapshot already covers, and that was not listed when the snapshot was
+ * stored. The state may therefore contain its effect. Code `SKIP_TOO_LATE`. Nothing was changed.
+ */
+export class SkipTooLateError extends SynodError {
+  /** Index of the command. */
+  readonly index: LogIndex;
+
+  /** @param snapshotIndex - Last index that the snapshot covers. */
+  constructor(index: LogIndex, snapshotIndex: LogIndex) {
+    super({
+      code: 'SKIP_TOO_LATE',
+      message:
+        `the command at index ${index} cannot be skipped, because the snapshot of this node already covers all commands ` +
+        `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-command). If its state ` +
+        'then differs from that of the other nodes, the error STATE_DIVERGED names the repair',
+    });
+    this.index = index;
+  }
+}
+
+/** The node stopped after an error that made it unsafe to continue. The cause is the original error. */
+export class ReplicaFailedError extends SynodError {
+  /** Description of the failure. */
+  readonly reason: string;
+
+  /** @param effect - Whether the failed call may have taken effect. */
+  constructor(reason: string, effect: Effect, cause: unknown) {
+    super({ code: 'REPLICA_FAILED', message: `the node stopped: ${reason}`, effect, cause });
+    this.reason = reason;
+  }
+
+  /** Creates the error for calls that have had no effect. */
+  static of(cause: unknown): ReplicaFailedError {
+    return new ReplicaFailedError(cause instanceof Error ? cause.message : String(cause), 'none', cause);
+  }
+}
+
+/**
+ * The state of this replica differs from that of the other replicas at the same index. The replica refuses reads and
+ * proposals, takes and sends no snapshots, and gives up the leadership, also after a restart. This ends when its state
+ * equals that of a majority again, or when a peer's snapshot has replaced it. Until then, use another node.
+ */
+export class StateDivergedError extends SynodError {
+  /** Index at which the states were compared. */
+  readonly index: LogIndex;
+  /** Whether the state is about to be compared again, as after a restart. The refusal may then end within a second. */
+  readonly awaitsComparison: boolean;
+
+  /**
+   * @param index - Index at which the states were compared.
+   * @param engine - The recommended remedy depends on it.
+   */
+  constructor(id: NodeId, index: LogIndex, engine: EngineKind, awaitsComparison = false) {
+    const resync = 'run "synod resync" for it (node.requestSnapshot()), or ';
+    super({
+      code: 'STATE_DIVERGED',
+      message:
+        `the state of ${id} at index ${index} differs from that of the other replicas, so it does not answer. ` +
+        'Possible causes are different or nondeterministic state machines and faulty memory. Fix the cause and restart ' +
+        `the node. If its state still differs, ${engine === 'raft' ? resync : ''}${replacement(id)}`,
+      retryable: true,
+    });
+    this.index = index;
+    this.awaitsComparison = awaitsComparison;
+  }
+}
+
+/** An option whose configured value must match the value recorded in the node's storage. */
+export type IdentityOption = 'id' | 'founders' | 'clusterId' | 'engine' | 'machine.settings';
+
+const identityRemedies: Readonly<Record<IdentityOption, string>> = {
+  id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
+  founders:
+    'use the recorded members, and change them with node.members. To create another cluster, start with an empty storage',
+  clusterId: 'use the recorded cluster id, or a storage that belongs to the other cluster',
+  engine: 'use the recorded engine. A log can only be read by the engine that wrote it',
+  'machine.settings':
+    'use the recorded settings. Otherwise, acknowledged commands in the log could produce different results',
+};
+
+/**
+ * The storage belongs to a different node or cluster than the options say. Nothing was changed, and the node has not
+ * taken part. Starting with founding members other than the recorded ones could lead to a second leader.
+ */
+export class IdentityMismatchError extends SynodError {
+  /** The option that differs. */
+  readonly option: IdentityOption;
+  /** Value in the storage. */
+  readonly recorded: string;
+  /** Value in the options. */
+  readonly given: string;
+
+  /**
+   * @param option - The option that differs.
+   * @param recorded - Value in the storage.
+   * @param given - Value in the options.
+   */
+  constructor(option: IdentityOption, recorded: string, given: string) {
+    super({
+      code: 'IDENTITY_MISMATCH',
+      message: `${option} is ${given}, but the storage was created with ${recorded}: ${identityRemedies[option]}`,
+    });
+    this.option = option;
+    this.recorded = recorded;
+    this.given = given;
+  }
+}
+
+/**
+ * The configured nodes are neither the founding nor the current members. The operator probably meant to change the
+ * members by editing the list. Nothing was changed. Code `IDENTITY_MISMATCH`.
+ */
+export class PeersMismatchError extends SynodError {
+  /** The configured nodes, as text. */
+  readonly given: string;
+  /** The founding members, and the current ones if they differ, as text. */
+  readonly recorded: string;
+
+  /** Creates the error from the two lists. */
+  constructor(given: string, recorded: string) {
+    super({
+      code: 'IDENTITY_MISMATCH',
+      message:
+        `peers has the nodes ${given}, but the cluster was founded with ${recorded}: set peers to these nodes, and ` +
+        'change members with node.members. To create another cluster, use an empty directory on each node',
+    });
+    this.given = given;
+    this.recorded = recorded;
+  }
+}
+
+/** Creates the error for a refusal. */
+export function refusalError(refusal: Refusal): SynodError {
+  if (refusal.effect === 'unknown') return new OutcomeUnknownError(refusal.reason);
+  switch (refusal.code) {
+    case 'NOT_LEADER':
+    case 'NO_LEADER':
+      return new NotLeaderError(refusal.reason, refusal.leader);
+    case 'OVERLOADED':
+      return new OverloadedError(refusal.reason);
+    case 'TOO_LARGE':
+      return new CommandTooLargeError(refusal.reason);
+    case 'SUPERSEDED':
+      return new SupersededError(refusal.reason);
+    case 'OUTCOME_UNKNOWN':
+      return new OutcomeUnknownError(refusal.reason);
+    case 'NOT_READY':
+      return new NotReadyError(refusal.reason);
+    case 'CONFLICT':
+      return new ConflictError(refusal.reason);
+    case 'INVALID':
+      return new InvalidArgumentError(refusal.reason);
+    case 'ABORTED':
+      return new TimedOutError(refusal.reason);
+    case 'UNSUPPORTED':
+      return new UnsupportedError(refusal.reason);
+    default:
+      return unreachable(refusal.code);
+  }
+}

@@ -1,0 +1,123 @@
+/** The messages with which nodes check who they are, before and beside the messages of the engine. */
+import {
+  ByteReader,
+  ByteWriter,
+  DecodeError,
+  type Incarnation,
+  type LogIndex,
+  membersMax,
+  type NodeId,
+} from '@synod/core';
+import { readNodeId } from '@synod/core/toolkit';
+import { payloadKinds } from '../loop/payloads.js';
+import type { SharedSettings } from './shared-settings.js';
+
+/** The first message on each connection (see peer-identities.ts). */
+export interface Introduction {
+  readonly type: 'introduction';
+  readonly version: number;
+  /** Number that identifies the process, to detect two processes of one node. */
+  readonly processId: number;
+  /** The founding voters of its cluster. */
+  readonly founders: readonly NodeId[];
+  /** The current voters as far as the node knows, and the index of the entry that contains them. */
+  readonly voters: readonly NodeId[];
+  readonly index: LogIndex;
+  /** The highest count that the receiver has reported to the node. */
+  readonly seen: WriteCount;
+  readonly settings: SharedSettings;
+}
+
+/** The number of durable writes of a node's storage, and the process that has reported it (see write-counts.ts). */
+export interface WriteCount {
+  readonly processId: number;
+  readonly writes: number;
+}
+
+/** A message that helps to correct a wrong record of an incarnation (see admission.ts). */
+export type IncarnationMessage =
+  /** The sender is admitted, but the node `by` refuses the sender's incarnation. */
+  | { readonly type: 'incarnationRefused'; readonly by: NodeId }
+  /** The node `id` is admitted, and is connected to the sender with this incarnation. */
+  | { readonly type: 'incarnationConfirmed'; readonly id: NodeId; readonly incarnation: Incarnation };
+
+/** A message about identities. */
+export type IdentityMessage =
+  | Introduction
+  /** Asks the peer to send its introduction again. */
+  | { readonly type: 'ask' }
+  /** Tells the peer that a second process is running with its node id, on a copy of its data directory. */
+  | { readonly type: 'copied' }
+  | ({ readonly type: 'writes' } & WriteCount)
+  | IncarnationMessage;
+
+/** The position of a type is its number on the wire. */
+const types = [
+  'introduction',
+  'ask',
+  'copied',
+  'writes',
+  'incarnationRefused',
+  'incarnationConfirmed',
+] as const;
+
+/** Maximum number of settings in an introduction. */
+const settingsMax = 100;
+
+/** Returns the payload of a message. */
+export function writeIdentityMessage(message: IdentityMessage): Uint8Array {
+  const writer = new ByteWriter(32);
+  writer.u8(payloadKinds.identity);
+  writer.u8(types.indexOf(message.type));
+  if (message.type === 'introduction') {
+    const { version, processId, index, seen, founders, voters, settings } = message;
+    for (const number of [version, processId, index, seen.processId, seen.writes]) writer.varint(number);
+    for (const texts of [founders, voters, Object.entries(settings).flat()]) {
+      writer.varint(texts.length);
+      for (const text of texts) writer.string(text);
+    }
+  } else if (message.type === 'writes') {
+    writer.varint(message.processId);
+    writer.varint(message.writes);
+  } else if (message.type === 'incarnationRefused') writer.string(message.by);
+  else if (message.type === 'incarnationConfirmed') {
+    writer.string(message.id);
+    writer.string(message.incarnation);
+  }
+  return writer.take();
+}
+
+/**
+ * Decodes a payload. Bytes after the message are ignored, so that the version of a later release can still be read.
+ *
+ * @throws DecodeError when the bytes are not such a message.
+ */
+export function readIdentityMessage(payload: Uint8Array): IdentityMessage {
+  const reader = new ByteReader(payload.subarray(1));
+  const number = reader.u8();
+  const type = types[number];
+  switch (type) {
+    case 'introduction':
+      return readIntroduction(reader);
+    case 'writes':
+      return { type, processId: reader.varint(), writes: reader.varint() };
+    case 'incarnationRefused':
+      return { type, by: readNodeId(reader) };
+    case 'incarnationConfirmed':
+      return { type, id: readNodeId(reader), incarnation: reader.string() };
+    case undefined:
+      throw new DecodeError(`${number} is not a known type of identity message`);
+    default:
+      return { type };
+  }
+}
+
+function readIntroduction(reader: ByteReader): Introduction {
+  const readIds = () => Array.from({ length: reader.count(membersMax, 'nodes') }, () => readNodeId(reader));
+  const [version, processId, index] = [reader.varint(), reader.varint(), reader.varint()];
+  const seen = { processId: reader.varint(), writes: reader.varint() };
+  const [founders, voters] = [readIds(), readIds()];
+  const length = reader.count(2 * settingsMax, 'names and values of settings') / 2;
+  const settings = Object.fromEntries(Array.from({ length }, () => [reader.string(), reader.string()]));
+  return { type: 'introduction', version, processId, index, seen, founders, voters, settings };
+}

@@ -1,0 +1,189 @@
+/**
+ * Applies the rules of `admission.ts` to a running node: records the incarnations of its peers, records its own
+ * admission, and stops the node for good when its disk turns out to lack data.
+ */
+import {
+  type HelloRefusal,
+  type LogIndex,
+  type NodeId,
+  type NodeIdentity,
+  type PeerHello,
+  type SynodError,
+  votersOf,
+} from '@synod/core';
+import { deferred } from '@synod/core/toolkit';
+import { isStorageFull } from '../disk/marks.js';
+import { DataLostError, IncarnationLostError } from '../errors.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { Admission, answerHello, IncarnationCorrections } from './admission.js';
+
+/** The incarnations of one node and its peers. */
+export class Incarnations {
+  readonly identity: NodeIdentity;
+  readonly admission: Admission;
+  readonly corrections: IncarnationCorrections;
+  readonly #admitted = deferred();
+  readonly admitted = this.#admitted.promise;
+  /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
+  loss: SynodError | undefined;
+  readonly #loop: NodeLoop;
+  /** Records that are being saved. Two concurrent connections of a peer must not record different incarnations. */
+  readonly #recording = new Map<NodeId, Promise<void>>();
+  /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
+  #reported: { readonly voters: readonly NodeId[]; readonly index: LogIndex } = { voters: [], index: 0 };
+  /** Time until this node may be admitted. It passes in ticks, so time in which the process was blocked does not count. */
+  #delayMs: number;
+  #isAdmitting = false;
+
+  constructor(loop: NodeLoop, identity: NodeIdentity) {
+    const { id, founders } = identity;
+    const { storage, transport, network } = loop.platform;
+    this.#loop = loop;
+    this.identity = identity;
+    this.admission = new Admission(id, founders, storage.incarnations.admitted);
+    this.corrections = new IncarnationCorrections(storage.incarnations, transport);
+    // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach
+    // them. Three or more founders admit each other wrongly only if all of them have lost their disks.
+    this.#delayMs = founders.length < 3 && founders.includes(id) ? (network?.probedWithinMs ?? 0) : 0;
+  }
+
+  /** Must be called when the transport has started. */
+  start(): void {
+    if (!this.admission.admitted) return this.#admitIfAccepted();
+    this.#admitted.resolve();
+    this.#loop.startIfAllowed();
+  }
+
+  /** Must be called when the node ends. */
+  stop(error: SynodError): void {
+    this.#admitted.reject(error);
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    this.#delayMs -= this.#loop.tickMs;
+    this.#admitIfAccepted();
+  }
+
+  /** Explains why this node is not admitted yet. */
+  waitsFor(): string {
+    const { id } = this.identity;
+    const { acceptances, acceptancesNeeded } = this.admission;
+    if (acceptances >= acceptancesNeeded && this.#delayMs > 0)
+      return `${id} founds a new cluster in ${this.#delayMs} ms, unless a member of an existing one reaches it`;
+    if (acceptances >= acceptancesNeeded)
+      return `${id} was accepted by enough voters and is recording its admission`;
+    return (
+      `${id} does not take part yet: at its first start ${acceptancesNeeded} other voters must accept it, but only ` +
+      `${acceptances} did. Start the other nodes`
+    );
+  }
+
+  /**
+   * Durably records the incarnation of a peer that connects, or of a new voter that another node reports.
+   *
+   * @returns `undefined` when it is recorded, or `INCARNATION_LOST` when another incarnation of the peer is known here.
+   */
+  async recordPeer(hello: PeerHello): Promise<HelloRefusal | undefined> {
+    const { storage, events } = this.#loop;
+    const pendingRecord = () => this.#recording.get(hello.id);
+    for (let record = pendingRecord(); record !== undefined; record = pendingRecord()) await record;
+    // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
+    // could both find that no incarnation is recorded.
+    const known = storage.incarnations.known(hello.id);
+    const answer = answerHello(hello, known);
+    if (answer === 'accept') return undefined;
+    if (answer !== 'record' && !this.corrections.isConfirmed(hello, this.#latestVoters())) {
+      events.emit({ type: 'peerRefused', peer: hello.id, refusal: answer });
+      return answer;
+    }
+    const recorded = storage.incarnations.record(hello.id, hello.incarnation, known);
+    this.#recording.set(
+      hello.id,
+      recorded.catch(() => undefined),
+    );
+    try {
+      await recorded;
+      if (known !== undefined) events.emit({ type: 'incarnationCorrected', peer: hello.id });
+      return undefined;
+    } catch (cause) {
+      const isFull = isStorageFull(cause);
+      if (!isFull) this.#loop.failWith(cause);
+      return {
+        code: 'UNKNOWN_NODE',
+        reason: `${this.identity.id} cannot record the incarnation of ${hello.id}: its ${isFull ? 'disk is full' : 'storage failed'}`,
+      };
+    } finally {
+      this.#recording.delete(hello.id);
+    }
+  }
+
+  /** Processes the current voters that a peer of the same cluster reports. */
+  learnVoters(voters: readonly NodeId[], index: LogIndex): void {
+    if (voters.length === 0) return;
+    if (index > this.#reported.index) this.#reported = { voters, index };
+    if (!this.admission.admitted) this.admission.votersAre(voters, index);
+  }
+
+  /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */
+  acceptedBy(peer: NodeId): void {
+    this.admission.acceptedBy(peer);
+    if (this.admission.admitted) return;
+    const { acceptances, acceptancesNeeded: needed } = this.admission;
+    this.#loop.events.emit({ type: 'acceptedByPeer', peer, acceptances, needed });
+    this.#admitIfAccepted();
+  }
+
+  /** Processes a peer's refusal of this node. */
+  refusedBy(peer: NodeId, refusal: HelloRefusal): void {
+    const { admitted } = this.admission;
+    const loop = this.#loop;
+    loop.events.emit({ type: 'refusedByPeer', peer, refusal });
+    if (this.admission.refusedBy(peer, refusal, votersOf(loop.members.membership).length) === 'lost') {
+      // Without a mark, a founder could admit itself at its next start. Other nodes need the peers that refuse them.
+      if (admitted || this.#delayMs > 0 || this.#isAdmitting) this.recordLoss('wiped', peer);
+      else loop.failWith(new IncarnationLostError(loop.id, peer, refusal.reason));
+    } else if (refusal.code === 'INCARNATION_LOST' && admitted) this.corrections.reportRefusal(peer);
+  }
+
+  /** Stops the node for good. The mark is stored first, because the process may end as soon as the node has failed. */
+  recordLoss(name: 'lost' | 'wiped', text: string): void {
+    if (this.loss !== undefined) return;
+    const loop = this.#loop;
+    void loop.marks.set(name, text).then(() => loop.failWith(this.loss));
+    this.loss = recordedLoss(loop.id, loop.marks);
+  }
+
+  #latestVoters(): readonly NodeId[] {
+    const { membership, index } = this.#loop.members;
+    return index >= this.#reported.index ? votersOf(membership) : this.#reported.voters;
+  }
+
+  #admitIfAccepted(): void {
+    if (this.#isAdmitting || this.admission.admitted || !this.admission.hasEnoughAcceptances) return;
+    if (this.#delayMs > 0 || this.loss !== undefined) return;
+    const loop = this.#loop;
+    this.#isAdmitting = true;
+    loop.storage.incarnations.admit(this.identity).then(
+      () => {
+        if (loop.hasEnded || this.loss !== undefined) return;
+        this.admission.admit();
+        loop.events.emit({ type: 'admitted' });
+        this.start();
+      },
+      (cause: unknown) => {
+        // On a full disk, the attempt is repeated at the next tick.
+        this.#isAdmitting = false;
+        if (!isStorageFull(cause)) loop.failWith(cause);
+      },
+    );
+  }
+}
+
+/** Returns the error of a node whose marks say that its storage lacks acknowledged data. */
+export function recordedLoss(id: NodeId, marks: Pick<Map<string, string>, 'get'>): SynodError | undefined {
+  const [reason, peer] = [marks.get('lost'), marks.get('wiped')];
+  if (reason !== undefined) return new DataLostError(id, reason);
+  if (peer === undefined) return undefined;
+  return new IncarnationLostError(id, peer, `${peer} has recorded another incarnation of ${id}`);
+}

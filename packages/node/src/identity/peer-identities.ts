@@ -1,0 +1,226 @@
+/**
+ * Checks whether two nodes may work together. When they connect, each sends an introduction with the founding members
+ * of its cluster and the settings that all nodes must share. The payloads of a peer are dropped until both are known to
+ * be equal. So nodes that were founded separately, run different engines or measure leases differently never count each
+ * other's votes. Both sides make the same comparison, so neither needs to send a refusal. The exception is two processes
+ * with the same node id: only their peers can detect this, so the peers notify both processes.
+ *
+ * An introduction can be lost like any other payload, so a node asks again for missing ones.
+ */
+import { type HelloRefusal, InvalidArgumentError, type NodeId, votersOf } from '@synod/core';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { type IdentityMessage, type Introduction, writeIdentityMessage } from './identity-messages.js';
+import { type SharedSettings, settingsProblem } from './shared-settings.js';
+
+/** Version of the messages between nodes, other than those of the engines. */
+const version = 1;
+
+/** Number of ticks between two requests for missing introductions. */
+const askTicks = 4;
+
+/** Number of processes remembered for each node, to distinguish a restart from two processes that run at the same time. */
+const processesMax = 16;
+
+/** Maximum size of an introduction in bytes, on any transport, because it is sent on every connection. */
+const introductionBytesMax = 64 * 1024;
+
+/** A peer whose identity does not match. */
+export interface PeerMismatch {
+  /** The peer. */
+  readonly peer: NodeId;
+  /** Has the code `IDENTITY_MISMATCH`. The reason names the difference, both values and the remedy. */
+  readonly refusal: HelloRefusal;
+}
+
+/** State of one peer. */
+class Peer {
+  isUp = false;
+  /** Whether it has introduced itself as a node of the same cluster, and as the only process with its id. */
+  matches = false;
+  /** Whether it matches and has the same settings. */
+  isAccepted = false;
+  /** Why it is refused. */
+  problem: string | undefined;
+  readonly processes = new PeerProcesses();
+}
+
+/** The introductions of one node and its peers. */
+export class PeerIdentities {
+  /** Identifies this process among the processes of the node. */
+  readonly processId: number;
+  readonly #loop: NodeLoop;
+  readonly #founders: readonly NodeId[];
+  readonly #settings: SharedSettings;
+  readonly #peers = new Map<NodeId, Peer>();
+  #ticks = 0;
+
+  /** @throws InvalidArgumentError when the introduction does not fit into a payload. */
+  constructor(loop: NodeLoop, founders: readonly NodeId[], settings: SharedSettings) {
+    this.processId = loop.platform.random.uint48();
+    this.#loop = loop;
+    this.#founders = founders;
+    this.#settings = settings;
+    const longest = Number.MAX_SAFE_INTEGER;
+    const { length } = this.#introduction([], longest, { processId: longest, writes: longest });
+    const most = Math.min(introductionBytesMax, loop.transport.payloadBytesMax);
+    if (length <= most) return;
+    throw new InvalidArgumentError(
+      `the founding members and the settings of the state machine take ${length} bytes: at most ${most} are allowed. ` +
+        'Use short names and values, such as the hash of a long value',
+    );
+  }
+
+  /** Peers that do not match, with the differences. */
+  get mismatches(): readonly PeerMismatch[] {
+    return [...this.#peers].flatMap(([peer, { problem: reason }]) =>
+      reason === undefined ? [] : [{ peer, refusal: { code: 'IDENTITY_MISMATCH', reason } }],
+    );
+  }
+
+  /** Returns whether the payloads of a peer may be processed. */
+  accepts(from: NodeId): boolean {
+    return this.#peers.get(from)?.isAccepted === true;
+  }
+
+  /** Processes a new connection. This node introduces itself before it sends anything else. */
+  peerUp(id: NodeId): void {
+    const peer = this.#peer(id);
+    peer.isUp = true;
+    this.#introduce(id);
+    if (peer.matches) this.#loop.incarnations.acceptedBy(id);
+  }
+
+  /** Processes the loss of a connection. The peer may return with other settings. */
+  peerDown(id: NodeId): void {
+    const peer = this.#peer(id);
+    peer.isUp = false;
+    peer.matches = false;
+    peer.isAccepted = false;
+    peer.problem = undefined;
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    if (++this.#ticks % askTicks !== 0) return;
+    for (const [id, peer] of this.#peers) if (peer.isUp && !peer.matches) this.send(id, { type: 'ask' });
+  }
+
+  /** Sends a message. It is lost if the transport does not accept it. */
+  send(to: NodeId, message: IdentityMessage): void {
+    this.#loop.transport.send(to, writeIdentityMessage(message), 'protocol');
+  }
+
+  /** Processes a message from a peer. */
+  receive(from: NodeId, message: IdentityMessage): void {
+    const loop = this.#loop;
+    if (message.type === 'introduction') this.#introduced(from, message);
+    else if (message.type === 'ask') this.#introduce(from);
+    else if (message.type === 'copied') this.#setProblem(from, twoProcesses(loop.id));
+    else if (message.type === 'writes') loop.writeCounts.receive(from, message);
+    else if (this.#peer(from).matches) loop.incarnations.corrections.receive(from, message);
+  }
+
+  #introduce(to: NodeId): void {
+    const { transport, members, writeCounts } = this.#loop;
+    const seen = writeCounts.of(to);
+    const whole = this.#introduction(votersOf(members.membership), members.index, seen);
+    // Only a joining node needs the voters. If they do not fit, it can learn them from another peer or from the log.
+    const fits = whole.length <= transport.payloadBytesMax;
+    transport.send(to, fits ? whole : this.#introduction([], members.index, seen), 'protocol');
+  }
+
+  #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
+    const own = { version, processId: this.processId, founders: this.#founders, settings: this.#settings };
+    return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
+  }
+
+  #introduced(id: NodeId, theirs: Introduction): void {
+    const { incarnations, writeCounts } = this.#loop;
+    const peer = this.#peer(id);
+    const foundersProblem = this.#foundersProblem(id, theirs.founders);
+    const missing = writeCounts.check(id, theirs.seen);
+    if (missing !== undefined) incarnations.recordLoss('lost', missing);
+    else if (foundersProblem === undefined) incarnations.learnVoters(theirs.voters, theirs.index);
+    const nodeProblem =
+      versionProblem(id, theirs.version) ??
+      foundersProblem ??
+      (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined);
+    if (peer.processes.areTwoConfirmed) this.send(id, { type: 'copied' });
+    const problem = nodeProblem ?? settingsProblem(this.#loop.id, this.#settings, id, theirs.settings);
+    const hadMatched = peer.matches;
+    peer.matches = nodeProblem === undefined;
+    peer.isAccepted = problem === undefined;
+    this.#setProblem(id, problem);
+    if (peer.isUp && peer.matches && !hadMatched) incarnations.acceptedBy(id);
+  }
+
+  #foundersProblem(id: NodeId, theirs: readonly NodeId[]): string | undefined {
+    const own = this.#founders;
+    if (own.join() === theirs.join()) return undefined;
+    return (
+      `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#loop.id} are ` +
+      `${own.join(', ')}: they belong to two clusters, even if both have the same name. Restart ` +
+      "the misconfigured node with its existing directory and the other node's founding members. " +
+      'If that is refused, replace it with a node that has a new id and an empty directory'
+    );
+  }
+
+  /** Reports each reason once. */
+  #setProblem(id: NodeId, reason: string | undefined): void {
+    const peer = this.#peer(id);
+    if (peer.problem === reason) return;
+    peer.problem = reason;
+    if (reason !== undefined)
+      this.#loop.events.emit({
+        type: 'peerRefused',
+        peer: id,
+        refusal: { code: 'IDENTITY_MISMATCH', reason },
+      });
+  }
+
+  #peer(id: NodeId): Peer {
+    const peer = this.#peers.get(id) ?? new Peer();
+    this.#peers.set(id, peer);
+    return peer;
+  }
+}
+
+/**
+ * Distinguishes a restart of a node from two processes that run under its id on copies of one directory. After a
+ * restart, the earlier process never sends anything again. So if an earlier process sends introductions again after a
+ * later one has appeared, both are running. A single late introduction is tolerated.
+ */
+class PeerProcesses {
+  readonly #seen: number[] = [];
+  #returns = 0;
+
+  /** Whether two processes are known to be running. A single late introduction does not prove this. */
+  get areTwoConfirmed(): boolean {
+    return this.#returns > 1;
+  }
+
+  /** Records the process that sent an introduction, and returns whether the peer must be refused. */
+  areTwo(processId: number): boolean {
+    if (!this.#seen.includes(processId)) {
+      this.#seen.push(processId);
+      if (this.#seen.length > processesMax) this.#seen.shift();
+      this.#returns = 0;
+      return false;
+    }
+    const isNewest = this.#seen.at(-1) === processId;
+    if (!isNewest) this.#returns++;
+    return !isNewest || this.areTwoConfirmed;
+  }
+}
+
+function versionProblem(id: NodeId, theirs: number): string | undefined {
+  if (theirs === version) return undefined;
+  return `${id} uses version ${theirs} of the protocol between nodes, this node version ${version}: run the same release on both`;
+}
+
+function twoProcesses(id: NodeId): string {
+  return (
+    `two processes run with the id ${id} on copies of one directory: stop both, delete the copy, and start the ` +
+    'one with the original directory. If the copy has stored anything, that start fails: then replace the node'
+  );
+}

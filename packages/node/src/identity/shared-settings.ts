@@ -1,0 +1,134 @@
+/** The settings that nodes compare when they connect, because a cluster is only safe if they are the same on all. */
+import {
+  type EngineLimits,
+  type EngineStatus,
+  InvalidArgumentError,
+  type NodeId,
+  type StateMachine,
+} from '@synod/core';
+import { describeValue, entryBytes } from '@synod/core/toolkit';
+import type { Limits } from '../limits.js';
+
+/** Settings by name. */
+export type SharedSettings = Readonly<Record<string, string>>;
+
+/** Maximum number of settings of a state machine. */
+const machineSettingsMax = 64;
+
+/** Default maximum size of the entries in one engine message, in bytes. */
+const batchBytesMax = 1024 * 1024;
+
+/** Names of the sizes in the shared settings: the maximum size that a node sends, and the one that it accepts. */
+const pairs = [
+  {
+    sent: 'entryBytesSent',
+    taken: 'entryBytesTaken',
+    what: 'entries',
+    remedy: "raise the transport's frameBytesMax and the storage's recordBytesMax",
+  },
+  {
+    sent: 'payloadBytesSent',
+    taken: 'payloadBytesTaken',
+    what: 'payloads',
+    remedy: "raise the transport's frameBytesMax",
+  },
+] as const;
+
+/**
+ * Returns the settings that must be the same on all nodes.
+ *
+ * @throws InvalidArgumentError when the state machine has too many settings.
+ */
+export function sharedSettings(
+  { kind, leaseTerms }: EngineStatus,
+  tickMs: number,
+  machine: StateMachine<unknown>,
+  sizes: SharedSettings,
+): SharedSettings {
+  const lease =
+    leaseTerms === undefined
+      ? 'off'
+      : `${leaseTerms.electionTicks} ticks of ${tickMs} ms with a drift of ${leaseTerms.driftTicks}`;
+  const ofMachine = Object.entries(machine.settings ?? {});
+  if (ofMachine.length > machineSettingsMax) {
+    throw new InvalidArgumentError(
+      `the state machine has ${ofMachine.length} settings: at most ${machineSettingsMax} are compared`,
+    );
+  }
+  const entries = ofMachine.map(([name, value]) => [`machine.${name}`, settingText(name, value)]);
+  return { engine: kind, lease, ...sizes, ...Object.fromEntries(entries) };
+}
+
+/** Returns the value of a setting of the state machine as text. */
+export function settingText(name: string, value: unknown): string {
+  if (['number', 'bigint', 'string', 'boolean'].includes(typeof value)) return String(value);
+  throw new InvalidArgumentError(
+    `setting ${name} of the state machine is ${describeValue(value)}: it must be a number or a string`,
+  );
+}
+
+/**
+ * Returns the size limits that nodes compare with each other. The limits may differ, so that they can
+ * be raised one node at a time. But no node may send more than another one accepts: an entry that the leader has
+ * accepted and a follower cannot store would block the cluster permanently or stop the follower.
+ *
+ * @param longestRecovered - Length of the longest entry data in its log.
+ */
+export function sharedSizes(
+  limits: EngineLimits,
+  { snapshotChunkBytes }: Limits,
+  longestRecovered: number,
+): SharedSettings {
+  const { commandBytesMax, messageBytesMax, saveBytesMax } = limits;
+  const entry = entryBytes(Math.max(commandBytesMax, longestRecovered));
+  const payload = Math.max(entry, snapshotChunkBytes, Math.min(batchBytesMax, messageBytesMax));
+  return {
+    entryBytesSent: String(entry),
+    entryBytesTaken: String(Math.min(messageBytesMax, saveBytesMax)),
+    payloadBytesSent: String(payload),
+    payloadBytesTaken: String(messageBytesMax),
+  };
+}
+
+/** Returns why two nodes cannot work together; `undefined` if they can. */
+export function settingsProblem(
+  own: NodeId,
+  ours: SharedSettings,
+  peer: NodeId,
+  theirs: SharedSettings,
+): string | undefined {
+  const names = [...new Set([...Object.keys(ours), ...Object.keys(theirs)])];
+  const differences = names
+    .filter(
+      (name) =>
+        ours[name] !== theirs[name] && !pairs.some(({ sent, taken }) => name === sent || name === taken),
+    )
+    .map(
+      (name) => `${name} is ${ours[name] ?? 'not set'} on ${own} and ${theirs[name] ?? 'not set'} on ${peer}`,
+    );
+  if (differences.length === 0)
+    return sizeProblem(own, ours, peer, theirs) ?? sizeProblem(peer, theirs, own, ours);
+  return (
+    `${differences.join('; ')}: these must be equal on all nodes. Restart ` +
+    'the misconfigured node with the value that the other nodes use'
+  );
+}
+
+/** Returns a description if one node may send more than another one accepts; otherwise `undefined`. */
+function sizeProblem(
+  sender: NodeId,
+  ofSender: SharedSettings,
+  receiver: NodeId,
+  ofReceiver: SharedSettings,
+): string | undefined {
+  for (const { sent, taken, what, remedy } of pairs) {
+    const most = Number(ofReceiver[taken] ?? Number.POSITIVE_INFINITY);
+    const length = Number(ofSender[sent] ?? 0);
+    if (length <= most) continue;
+    return (
+      `${sender} may send ${what} of ${length} bytes, but ${receiver} accepts at most ${most}: ${remedy} on ${receiver}, ` +
+      `or lower commandBytesMax on ${sender}`
+    );
+  }
+  return undefined;
+}

@@ -1,0 +1,150 @@
+/**
+ * What a storage records about its owner: the node, its cluster and the founders, recorded at the admission; and the
+ * engine, the lease duration and the settings of the state machine, recorded with the first save. Each start compares
+ * them with the options.
+ */
+import {
+  type EngineKind,
+  type EngineStatus,
+  FingerprintBuilder,
+  InvalidArgumentError,
+  type LogIdentity,
+  type Membership,
+  type NodeId,
+  type NodeIdentity,
+  type RecoveredState,
+  type StateMachine,
+} from '@synod/core';
+import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
+import type { Platform } from '../platform.js';
+import { settingText } from './shared-settings.js';
+
+/**
+ * Maximum length of a settings string that is stored verbatim. A longer string is hashed, so that it fits into any
+ * save.
+ */
+const settingsLengthMax = 200;
+
+/**
+ * Returns the identity of a node.
+ *
+ * @throws IdentityMismatchError when the storage belongs to another node or cluster.
+ */
+export function nodeIdentityOf(
+  id: NodeId,
+  founders: readonly NodeId[],
+  { storage, transport }: Platform,
+): NodeIdentity {
+  const { local, clusterId } = transport;
+  if (local !== id)
+    throw new InvalidArgumentError(`the transport has the id ${local}: use a transport with the id ${id}`);
+  const identity = { id, founders: [...founders].sort(), ...(clusterId === undefined ? {} : { clusterId }) };
+  const recorded = storage.incarnations.identity;
+  if (recorded === undefined) return identity;
+  if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);
+  if (recorded.clusterId !== undefined && clusterId !== undefined && clusterId !== recorded.clusterId)
+    throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
+  if (listOf(founders) !== listOf(recorded.founders))
+    throw new IdentityMismatchError('founders', listOf(recorded.founders), listOf(founders));
+  return identity;
+}
+
+/**
+ * Checks the option `founders` of a node that has started before.
+ *
+ * @throws PeersMismatchError when it lists neither the founding nor the current members.
+ */
+export function checkPeers(
+  configured: readonly NodeId[],
+  founders: readonly NodeId[],
+  { members }: Membership,
+): void {
+  const [given, founding, current] = [
+    listOf(configured),
+    listOf(founders),
+    listOf(members.map(({ id }) => id)),
+  ];
+  if (given === founding || given === current) return;
+  throw new PeersMismatchError(
+    given,
+    founding === current ? founding : `${founding} and now has the members ${current}`,
+  );
+}
+
+/** Returns nodes as text, whatever their order. */
+export function listOf(ids: readonly NodeId[]): string {
+  return [...ids].sort().join(', ');
+}
+
+/**
+ * Checks that the engine is of the kind that wrote the log.
+ *
+ * @param recorded - Identity in the storage; `undefined` before the first save.
+ * @throws IdentityMismatchError when they differ.
+ */
+export function checkEngine(recorded: LogIdentity | undefined, engine: EngineKind): void {
+  if (recorded === undefined || recorded.engine === engine) return;
+  throw new IdentityMismatchError('engine', recorded.engine, engine);
+}
+
+/**
+ * Checks that the state machine has the settings with which the stored commands were applied. Settings can be corrected
+ * until the first command is stored.
+ *
+ * @throws IdentityMismatchError when they differ.
+ */
+export function checkMachineSettings(
+  { identity, snapshot, entries }: RecoveredState,
+  { settings = 'none' }: LogIdentity,
+): void {
+  if (identity?.settings === undefined || identity.settings === settings) return;
+  if (snapshot === undefined && !entries.some(({ kind }) => kind === 'command')) return;
+  throw new IdentityMismatchError('machine.settings', identity.settings, settings);
+}
+
+/** Returns the identity that the storage must contain while an engine uses it. */
+export function logIdentityOf(
+  { kind, leaseTerms }: EngineStatus,
+  tickMs: number,
+  machine: StateMachine<unknown>,
+): LogIdentity {
+  const settings = Object.entries(machine.settings ?? {})
+    .map(([name, value]) => `${name}=${settingText(name, value)}`)
+    .sort()
+    .join(', ');
+  return {
+    engine: kind,
+    promisedMs: leaseTerms === undefined ? 0 : leaseTerms.electionTicks * tickMs,
+    ...(settings === '' ? {} : { settings: shortened(settings, settingsLengthMax) }),
+  };
+}
+
+/**
+ * Returns the number of ticks that a restarted node must wait before it takes part in consensus. Before the restart,
+ * the node may have granted a longer lease than its current settings allow. The engine itself waits only for the
+ * current lease duration.
+ */
+export function ticksToWait(
+  recorded: LogIdentity | undefined,
+  { promisedMs }: LogIdentity,
+  tickMs: number,
+): number {
+  if (recorded === undefined || recorded.promisedMs <= promisedMs) return 0;
+  // One additional tick, because the first tick can come immediately.
+  return Math.ceil(recorded.promisedMs / tickMs) + 1;
+}
+
+/** Returns the identity that the first save must add to the storage; `undefined` if it is already there. */
+export function identityToRecord(
+  recorded: LogIdentity | undefined,
+  identity: LogIdentity,
+): LogIdentity | undefined {
+  const isRecorded = recorded?.engine === identity.engine && recorded.promisedMs === identity.promisedMs;
+  return isRecorded && recorded.settings === identity.settings ? undefined : identity;
+}
+
+/** Returns a text, or its hash if it is empty or too long. */
+export function shortened(text: string, lengthMax: number): string {
+  const isShort = text.length > 0 && text.length <= lengthMax;
+  return isShort ? text : new FingerprintBuilder().text(text).digest();
+}

@@ -1,0 +1,95 @@
+/**
+ * Detects that a node runs on an older copy of its storage, such as a restored snapshot of its volume. The copy has the
+ * right incarnation, but lacks votes and entries that the node has acknowledged since the copy was made.
+ *
+ * A storage counts its durable writes. Each node reports its count to all peers, which store it and return it in their
+ * introduction. A node accepts no consensus message from a peer before that introduction, so an older copy never
+ * answers a peer that has seen a higher count. The node makes the comparison itself: a count that it has reported was
+ * durable, so neither a late nor a repeated message can make a complete storage look old.
+ */
+import type { NodeId } from '@synod/core';
+import type { NodeLoop } from '../loop/node-loop.js';
+import type { WriteCount } from './identity-messages.js';
+
+/** Time between two saves of the peers' counts while they change, in milliseconds. */
+const saveEveryMs = 1000;
+const markName = 'peer-writes';
+
+/** The write counts of one node and its peers. */
+export class WriteCounts {
+  readonly #loop: NodeLoop;
+  readonly #atStart: WriteCount;
+  /** The highest count of each peer, by its incarnation. */
+  readonly #ofPeers = new Map<string | undefined, WriteCount>();
+  /** The count last reported to each peer whose introduction has passed the check. */
+  readonly #reported = new Map<NodeId, number>();
+  #sinceSaveMs = 0;
+  #hasChanged = false;
+
+  constructor(loop: NodeLoop) {
+    const { storage, marks, identities } = loop;
+    this.#loop = loop;
+    this.#atStart = { processId: identities.processId, writes: storage.writeCount ?? 0 };
+    for (const [, incarnation, processId, writes] of (marks.get(markName) ?? '').matchAll(
+      /(\w+) (\d+) (\d+)/g,
+    ))
+      this.#ofPeers.set(incarnation, { processId: Number(processId), writes: Number(writes) });
+  }
+
+  /** Returns the highest count that a peer has reported. */
+  of(peer: NodeId): WriteCount {
+    return this.#ofPeers.get(this.#loop.storage.incarnations.known(peer)) ?? { processId: 0, writes: 0 };
+  }
+
+  /**
+   * Checks the count that a peer has stored for this node.
+   *
+   * @returns What is missing, if this storage is an older copy.
+   */
+  check(peer: NodeId, seen: WriteCount): string | undefined {
+    const { writeCount } = this.#loop.storage;
+    if (writeCount === undefined) return undefined;
+    // The writes of this process do not replace those of an earlier one. The count of this process itself goes back
+    // when a virtual machine is restored together with its memory.
+    const isOwn = seen.processId === this.#atStart.processId;
+    const present = isOwn ? writeCount : this.#atStart.writes;
+    // After the first check, another process can only be a second one on a copy, which the peer refuses.
+    if (seen.writes > present && (isOwn || !this.#reported.has(peer)))
+      return `it is an older copy: it contains ${present} writes, but ${peer} knows that it had ${seen.writes}`;
+    this.#reported.set(peer, seen.writes);
+    return undefined;
+  }
+
+  /** Stores the count that a peer reports. */
+  receive(from: NodeId, { processId, writes }: WriteCount): void {
+    if (writes <= this.of(from).writes) return;
+    this.#ofPeers.set(this.#loop.storage.incarnations.known(from), { processId, writes });
+    this.#hasChanged = true;
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    this.report();
+    this.#sinceSaveMs += this.#loop.tickMs;
+    if (this.#sinceSaveMs >= saveEveryMs) this.save();
+  }
+
+  /** Sends the count of this node to the peers that do not have it yet. */
+  report(): void {
+    const writes = this.#loop.storage.writeCount ?? 0;
+    for (const [peer, reported] of this.#reported) {
+      if (writes <= reported) continue;
+      this.#reported.set(peer, writes);
+      this.#loop.identities.send(peer, { type: 'writes', processId: this.#atStart.processId, writes });
+    }
+  }
+
+  /** Makes the counts of the peers durable. A full disk keeps its reserve for votes instead. */
+  save(): void {
+    if (!this.#hasChanged || this.#loop.storage.space?.isFull === true) return;
+    this.#hasChanged = false;
+    this.#sinceSaveMs = 0;
+    const lines = [...this.#ofPeers].map(([key, { processId, writes }]) => `${key} ${processId} ${writes}`);
+    void this.#loop.marks.set(markName, lines.join('\n'));
+  }
+}

@@ -1,0 +1,525 @@
+/**
+ * The event loop of a node. Everything that happens in a node starts in this file:
+ *
+ * 1. **Inputs.** Ticks and the messages of peers are passed to the engine as they arrive. Calls are queued.
+ * 2. **Turn.** Once per turn of the JavaScript event loop, the queued calls go to the engine, and its effects are taken.
+ *    So everything that arrived during one turn shares one save, and one payload for each peer.
+ * 3. **Effects.** Messages are sent and entries are saved. A finished save is the next input.
+ * 4. **Apply.** Committed entries are applied, which answers their proposals and the reads that waited for them.
+ *
+ * The loop owns the parts that do the work and the lifecycle that they share. Each part gets the loop, and calls the
+ * loop and the other parts directly.
+ */
+import {
+  ByteReader,
+  type Clock,
+  type ConsensusEngine,
+  DecodeError,
+  type DurableWrite,
+  EffectExecutor,
+  type Effects,
+  type EngineInput,
+  type EngineMessage,
+  type HelloRefusal,
+  type Incarnation,
+  isSynodError,
+  type LogIdentity,
+  type LogIndex,
+  type Membership,
+  type MessageCodec,
+  type NodeId,
+  type NodeStorage,
+  type PeerHello,
+  type PendingSave,
+  type SynodError,
+  type Transport,
+  type TransportHandler,
+} from '@synod/core';
+import { deferred, entryBytes } from '@synod/core/toolkit';
+import { LeaderWaits } from '../calls/leader-waits.js';
+import type { PeerCalls } from '../calls/peer-calls.js';
+import { Proposals } from '../calls/proposals.js';
+import { Reads } from '../calls/reads.js';
+import { DiskSpaceWatch, hasReserveFor } from '../disk/disk-space-watch.js';
+import { Marks } from '../disk/marks.js';
+import { ClosedError, NotAdmittedError, ReplicaFailedError } from '../errors.js';
+import type { EventStream } from '../events.js';
+import { readIdentityMessage } from '../identity/identity-messages.js';
+import { Incarnations } from '../identity/incarnations.js';
+import { PeerIdentities } from '../identity/peer-identities.js';
+import { WriteCounts } from '../identity/write-counts.js';
+import type { Limits } from '../limits.js';
+import type { NodeState } from '../node-status.js';
+import type { Platform } from '../platform.js';
+import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
+import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
+import { SnapshotSender } from '../snapshots/snapshot-sender.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import { Applier } from '../state/applier.js';
+import { Divergence } from '../state/divergence.js';
+import { SkipAgreement } from '../state/skip-agreement.js';
+import { readStateMessage, StateCheck } from '../state/state-check.js';
+import { PeerOutbox, payloadKinds } from './payloads.js';
+import type { RecoveredNode } from './recovery.js';
+import { Ticker } from './ticker.js';
+
+/** Maximum total size of the entries in the saves that wait for disk space, in bytes. */
+const heldBytesMax = 32 * 1024 * 1024;
+
+/** Runs the engine of one node, from its start until it is closed or fails. */
+export class NodeLoop<Result = unknown> implements TransportHandler {
+  readonly id: NodeId;
+  readonly platform: Platform;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly tickMs: number;
+  readonly limits: Limits;
+  readonly engine: ConsensusEngine<EngineMessage>;
+  readonly codec: MessageCodec<EngineMessage>;
+  readonly events: EventStream;
+  readonly peers: PeerCalls;
+
+  readonly marks: Marks;
+  readonly diskSpace: DiskSpaceWatch;
+  readonly incarnations: Incarnations;
+  readonly identities: PeerIdentities;
+  readonly writeCounts: WriteCounts;
+  readonly proposals: Proposals<Result>;
+  readonly reads: Reads;
+  readonly leaderWaits: LeaderWaits;
+  readonly applier: Applier<Result>;
+  readonly skips: SkipAgreement;
+  readonly stateCheck: StateCheck;
+  readonly divergence: Divergence;
+  readonly snapshots: SnapshotStore;
+  readonly taker: SnapshotTaker;
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly outbox: PeerOutbox;
+
+  state: NodeState = 'starting';
+  /** Whether the engine gets inputs: the node was admitted and has not ended. */
+  isRunning = false;
+  leader: NodeId | undefined;
+  /** The newest members in the log, and the index of their entry. */
+  members: { readonly membership: Membership; readonly index: LogIndex };
+  savesInFlight = 0;
+  readonly counts = { saves: 0, entriesSaved: 0, messagesReceived: 0, payloadsDropped: 0 };
+  readonly #failed = deferred<never>();
+  readonly failed = this.#failed.promise;
+  readonly #ending = new AbortController();
+  readonly ended: AbortSignal = this.#ending.signal;
+
+  readonly #executor: EffectExecutor<EngineMessage>;
+  readonly #ticker: Ticker;
+  /** Peers that were reported to the engine as unreachable in this tick. */
+  readonly #unreachable = new Set<NodeId>();
+  /** The first save adds it, so it is durable before a message relies on it, and needs no sync of its own. */
+  #identityToRecord: LogIdentity | undefined;
+  /** Number of ticks until a lease has expired that this node may have granted before its restart. */
+  #leaseTicks: number;
+  #isScheduled = false;
+  /** Bytes that have arrived from peers since the disk stalled the loop. */
+  #stalledBytes = 0;
+  /** The error of all calls, once the node has ended. */
+  #endError: SynodError | undefined;
+  /** Resolves when the node has ended, and no command and no snapshot is in progress. */
+  #partsStopped: Promise<unknown> | undefined;
+  readonly #savesEnded = deferred();
+
+  constructor(platform: Platform, events: EventStream, peers: PeerCalls, node: RecoveredNode<Result>) {
+    const { storage, transport, clock } = platform;
+    const { leader, membership, membershipIndex = 0 } = node.engine.status();
+    const { limits, tickMs } = node;
+    this.id = node.identity.id;
+    this.platform = platform;
+    this.storage = storage;
+    this.transport = transport;
+    this.clock = clock;
+    this.tickMs = tickMs;
+    this.limits = limits;
+    this.engine = node.engine;
+    this.codec = node.codec;
+    this.events = events;
+    this.peers = peers;
+    this.leader = leader;
+    this.members = { membership, index: membershipIndex };
+    this.#identityToRecord = node.identityToRecord;
+    this.#leaseTicks = node.leaseTicks;
+    this.#ticker = new Ticker(clock, tickMs);
+    this.marks = new Marks(this);
+    this.diskSpace = new DiskSpaceWatch(this);
+    this.incarnations = new Incarnations(this, node.identity);
+    this.identities = new PeerIdentities(this, node.identity.founders, node.sharedSettings);
+    this.writeCounts = new WriteCounts(this);
+    this.proposals = new Proposals(limits, tickMs, storage.space);
+    this.reads = new Reads(limits, tickMs, clock);
+    this.leaderWaits = new LeaderWaits(this.id, limits, tickMs);
+    this.applier = new Applier(this, node.machine, node.foundingMembership);
+    this.skips = new SkipAgreement(this, node.skips);
+    this.stateCheck = new StateCheck(this, node.digest);
+    this.divergence = new Divergence(this, node.snapshot?.index ?? 0);
+    this.snapshots = new SnapshotStore(storage, node.snapshot, platform.scheduler, this.skips.recorded);
+    this.taker = new SnapshotTaker(this, node.machine, node.snapshotInterval);
+    this.sender = new SnapshotSender(this);
+    this.receiver = new SnapshotReceiver(this);
+    this.outbox = new PeerOutbox(this);
+    // The executor calls these in the order that the engine requires: no message is sent before the save it relies on.
+    this.#executor = new EffectExecutor({
+      send: (messages) => this.outbox.send(messages),
+      save: (save) => this.#save(save),
+      step: (receipt) => this.step(receipt),
+      sendSnapshot: (offer) => this.sender.send(offer),
+      install: (meta) => this.applier.install(meta),
+      apply: (entries) => this.applier.commit(entries),
+      answer: (barriers) => this.reads.ready(barriers),
+    });
+  }
+
+  // The turn.
+
+  /** Passes one input to the engine. Its effects are executed in the next turn. */
+  step(input: EngineInput<EngineMessage>): void {
+    if (!this.isRunning) return;
+    try {
+      this.engine.step(input);
+    } catch (cause) {
+      this.fail(cause);
+    }
+    this.schedule();
+  }
+
+  /** Schedules a turn, unless one is already scheduled. */
+  schedule(): void {
+    if (this.#isScheduled || !this.isRunning) return;
+    this.#isScheduled = true;
+    this.platform.defer(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    this.#isScheduled = false;
+    if (!this.isRunning) return;
+    try {
+      if (!this.#isStalled()) {
+        this.#stalledBytes = 0;
+        this.proposals.submit(this.engine);
+        // After a pause of the process, the engine could serve a read from an expired lease before the timer fires.
+        // A later pause is harmless: the read had already been requested when the lease was found to be valid.
+        if (this.reads.trustsTime && this.#ticker.isBehind()) this.#tickEngine();
+        this.reads.submit(this.engine);
+        const effects = this.engine.takeEffects();
+        if (effects !== undefined) this.#execute(effects);
+      }
+      if (this.applier.advance()) this.schedule();
+      if (this.applier.isReadable) this.reads.answer(this.applier.index);
+    } catch (cause) {
+      this.fail(cause);
+    }
+  };
+
+  /**
+   * Returns whether the disk is so far behind that no more effects may be taken. The node then sends no messages either,
+   * so a leader whose disk hangs loses its followers instead of continuing to lead without being able to write.
+   */
+  #isStalled(): boolean {
+    if (this.savesInFlight >= this.limits.savesInFlightMax) return true;
+    if (this.storage.space?.isFull !== true) return false;
+    let bytes = 0;
+    for (const { write } of this.#executor.pending)
+      for (const { data } of write?.entries ?? []) bytes += entryBytes(data.length);
+    return bytes >= heldBytesMax;
+  }
+
+  #execute(effects: Effects<EngineMessage>): void {
+    if (effects.hasMore === true) this.schedule();
+    this.#executor.execute(effects);
+    for (const event of effects.events) {
+      if (!this.isRunning) return;
+      if (event.type === 'leaderChanged') {
+        this.leader = event.leader;
+        this.leaderWaits.changed(event.leader);
+      } else if (event.type === 'membershipChanged') this.members = event;
+      else if (event.type === 'snapshotWanted' && this.applier.index >= event.index) this.taker.take();
+      else if (event.type === 'dataLossFound' && event.isMisconfigured !== true)
+        this.incarnations.recordLoss('lost', event.reason);
+      this.events.emit(event);
+    }
+    for (const refusal of effects.refused) {
+      const { subject } = refusal;
+      if (subject.type === 'proposal') this.proposals.refused(subject.proposal, refusal);
+      else if (subject.type === 'read') this.reads.refused(subject.context, refusal);
+      else this.leaderWaits.transferRefused(refusal);
+    }
+  }
+
+  /** Several saves can be in flight. The storage makes them durable in order, and one sync can cover several. */
+  #save(save: PendingSave<EngineMessage>): void {
+    const { write } = save;
+    if (write === undefined) return this.#executor.saved(save);
+    const startedMs = this.clock.now();
+    const identity = this.#identityToRecord;
+    this.#identityToRecord = undefined;
+    this.storage.save(identity === undefined ? write : { identity, ...write }).then(
+      () => this.#saved(save, write, startedMs),
+      (cause: unknown) => {
+        this.fail(cause);
+        this.savesInFlight = 0;
+        this.#savesEnded.resolve();
+      },
+    );
+    this.savesInFlight++;
+  }
+
+  #saved(save: PendingSave<EngineMessage>, { entries, receipt }: DurableWrite, startedMs: number): void {
+    // The storage failed while this save was in flight.
+    if (this.savesInFlight === 0) return;
+    if (--this.savesInFlight === 0 && !this.isRunning) this.#savesEnded.resolve();
+    this.counts.saves++;
+    this.counts.entriesSaved += entries.length;
+    const durationMs = this.clock.now() - startedMs;
+    this.events.emit({ type: 'saved', sequence: receipt.sequence, entries: entries.length, durationMs });
+    try {
+      this.#executor.saved(save);
+    } catch (cause) {
+      this.fail(cause);
+    }
+  }
+
+  // Inputs from the clock.
+
+  #tick(): void {
+    this.marks.tick();
+    this.diskSpace.tick();
+    this.incarnations.tick();
+    this.writeCounts.tick();
+    this.identities.tick();
+    this.proposals.tick();
+    this.reads.tick();
+    this.leaderWaits.tick();
+    if (this.#leaseTicks > 0 && --this.#leaseTicks === 0) this.startIfAllowed();
+    if (!this.isRunning) return;
+    this.stateCheck.tick();
+    this.divergence.tick();
+    this.sender.tick();
+    this.receiver.tick();
+    this.skips.tick();
+    // Retries a failed snapshot, or starts one that became due while the previous one was being written.
+    this.taker.takeIfDue();
+    this.#tickEngine();
+  }
+
+  #tickEngine(): void {
+    // clear() allocates a new table, even for an empty set.
+    if (this.#unreachable.size > 0) this.#unreachable.clear();
+    const missed = this.#ticker.countTick();
+    this.step(missed === 0 ? { type: 'tick' } : { type: 'tick', missed });
+  }
+
+  // Inputs from the transport.
+
+  /** The bytes are not trusted, and are valid only during the call. */
+  onPayload(from: NodeId, payload: Uint8Array): void {
+    try {
+      this.#route(from, payload);
+    } catch (error) {
+      // Only decoding can throw here, because `step` handles the exceptions of the engine.
+      this.#drop(from, error instanceof Error ? error.message : String(error));
+    }
+  }
+
+  #route(from: NodeId, payload: Uint8Array): void {
+    const kind = payload[0];
+    // A node that has ended still answers calls, so that the caller can try another node at once.
+    if (kind === payloadKinds.call) return this.peers.receive(from, new ByteReader(payload));
+    if (this.hasEnded) return;
+    if (kind === payloadKinds.identity) return this.identities.receive(from, readIdentityMessage(payload));
+    // Any other payload may be answered with a vote or an acknowledgement.
+    if (!this.isRunning || this.incarnations.loss !== undefined || !this.identities.accepts(from)) return;
+    if (kind === payloadKinds.state) return this.stateCheck.receive(from, readStateMessage(payload));
+    if (this.#isStalled()) {
+      this.#stalledBytes += payload.length;
+      if (this.#stalledBytes > this.limits.stalledBytesMax)
+        return this.#drop(from, 'too many bytes arrived while the disk was busy');
+    }
+    if (kind === payloadKinds.messages) this.#receiveMessages(from, payload);
+    else if (kind === payloadKinds.skip) this.skips.receive(from, payload);
+    else this.#receiveSnapshotMessage(from, new ByteReader(payload));
+  }
+
+  #receiveMessages(from: NodeId, payload: Uint8Array): void {
+    const { codec } = this;
+    const { space } = this.storage;
+    this.skips.heardFrom(from);
+    // The payload is copied once for all messages, because the engine keeps views of their entries. `slice()` cannot be
+    // used: for a `Buffer` it shares the memory.
+    const reader = new ByteReader(new Uint8Array(payload));
+    reader.u8();
+    while (reader.remaining > 0) {
+      const message = codec.decode(reader, from, this.id);
+      if (codec.offeredSnapshot(message) !== undefined)
+        this.#drop(from, 'a message offered a snapshot outside of a snapshot transfer');
+      else if (space?.isFull && codec.carriesEntries?.(message) && !hasReserveFor(space, 'entries'))
+        this.#drop(from, 'there is no space for entries on the disk');
+      else {
+        this.counts.messagesReceived++;
+        this.step({ type: 'receive', message });
+      }
+    }
+  }
+
+  #receiveSnapshotMessage(from: NodeId, reader: ByteReader): void {
+    const message = readSnapshotMessage(reader);
+    if (message.type === 'snapshotBegin') {
+      const rest = new ByteReader(new Uint8Array(reader.raw(reader.remaining)));
+      const offer = this.codec.decode(rest, from, this.id);
+      rest.end();
+      const meta = this.codec.offeredSnapshot(offer);
+      if (meta === undefined)
+        throw new DecodeError('a snapshot transfer started with a message that offers no snapshot');
+      return this.receiver.begin(from, message, meta, offer);
+    }
+    reader.end();
+    if (message.type === 'snapshotChunk') this.receiver.chunk(from, message);
+    else if (message.type === 'snapshotSeal') this.receiver.seal(from, message);
+    else if (message.type === 'snapshotRestart') this.receiver.restart(from, message.transfer);
+    else if (message.type === 'snapshotResume') this.sender.resume(from, message);
+    else this.sender.progress(from, message);
+  }
+
+  #drop(peer: NodeId, reason: string): void {
+    this.counts.payloadsDropped++;
+    this.events.emit({ type: 'payloadDropped', peer, reason });
+  }
+
+  onPeerUp(peer: NodeId): void {
+    if (this.hasEnded) return;
+    this.events.emit({ type: 'peerUp', peer });
+    this.identities.peerUp(peer);
+  }
+
+  onPeerDown(peer: NodeId, reason: string): void {
+    this.peers.peerDown(peer, reason);
+    this.events.emit({ type: 'peerDown', peer, reason });
+    this.identities.peerDown(peer);
+    if (this.hasEnded) return;
+    this.writeCounts.save();
+    this.sender.peerDown(peer);
+    this.receiver.peerDown(peer);
+    this.skips.peerDown(peer);
+    this.reportUnreachable(peer);
+  }
+
+  /** Tells the engine that a peer gets no payloads, at most once per tick. */
+  reportUnreachable(peer: NodeId): void {
+    if (this.#unreachable.has(peer)) return;
+    this.#unreachable.add(peer);
+    this.step({ type: 'peerUnreachable', peer });
+  }
+
+  admit(hello: PeerHello): Promise<HelloRefusal | undefined> {
+    return this.incarnations.recordPeer(hello);
+  }
+
+  onRefused(peer: NodeId, refusal: HelloRefusal): void {
+    if (!this.hasEnded) this.incarnations.refusedBy(peer, refusal);
+  }
+
+  incarnationOf(peer: NodeId): Incarnation | undefined {
+    // The records of a node that is not admitted, or that has failed, may be wrong.
+    const isTrusted = !this.hasEnded && this.incarnations.admission.admitted;
+    return isTrusted ? this.storage.incarnations.known(peer) : undefined;
+  }
+
+  // The lifecycle.
+
+  /** Starts the transport and the ticks. The engine starts as soon as the node is admitted. */
+  async open(): Promise<void> {
+    this.divergence.recover();
+    await this.transport.start(this, this.storage.incarnations.own);
+    this.storage.failed?.catch((cause: unknown) => this.failWith(cause));
+    if (this.hasEnded) return;
+    this.#ticker.start(() => this.#tick());
+    this.incarnations.start();
+  }
+
+  /** Starts the engine if nothing has to be waited for any more. */
+  startIfAllowed(): void {
+    if (this.hasEnded || !this.incarnations.admission.admitted || this.#leaseTicks > 0) return;
+    if (this.state === 'starting') this.state = 'running';
+    this.isRunning = true;
+    this.schedule();
+  }
+
+  /** Whether the node has failed or was closed. */
+  get hasEnded(): boolean {
+    return this.#endError !== undefined;
+  }
+
+  /** Returns the error with which calls are refused now, if any. */
+  refusal(): SynodError | undefined {
+    if (this.isRunning) return this.divergence.error;
+    if (this.#endError !== undefined) return this.#endError;
+    if (!this.incarnations.admission.admitted) return new NotAdmittedError(this.incarnations.waitsFor());
+    return new NotAdmittedError(
+      `${this.id} takes part after ${this.#leaseTicks * this.tickMs} ms: before it restarted, it may have granted a ` +
+        'leader a longer lease with its earlier settings',
+    );
+  }
+
+  /** Ends the node with a ReplicaFailedError. After any exception in the middle of a step, continuing would be unsafe. */
+  fail(cause: unknown): void {
+    this.failWith(ReplicaFailedError.of(cause));
+  }
+
+  /** Ends the node with an error that says what to do, such as one of the storage. */
+  failWith(cause: unknown): void {
+    if (this.hasEnded) return;
+    const error = isSynodError(cause) ? cause : ReplicaFailedError.of(cause);
+    const ofCalls = error instanceof ReplicaFailedError ? error : ReplicaFailedError.of(error);
+    this.state = 'failed';
+    this.#failed.reject(error);
+    this.#end(ofCalls, error);
+    this.events.emit({ type: 'failed', reason: ofCalls.reason, cause: ofCalls.cause });
+  }
+
+  /** Ends the node at once: nothing is stepped, saved, sent or applied afterwards. {@link NodeLoop.close} must follow. */
+  stop(): void {
+    this.state = 'closed';
+    if (!this.hasEnded) this.#end(new ClosedError(`node ${this.id}`));
+  }
+
+  #end(ofCalls: SynodError, reason = ofCalls): void {
+    this.#endError = ofCalls;
+    this.isRunning = false;
+    this.leader = undefined;
+    this.#ticker.stop();
+    this.#executor.stop();
+    this.incarnations.stop(reason);
+    for (const calls of [this.proposals, this.reads, this.leaderWaits]) calls.endAll(ofCalls);
+    this.sender.stop();
+    const taken = this.taker.abandon('the node has stopped');
+    this.#partsStopped = Promise.all([this.applier.finishCommand(), this.receiver.stop(), taken]);
+    this.#ending.abort(reason);
+  }
+
+  /** Waits for the work in flight, and closes the transport and then the storage. */
+  async close(drainMs: number): Promise<void> {
+    if (this.savesInFlight === 0) this.#savesEnded.resolve();
+    const idle = Promise.all([this.#partsStopped, this.#savesEnded.promise]);
+    // Saves that wait for disk space would keep the node open forever. Closing the storage rejects them.
+    await this.diskSpace.doneOrFull(idle);
+    const hasFailed = this.#endError instanceof ReplicaFailedError;
+    try {
+      if (!hasFailed) this.writeCounts.report();
+      await this.transport.close({ drainMs });
+    } finally {
+      this.peers.close();
+      if (!hasFailed) this.writeCounts.save();
+      await this.storage.close();
+    }
+    await idle;
+    this.events.emit({ type: 'closed' });
+  }
+}

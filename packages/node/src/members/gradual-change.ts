@@ -1,0 +1,73 @@
+/**
+ * Changes members in steps, so that the cluster never has to wait for a voter with an empty log: new nodes are learners
+ * first and become voters once they have caught up (dissertation §4.2.1). No state is stored for this procedure. After
+ * a failure, the procedure can be called again, on the same or the next leader, and continues from the current members.
+ */
+
+import { isSynodError, type LogIndex, type Member, type Membership, nextMembership } from '@synod/core';
+import { sameMembership, sleep } from '@synod/core/toolkit';
+import type { ClusterNode } from '../cluster-node.js';
+import { TimedOutError } from '../errors.js';
+
+/** Interval at which to check whether the learners have caught up, in milliseconds. */
+const retryMs = 50;
+
+/**
+ * Changes the members without making commands wait for a new voter to catch up. It adds the new nodes as learners,
+ * waits until the engine considers them caught up (`promotionLagEntriesMax` of `@synod/raft`), and then changes the
+ * members to the target, by joint consensus if voters change. Nodes that are not in the target are removed in the last
+ * step.
+ *
+ * @param node - The leader.
+ * @param timeoutMs - Time limit for all steps together.
+ * @param ifMembershipIndex - Index of the membership on which the target is based.
+ * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
+ * changed.
+ * @throws the errors of `ClusterNode.changeMembership`, or {@link TimedOutError} with what the change waits for. Their
+ * `effect` describes only the last step: learners that were added remain members. To continue, call this function again
+ * with the same target on the current leader.
+ * @remarks No other caller may change the members at the same time. If this happens, the change stops with the code
+ * `CONFLICT`, and the other change stays in effect.
+ */
+export async function changeMembershipWhenCaughtUp(
+  node: ClusterNode<unknown>,
+  target: Membership,
+  timeoutMs: number,
+  ifMembershipIndex: LogIndex,
+): Promise<LogIndex> {
+  const { clock } = node.platform;
+  const endMs = clock.now() + timeoutMs;
+  let expected = ifMembershipIndex;
+  let waitsFor = '';
+  for (;;) {
+    const { membership, isMembershipPending, membershipIndex = 0 } = node.status().engine;
+    // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
+    // membership matches the target, and the engine then refuses the change.
+    const isKnown = node.isLeader && membershipIndex === expected && !isMembershipPending;
+    if (isKnown && matches(membership, target)) return expected;
+    const leftMs = endMs - clock.now();
+    if (leftMs <= 0) throw new TimedOutError(`the members did not change in ${timeoutMs} ms${waitsFor}`);
+    const learners = target.members
+      .filter(({ id }) => !membership.members.some((member) => member.id === id))
+      .map((member): Member => ({ ...member, role: 'learner' }));
+    // After another caller's change, the learners' ordinals may be taken. The engine then refuses the target.
+    const isLast = learners.length === 0 || membershipIndex !== expected;
+    const next = isLast ? target : nextMembership(membership, [...membership.members, ...learners]);
+    try {
+      expected = (await node.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
+        .index;
+      if (next === target) return expected;
+      waitsFor = '';
+    } catch (error) {
+      if (!isSynodError(error) || error.code !== 'NOT_READY') throw error;
+      waitsFor = ` (${error.message})`;
+      await sleep(clock, Math.min(retryMs, leftMs));
+    }
+  }
+}
+
+/** Compares the members only, because a target need not carry the counter of used ordinals. */
+function matches(present: Membership, { members }: Membership): boolean {
+  const sorted = [...members].sort((left, right) => left.ordinal - right.ordinal);
+  return sameMembership(present, { ...present, members: sorted, outgoingVoters: [] });
+}

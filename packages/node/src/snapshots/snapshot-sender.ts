@@ -1,0 +1,288 @@
+/**
+ * Sends the stored snapshot to peers whose log is too far behind. The snapshot is sent in chunks, with a limited window
+ * of unacknowledged chunks. Chunks without an acknowledgement are sent again. If the
+ * peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
+ *
+ * A peer that has the first part from an earlier transfer, possibly from another node, sends the checksum of that part.
+ * If the checksum matches the local snapshot, the transfer skips the part. The checksum of the whole snapshot is sent
+ * before the last chunk.
+ */
+import {
+  ByteWriter,
+  type EngineMessage,
+  type NodeId,
+  type SnapshotOffer,
+  type SnapshotReader,
+} from '@synod/core';
+import { crc32c } from '@synod/integrity';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
+
+/** Number of retries without progress after which a transfer is abandoned. */
+const retriesMax = 10;
+
+interface Transfer {
+  readonly number: number;
+  readonly peer: NodeId;
+  readonly reader: SnapshotReader;
+  readonly message: EngineMessage;
+  /** Whether the receiver has answered that it is ready. */
+  isWanted: boolean;
+  /** Number of bytes sent, and number of bytes that the receiver has written. */
+  sent: number;
+  acknowledged: number;
+  /** Number of bytes read so far, from the start of the snapshot, and their checksum. */
+  read: number;
+  checksum: number;
+  ticksWithoutProgress: number;
+  retries: number;
+  isPumping: boolean;
+  /** Whether the peer's partial snapshot is being compared with the local snapshot. */
+  isComparing: boolean;
+}
+
+/** Snapshot transfers of one node to its peers. */
+export class SnapshotSender {
+  readonly #loop: NodeLoop;
+  readonly #transfers = new Map<NodeId, Transfer>();
+  /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
+  readonly #offers = new Map<NodeId, SnapshotOffer<EngineMessage>>();
+  #lastNumber = 0;
+  /** Number of snapshots that became durable at a peer. */
+  sent = 0;
+
+  constructor(loop: NodeLoop) {
+    this.#loop = loop;
+  }
+
+  /** Peers to which a snapshot is being sent. */
+  get peers(): readonly NodeId[] {
+    return [...this.#offers.keys()].sort();
+  }
+
+  /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
+  send(offer: SnapshotOffer<EngineMessage>): void {
+    // The stored snapshot of a diverged node may have been taken after the state diverged.
+    if (this.#loop.divergence.error !== undefined)
+      return this.#loop.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
+    this.#drop(offer.to);
+    this.#offers.set(offer.to, offer);
+    this.#open(offer).catch((cause: unknown) => {
+      if (this.#offers.get(offer.to) === offer)
+        this.#end(offer.to, false, `cannot read the snapshot: ${String(cause)}`);
+    });
+  }
+
+  /** Processes the progress that a receiver reports. */
+  progress(peer: NodeId, { transfer: number, offset, outcome }: SnapshotFields<'snapshotProgress'>): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined || transfer.number !== number) return;
+    if (outcome === 'refused') return this.#end(peer, false, 'the peer refused it');
+    if (outcome === 'complete') {
+      this.sent++;
+      return this.#end(peer, true, 'the peer has stored it');
+    }
+    if (offset > transfer.read)
+      return this.#end(peer, false, 'the peer acknowledged bytes that were never sent');
+    // The peer had abandoned this transfer and treated the repeated offer as a new one. End the transfer; the engine
+    // will offer the snapshot again.
+    if (transfer.retries > 0 && offset < transfer.acknowledged)
+      return this.#end(peer, false, 'the peer no longer has the bytes that it acknowledged');
+    if (!transfer.isWanted || offset > transfer.acknowledged) {
+      transfer.ticksWithoutProgress = 0;
+      transfer.retries = 0;
+    }
+    transfer.isWanted = true;
+    transfer.acknowledged = Math.max(transfer.acknowledged, offset);
+    transfer.sent = Math.max(transfer.sent, transfer.acknowledged);
+    this.#pump(transfer);
+  }
+
+  /**
+   * Processes a receiver's request to resume. The part that the receiver has may belong to this snapshot or to another
+   * one.
+   */
+  resume(peer: NodeId, held: SnapshotFields<'snapshotResume'>): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined || transfer.number !== held.transfer) return;
+    if (transfer.isWanted || transfer.isComparing) return;
+    transfer.isComparing = true;
+    this.#compare(transfer, held)
+      .catch((cause: unknown) => this.#readFailed(transfer, cause))
+      .finally(() => {
+        transfer.isComparing = false;
+      });
+  }
+
+  /** Processes the loss of the connection to a peer. */
+  peerDown(peer: NodeId): void {
+    if (this.#offers.has(peer)) this.#end(peer, false, 'the connection to the peer was lost');
+  }
+
+  tick(): void {
+    for (const transfer of this.#transfers.values()) {
+      if (transfer.isComparing) continue;
+      transfer.ticksWithoutProgress++;
+      if (transfer.ticksWithoutProgress % this.#loop.limits.snapshotRetryTicks === 0) this.#retry(transfer);
+      else if (transfer.isWanted) this.#pump(transfer);
+    }
+  }
+
+  /** Abandons all transfers. */
+  stop(): void {
+    for (const peer of [...this.#offers.keys()]) this.#drop(peer);
+  }
+
+  async #open(offer: SnapshotOffer<EngineMessage>): Promise<void> {
+    const { to: peer, meta } = offer;
+    const reader = await this.#loop.snapshots.open();
+    const isLatest = this.#offers.get(peer) === offer;
+    if (reader === undefined || reader.meta.index < meta.index || !isLatest) {
+      await reader?.close();
+      if (isLatest) this.#end(peer, false, `no stored snapshot covers index ${meta.index}`);
+      return;
+    }
+    const isAsAsked = reader.meta.index === meta.index && reader.meta.term === meta.term;
+    const transfer: Transfer = {
+      number: ++this.#lastNumber,
+      peer,
+      reader,
+      message: isAsAsked ? offer.message : this.#loop.codec.withSnapshot(offer.message, reader.meta),
+      isWanted: false,
+      sent: 0,
+      acknowledged: 0,
+      read: 0,
+      checksum: 0,
+      ticksWithoutProgress: 0,
+      retries: 0,
+      isPumping: false,
+      isComparing: false,
+    };
+    this.#transfers.set(peer, transfer);
+    const { index, term } = reader.meta;
+    this.#loop.events.emit({
+      type: 'snapshotSendStarted',
+      peer,
+      at: { index, term },
+      bytes: reader.bytesTotal,
+    });
+    this.#begin(transfer);
+  }
+
+  #begin({ number, peer, reader, message }: Transfer): void {
+    const writer = writeSnapshotMessage({
+      type: 'snapshotBegin',
+      transfer: number,
+      bytesTotal: reader.bytesTotal,
+    });
+    this.#loop.codec.encode(message, writer);
+    this.#send(peer, writer);
+  }
+
+  #retry(transfer: Transfer): void {
+    transfer.retries++;
+    if (transfer.retries > retriesMax) {
+      this.#end(transfer.peer, false, 'the peer did not answer');
+      return;
+    }
+    transfer.sent = transfer.acknowledged;
+    // If the receiver already has the whole snapshot, it answers the repeated offer with another confirmation.
+    this.#begin(transfer);
+    if (transfer.read === transfer.reader.bytesTotal) this.#seal(transfer);
+    if (transfer.isWanted) this.#pump(transfer);
+  }
+
+  #pump(transfer: Transfer): void {
+    if (transfer.isPumping || !this.#isLive(transfer)) return;
+    transfer.isPumping = true;
+    this.#sendWindow(transfer)
+      .catch((cause: unknown) => this.#readFailed(transfer, cause))
+      .finally(() => {
+        transfer.isPumping = false;
+      });
+  }
+
+  async #sendWindow(transfer: Transfer): Promise<void> {
+    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#loop.limits;
+    const { reader, number } = transfer;
+    const writer = new ByteWriter(Math.min(chunkBytes, reader.bytesTotal - transfer.sent) + 32);
+    while (transfer.sent < reader.bytesTotal) {
+      if (transfer.sent - transfer.acknowledged >= chunkBytes * snapshotWindowChunks) return;
+      const offset = transfer.sent;
+      const bytes = await reader.read(offset, chunkBytes);
+      if (!this.#isLive(transfer)) return;
+      // A retry may have moved `sent` back while the chunk was read.
+      if (transfer.sent !== offset) continue;
+      note(transfer, offset, bytes);
+      writer.clear();
+      writeSnapshotMessage({ type: 'snapshotChunk', transfer: number, offset, bytes }, writer);
+      // If the transport does not accept a payload, it is sent again at the next tick or acknowledgement.
+      if (offset + bytes.length === reader.bytesTotal && !this.#seal(transfer)) return;
+      if (!this.#send(transfer.peer, writer)) return;
+      transfer.sent += bytes.length;
+    }
+  }
+
+  #seal({ number, peer, checksum }: Transfer): boolean {
+    return this.#send(peer, writeSnapshotMessage({ type: 'snapshotSeal', transfer: number, checksum }));
+  }
+
+  #send(peer: NodeId, writer: ByteWriter): boolean {
+    return this.#loop.transport.send(peer, writer.view(), 'snapshot');
+  }
+
+  async #compare(transfer: Transfer, { offset, checksum }: SnapshotFields<'snapshotResume'>): Promise<void> {
+    const { reader, peer, number } = transfer;
+    if (offset <= reader.bytesTotal) {
+      while (transfer.read < offset) {
+        const length = Math.min(this.#loop.limits.snapshotChunkBytes, offset - transfer.read);
+        const bytes = await reader.read(transfer.read, length);
+        if (!this.#isLive(transfer)) return;
+        note(transfer, transfer.read, bytes);
+      }
+    }
+    transfer.ticksWithoutProgress = 0;
+    if (transfer.read !== offset || transfer.checksum !== checksum) {
+      transfer.read = 0;
+      transfer.checksum = 0;
+      this.#send(peer, writeSnapshotMessage({ type: 'snapshotRestart', transfer: number }));
+      return;
+    }
+    transfer.sent = offset;
+    transfer.acknowledged = offset;
+    transfer.isWanted = true;
+    this.#loop.events.emit({ type: 'snapshotSendResumed', peer, offset });
+    if (offset === reader.bytesTotal) this.#seal(transfer);
+    else this.#pump(transfer);
+  }
+
+  #readFailed(transfer: Transfer, cause: unknown): void {
+    if (this.#isLive(transfer)) this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
+  }
+
+  #isLive(transfer: Transfer): boolean {
+    return this.#transfers.get(transfer.peer) === transfer;
+  }
+
+  #end(peer: NodeId, delivered: boolean, reason: string): void {
+    this.#drop(peer);
+    this.#loop.events.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
+    this.#loop.step({ type: 'snapshotSent', peer, delivered });
+  }
+
+  #drop(peer: NodeId): void {
+    this.#offers.delete(peer);
+    const transfer = this.#transfers.get(peer);
+    if (transfer === undefined) return;
+    this.#transfers.delete(peer);
+    // An error while closing a reader has no consequences, so it is ignored.
+    transfer.reader.close().catch(() => undefined);
+  }
+}
+
+/** Adds a chunk to the checksum, unless it was already included. */
+function note(transfer: { read: number; checksum: number }, offset: number, bytes: Uint8Array): void {
+  if (offset !== transfer.read) return;
+  transfer.read += bytes.length;
+  transfer.checksum = crc32c(bytes, transfer.checksum);
+}

@@ -1,0 +1,284 @@
+/**
+ * Takes snapshots of the local state machine, so that the log can be shortened. Only one snapshot is taken at a time,
+ * and it is written in slices.
+ */
+import {
+  ByteWriter,
+  isSynodError,
+  type LogPosition,
+  type SnapshotMeta,
+  type SnapshotWriter,
+} from '@synod/core';
+import type { CheckedStateMachine } from '@synod/core/toolkit';
+import { OverloadedError } from '../errors.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+
+/**
+ * Initial and maximum delay before a failed snapshot is retried, in milliseconds. The delay doubles with each failure.
+ * It starts short, because peers may wait for the snapshot and the disk may have space again soon.
+ */
+const retryDelayMsMin = 100;
+const retryDelayMsMax = 10_000;
+
+/** Error codes after which the next snapshot may succeed, because the log and the stored snapshot are unchanged. */
+const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAILED'];
+
+/**
+ * Minimum and maximum number of bytes in a slice, the part of a snapshot that is buffered and then written at once.
+ * Writing a slice takes several turns of the event loop, so larger snapshots use larger slices. Otherwise the log of a
+ * busy node would grow faster than the snapshot is written.
+ */
+const sliceBytes = 64 * 1024;
+const sliceBytesMax = 1024 * 1024;
+/** Small pieces tend to be encoded record by record, which would take 100 ms for a slice of the maximum size. */
+const smallPieceBytesPerTurn = 256 * 1024;
+
+/** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
+const cheapSnapshotBytes = 8 * 1024 * 1024;
+
+/** Estimated memory of a log entry without its command, in bytes. */
+const entryOverheadBytes = 256;
+
+/** Factor on the estimated size of the next snapshot, for commands that were accepted but are not applied yet. */
+const snapshotMargin = 9 / 8;
+
+/**
+ * Bounds the log while snapshots keep failing: proposals are refused once the entries or bytes since the last snapshot
+ * reach this multiple of the snapshot interval.
+ */
+const overdueFactorMax = 10;
+
+/** Number of applied entries, and bytes of their commands, after which the next snapshot is due. */
+export interface SnapshotInterval {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+/** Takes the snapshots of one node, and restores its state machine from snapshots. */
+export class SnapshotTaker {
+  readonly #loop: NodeLoop;
+  readonly #machine: CheckedStateMachine<unknown>;
+  readonly #interval: SnapshotInterval;
+  #inProgress: Promise<void> | undefined;
+  /** The totals of the applier that the stored snapshot covers, and those that the one in progress will cover. */
+  #storedAt = { entries: 0, bytes: 0 };
+  #begunAt = this.#storedAt;
+  /** Time until which no snapshot is started, because the last one failed. */
+  #retryAtMs = 0;
+  #retryDelayMs = retryDelayMsMin;
+  /** Reason to abandon the snapshot in progress. */
+  #abandoned: string | undefined;
+  /** Number of snapshots that became durable. */
+  saved = 0;
+  /** Size of the last snapshot that was saved or restored. */
+  #lastBytes = 0;
+  /** Number of bytes of the snapshot in progress that are on disk. */
+  #writtenBytes = 0;
+  /** Reason why the latest snapshot failed; `undefined` if it did not. */
+  failure: string | undefined;
+
+  constructor(loop: NodeLoop, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
+    this.#loop = loop;
+    this.#machine = machine;
+    this.#interval = interval;
+  }
+
+  /** Starts a snapshot if one is due. */
+  takeIfDue(): void {
+    if (this.#isDue()) this.take();
+  }
+
+  /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
+  shortenLog(): void {
+    const { isRunning, divergence, applier, engine } = this.#loop;
+    if (!isRunning || divergence.error !== undefined) return;
+    const { snapshot, firstIndex } = engine.status();
+    if (snapshot.index !== applier.index) this.take();
+    else if (firstIndex <= applier.index) this.#reportStored(applier.state);
+  }
+
+  /** Takes a snapshot that covers the commands that were applied or begun before this call. */
+  async takeLatest(): Promise<void> {
+    await this.#inProgress;
+    await this.#loop.applier.longCommand;
+    this.shortenLog();
+    await this.#inProgress;
+  }
+
+  /** Returns the error for a proposal if the log must not grow any more. */
+  refusal(freesSpace: boolean): OverloadedError | undefined {
+    if (this.failure === undefined || !this.#isDue(overdueFactorMax)) return undefined;
+    // On a full disk, snapshots may keep failing until the state shrinks. Commands that free space are therefore still
+    // accepted. The storage's reserved disk space limits how many of them can be written.
+    if (freesSpace && this.#isDiskFull) return undefined;
+    return new OverloadedError(
+      `the log has reached its maximum size without a snapshot, and snapshots fail: ${this.failure}`,
+    );
+  }
+
+  /**
+   * Must be called when the disk has space again. Clears the last failure if no snapshot is due. In that case, the
+   * failed snapshot was only an attempt to free space. It is not retried, so its failure would stay in the status.
+   */
+  spaceAvailable(): void {
+    if (!this.#isDue()) this.failure = undefined;
+    // A snapshot that was started on the full disk may still fail.
+    void this.#inProgress?.then(() => this.spaceAvailable());
+  }
+
+  get #isDiskFull(): boolean {
+    return this.#loop.storage.space?.isFull === true;
+  }
+
+  /**
+   * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
+   *
+   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
+   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
+   */
+  #isDue(times = 1): boolean {
+    const { total } = this.#loop.applier;
+    const entries = total.entries - this.#begunAt.entries;
+    const bytes = total.bytes - this.#begunAt.bytes;
+    // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
+    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
+    const logBytes = bytes + entries * entryOverheadBytes;
+    if (2 * logBytes < Math.min(times, 2) * (this.#lastBytes - cheapSnapshotBytes)) return false;
+    return entries >= times * this.#interval.entries || bytes >= times * this.#interval.bytes;
+  }
+
+  /**
+   * Estimates the disk space that the next snapshot still needs, in bytes. Assumes that the state has grown by the size
+   * of all commands since the last snapshot.
+   */
+  bytesNeeded(): number {
+    const bytes = this.#lastBytes + this.#loop.applier.total.bytes - this.#storedAt.bytes;
+    // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
+    return snapshotMargin * bytes - (this.#isDiskFull ? 0 : this.#writtenBytes);
+  }
+
+  /**
+   * Starts a snapshot of the current state, unless one is in progress or has just failed, there are no new entries, or
+   * the state is being replaced or has diverged.
+   */
+  take(): void {
+    const { isRunning, applier, divergence, snapshots, clock, events } = this.#loop;
+    const { state, isReadable, total } = applier;
+    if (!isRunning || !isReadable || divergence.error !== undefined || this.#inProgress !== undefined) return;
+    if (state.index <= snapshots.newestIndex || clock.now() < this.#retryAtMs) return;
+    this.#abandoned = undefined;
+    this.#begunAt = { ...total };
+    events.emit({ type: 'snapshotStarted', at: { index: state.index, term: state.term } });
+    this.#inProgress = this.#write(state)
+      .catch((cause: unknown) => this.#notStored(state, cause))
+      .finally(() => {
+        this.#inProgress = undefined;
+        this.#writtenBytes = 0;
+        this.#storedAt = this.#begunAt;
+      });
+  }
+
+  /** Handles a failed snapshot. If nothing durable has changed, the next snapshot is taken later. */
+  #notStored({ index, term }: SnapshotMeta, cause: unknown): void {
+    this.#begunAt = this.#storedAt;
+    if (!isSynodError(cause) || !retryableCodes.includes(cause.code)) return this.#loop.fail(cause);
+    this.#retryAtMs = this.#loop.clock.now() + this.#retryDelayMs;
+    this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, retryDelayMsMax);
+    this.failure = cause.message;
+    this.#loop.events.emit({ type: 'snapshotFailed', at: { index, term }, reason: cause.message, cause });
+  }
+
+  /** Abandons the snapshot in progress. Resolves when all of its storage operations are done. */
+  async abandon(reason: string): Promise<void> {
+    this.#abandoned ??= reason;
+    await this.#inProgress;
+  }
+
+  /**
+   * Restores the state machine from the stored snapshot. A snapshot that is in progress is abandoned.
+   *
+   * @param meta - The requested snapshot. The stored snapshot must be this one or a newer one.
+   * @returns Metadata of the stored snapshot.
+   */
+  async restore(meta: SnapshotMeta): Promise<SnapshotMeta> {
+    await this.abandon('a snapshot from a peer replaces the state');
+    const restored = await this.#loop.snapshots.restore(this.#machine, meta, () => this.#loop.isRunning);
+    const at = { index: restored.meta.index, term: restored.meta.term };
+    this.#loop.events.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
+    this.#lastBytes = restored.bytes;
+    this.#storedAt = { ...this.#loop.applier.total };
+    this.#begunAt = this.#storedAt;
+    return restored.meta;
+  }
+
+  /** The state must be read before the first `await`, because it may change afterwards. */
+  async #write(meta: SnapshotMeta): Promise<void> {
+    const at = { index: meta.index, term: meta.term };
+    const pieces = this.#machine.snapshot(at);
+    // The state machine has closed the node during the call.
+    if (this.#abandoned !== undefined) return this.#reportAbandoned(at, this.#abandoned);
+    const writer = await this.#loop.snapshots.begin(meta);
+    const bytes = await this.#writePieces(writer, pieces);
+    if (this.#abandoned !== undefined) {
+      await writer.abort();
+      return this.#reportAbandoned(at, this.#abandoned);
+    }
+    if (!(await this.#loop.snapshots.commit(writer, meta))) {
+      this.#loop.events.emit({
+        type: 'snapshotAbandoned',
+        at,
+        reason: 'a newer snapshot was received from a peer',
+      });
+      return;
+    }
+    this.saved++;
+    this.#lastBytes = bytes;
+    this.failure = undefined;
+    this.#retryDelayMs = retryDelayMsMin;
+    this.#loop.events.emit({ type: 'snapshotSaved', at, bytes });
+    this.#reportStored(meta);
+  }
+
+  /** Lets the engine shorten its log. On a full disk, the entries that are normally kept for lagging peers go too. */
+  #reportStored(meta: SnapshotMeta): void {
+    this.#loop.step({ type: 'snapshotSaved', meta, ...(this.#isDiskFull ? { retainsNothing: true } : {}) });
+  }
+
+  #reportAbandoned(at: LogPosition, reason: string): void {
+    this.#begunAt = this.#storedAt;
+    this.#loop.events.emit({ type: 'snapshotAbandoned', at, reason });
+  }
+
+  async #writePieces(writer: SnapshotWriter, pieces: Iterable<Uint8Array>): Promise<number> {
+    const slice = new ByteWriter();
+    let [bytes, smallBytes] = [0, 0];
+    const pause = () => {
+      smallBytes = 0;
+      return this.#loop.snapshots.yieldToEventLoop();
+    };
+    const flush = async () => {
+      if (slice.length === 0) return;
+      bytes += slice.length;
+      await writer.write(slice.view());
+      this.#writtenBytes = bytes;
+      slice.clear();
+      await pause();
+    };
+    try {
+      for (const piece of pieces) {
+        for (let start = 0; start < piece.length && this.#abandoned === undefined; start += sliceBytes) {
+          slice.raw(piece.subarray(start, start + sliceBytes));
+          if (slice.length >= Math.min(Math.max(sliceBytes, bytes / 8), sliceBytesMax)) await flush();
+        }
+        if (piece.length < sliceBytes / 2) smallBytes += piece.length;
+        if (smallBytes >= smallPieceBytesPerTurn) await pause();
+        if (this.#abandoned !== undefined) break;
+      }
+      await flush();
+    } catch (cause) {
+      await writer.abort();
+      throw cause;
+    }
+    return bytes;
+  }
+}

@@ -1,0 +1,333 @@
+/**
+ * Compares the states of the nodes while they run. The leader periodically announces its last log index. Each
+ * member computes the digest of its state at this index and sends it to all others. A node that differs from the
+ * majority, or from the leader if there is no majority, must stop serving requests. A bug, damaged memory or a
+ * nondeterministic state machine has changed that node's state, so neither its reads nor its snapshots can be
+ * trusted.
+ *
+ * Without a majority, one member must remain in service, or no state would be left to repair the others from. So a
+ * leader that has diverged is not the reference: the first voter that has not diverged is. If all voters have diverged,
+ * the state of the first one is declared correct.
+ */
+import {
+  ByteReader,
+  ByteWriter,
+  InvalidArgumentError,
+  type LogIndex,
+  type NodeId,
+  type StateMachine,
+} from '@synod/core';
+import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
+import { shortened } from '../identity/stored-identity.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { payloadKinds } from '../loop/payloads.js';
+
+/** Messages with which nodes compare their states. */
+export type StateMessage =
+  /** The leader asks all members to compute the digest of their states at an index. */
+  | { readonly type: 'compare'; readonly index: LogIndex }
+  /** Digest of a member's state at an index, and whether that member counts as diverged. */
+  | {
+      readonly type: 'digest';
+      readonly index: LogIndex;
+      readonly digest: string;
+      readonly isDiverged?: boolean;
+    }
+  /** The sender does not answer calls until its state has been compared, so it asks for a comparison now. */
+  | { readonly type: 'verify' };
+
+/** Time between two comparisons, in milliseconds. */
+const compareEveryMs = 10_000;
+
+/** Number of ticks after which a comparison is evaluated even if members have not answered. */
+const answerTicksMax = 20;
+
+/** Number of ticks between two requests for a comparison. */
+const verifyTicks = 5;
+
+/**
+ * Number of log entries in a window. The digest of the commands is reset at the start of each window, so that a node
+ * that was restored from a snapshot can compute the digest again, starting with the next window.
+ */
+const windowEntries = 4_096;
+
+/** Maximum number of bytes of a command that are included in the digest. */
+const samplesMax = 16;
+
+/** Longest digest that is sent to peers unchanged; a longer one is hashed. */
+const digestLengthMax = 100;
+
+/** The comparison in progress, or a recent one. */
+interface Round {
+  readonly index: LogIndex;
+  readonly digests: Map<NodeId, string>;
+  /** Members that counted as diverged when they sent their digest. */
+  readonly diverged: Set<NodeId>;
+  isTaken: boolean;
+  ticks: number;
+  isEvaluated: boolean;
+}
+
+/** State comparisons of one node. */
+export class StateCheck {
+  readonly #loop: NodeLoop;
+  /** Returns the digest of the state. If the state machine has none, the applied commands are compared instead. */
+  readonly #digest: (() => string | undefined) | undefined;
+  readonly #everyTicks: number;
+  #ticks = 0;
+  #round: Round | undefined;
+  /** Index of the state; infinite during a restore, so that no comparison starts. */
+  #applied: LogIndex = 0;
+  /** Window of the last command, or of the restored snapshot. */
+  #window = 0;
+  /** Digest of the commands since the start of the window; `undefined` if some of them were not applied here. */
+  #log: number | undefined = 0;
+  /** Whether to ask for comparisons until one has either confirmed or rejected this node's state. */
+  needsResult = false;
+  /** Members that counted as diverged after their last comparison. */
+  readonly divergedMembers = new Set<NodeId>();
+
+  constructor(loop: NodeLoop, digest: (() => string | undefined) | undefined) {
+    this.#loop = loop;
+    this.#digest = digest;
+    this.#everyTicks = Math.max(4, Math.ceil(compareEveryMs / loop.tickMs));
+  }
+
+  /** Whether a comparison can confirm the state. The digest of the commands covers only the current window. */
+  get hasDigest(): boolean {
+    return this.#digest !== undefined;
+  }
+
+  /** Must be called before a command is applied, while the state is still that of the previous entry. */
+  beforeCommand(index: LogIndex, command: Uint8Array): void {
+    const round = this.#round;
+    if (round?.isTaken === false && index > round.index) this.#take(round);
+    if (this.#digest === undefined) this.#addToLog(index, command);
+  }
+
+  /** Records that all entries up to an index have been applied. */
+  applied(through: LogIndex): void {
+    this.#applied = through;
+    if (this.#round?.isTaken === false && through >= this.#round.index) this.#take(this.#round);
+  }
+
+  /** Suspends comparisons until the next call of `applied`, because a snapshot is replacing the state. */
+  restoring(): void {
+    this.#applied = Number.POSITIVE_INFINITY;
+    this.#round = undefined;
+  }
+
+  /** Records that the snapshot through an index has replaced the state. */
+  restored(index: LogIndex): void {
+    this.#log = undefined;
+    this.#window = Math.floor(index / windowEntries);
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    const round = this.#round;
+    if (round?.isTaken === true) {
+      // A round must end before the next one starts. In an idle cluster both rounds have the same index, so the new one
+      // would otherwise be ignored as a duplicate.
+      const isOver = ++round.ticks >= this.#everyTicks / 2;
+      if (isOver || round.ticks >= answerTicksMax) this.#compareDigests(round, true);
+      if (isOver) this.#round = undefined;
+    }
+    if (++this.#ticks % this.#everyTicks === 0) this.#announce();
+    if (!this.needsResult || this.#ticks % verifyTicks !== 0 || this.#digest === undefined) return;
+    this.#broadcast({ type: 'verify' });
+    if (this.#round?.isEvaluated !== false) this.#announce();
+  }
+
+  /** Processes a message from another member. */
+  receive(from: NodeId, message: StateMessage): void {
+    if (message.type === 'verify') return this.#answerRequest(from);
+    if (message.type === 'compare') {
+      if (from === this.#loop.leader) this.#begin(message.index);
+      return;
+    }
+    if (this.#round === undefined || this.#round.index < message.index) this.#begin(message.index);
+    const round = this.#round;
+    if (round?.index !== message.index) return;
+    round.digests.set(from, message.digest);
+    if (message.isDiverged === true) round.diverged.add(from);
+    this.#compareDigests(round, false);
+  }
+
+  /** Starts a comparison if this node is the leader. */
+  #announce(): void {
+    const { id, leader, engine } = this.#loop;
+    if (leader !== id) return;
+    const index = engine.status().lastIndex;
+    if (index === 0 || index === this.#round?.index) return;
+    this.#broadcast({ type: 'compare', index });
+    this.#begin(index);
+  }
+
+  /** In an idle cluster no comparison starts while the last one is recent, so its digest is sent again. */
+  #answerRequest(from: NodeId): void {
+    if (this.#round?.isEvaluated !== false) this.#announce();
+    const round = this.#round;
+    const digest = round?.digests.get(this.#loop.id);
+    if (round === undefined || digest === undefined) return;
+    const isDiverged = this.#loop.divergence.error !== undefined;
+    this.#loop.transport.send(
+      from,
+      writeStateMessage({ type: 'digest', index: round.index, digest, isDiverged }),
+      'protocol',
+    );
+  }
+
+  #broadcast(message: StateMessage): void {
+    const { id, members, transport } = this.#loop;
+    const payload = writeStateMessage(message);
+    for (const member of members.membership.members)
+      if (member.id !== id) transport.send(member.id, payload, 'protocol');
+  }
+
+  #begin(index: LogIndex): void {
+    // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
+    if (index < this.#applied || this.#round?.index === index) return;
+    if (index === this.#applied && !this.#loop.applier.isReadable) return;
+    this.#round = {
+      index,
+      digests: new Map(),
+      diverged: new Set(),
+      isTaken: false,
+      ticks: 0,
+      isEvaluated: false,
+    };
+    if (index === this.#applied) this.#take(this.#round);
+  }
+
+  /**
+   * Adds a command to the digest. Windows start at the same indexes on all nodes, regardless of the entries between
+   * commands.
+   */
+  #addToLog(index: LogIndex, command: Uint8Array): void {
+    const window = Math.floor(index / windowEntries);
+    if (window !== this.#window) this.#log = 0;
+    this.#window = window;
+    if (this.#log === undefined) return;
+    let digest = Math.imul(this.#log ^ index, 0x01000193) ^ command.length;
+    const step = Math.ceil(command.length / samplesMax);
+    for (let at = command.length - 1; at >= 0; at -= step)
+      digest = Math.imul(digest ^ (command[at] ?? 0), 0x01000193);
+    this.#log = digest;
+  }
+
+  #take(round: Round): void {
+    round.isTaken = true;
+    const { id, divergence } = this.#loop;
+    const digest = this.#digest === undefined ? this.#log : this.#digest();
+    if (digest === undefined) return;
+    round.digests.set(id, String(digest));
+    const isDiverged = divergence.error !== undefined;
+    if (isDiverged) round.diverged.add(id);
+    this.#broadcast({ type: 'digest', index: round.index, digest: String(digest), isDiverged });
+    this.#compareDigests(round, false);
+  }
+
+  #compareDigests(round: Round, isLate: boolean): void {
+    const { id, leader = id, divergence } = this.#loop;
+    const { members } = this.#loop.members.membership;
+    const own = round.digests.get(id);
+    if (own === undefined || round.isEvaluated) return;
+    if (!isLate && !members.every((member) => round.digests.has(member.id))) return;
+    round.isEvaluated = true;
+    const voters = members.flatMap((member) => (member.role === 'voter' ? [member.id] : [])).sort();
+    const decided = decidedDigest(round, voters);
+    const right = decided ?? referenceDigest(round, voters, leader) ?? own;
+    const differing = [...round.digests.keys()]
+      .filter((member) => round.digests.get(member) !== right)
+      .sort();
+    for (const member of round.digests.keys()) {
+      const staysDiverged = decided === undefined && round.diverged.has(member);
+      if (staysDiverged || differing.includes(member)) this.divergedMembers.add(member);
+      else this.divergedMembers.delete(member);
+    }
+    if (own === decided && this.hasDigest) divergence.end();
+    if (own !== right) this.needsResult = false;
+    if (differing.length > 0) divergence.found(round.index, differing);
+  }
+}
+
+/** Returns the digest that confirms a state: that of a majority, or of the first voter if all have diverged. */
+function decidedDigest({ digests, diverged }: Round, voters: readonly NodeId[]): string | undefined {
+  const ofVoters = voters.flatMap((voter) => digests.get(voter) ?? []);
+  const common = ofVoters.find(
+    (digest) => ofVoters.filter((other) => other === digest).length * 2 > voters.length,
+  );
+  return common ?? (voters.every((voter) => diverged.has(voter)) ? ofVoters[0] : undefined);
+}
+
+/** Returns the digest that the members are compared with when no majority agrees. */
+function referenceDigest(
+  { digests, diverged }: Round,
+  voters: readonly NodeId[],
+  leader: NodeId,
+): string | undefined {
+  if (!diverged.has(leader)) return digests.get(leader);
+  return voters.flatMap((voter) => (diverged.has(voter) ? [] : (digests.get(voter) ?? [])))[0];
+}
+
+/**
+ * Returns a function that computes the state machine's digest as text. Errors and invalid results of later calls are
+ * ignored, so that they cannot stop a node.
+ *
+ * @throws InvalidArgumentError when the first call returns a value of a wrong type. An exception from that call is
+ * ignored.
+ */
+export function digestOf(machine: StateMachine<unknown>): (() => string | undefined) | undefined {
+  if (typeof machine.digest !== 'function') return undefined;
+  checkFirstDigest(machine);
+  return () => {
+    try {
+      const digest: unknown = machine.digest?.();
+      if (isDigest(digest)) return shortened(String(digest), digestLengthMax);
+      // If the digest is a promise, its rejection must be handled, or it would terminate the process.
+      describeAsyncValue(digest);
+    } catch {}
+    return undefined;
+  };
+}
+
+function checkFirstDigest(machine: StateMachine<unknown>): void {
+  let digest: unknown;
+  try {
+    digest = machine.digest?.();
+  } catch {
+    return;
+  }
+  if (isDigest(digest)) return;
+  const problem = describeAsyncValue(digest) ?? describeValue(digest);
+  throw new InvalidArgumentError(
+    `digest() of the state machine returned ${problem}: it must return a number, a bigint or a string synchronously`,
+  );
+}
+
+function isDigest(value: unknown): value is number | bigint | string {
+  return ['number', 'bigint', 'string'].includes(typeof value);
+}
+
+/** Returns the payload of a message. No comparison has the index 0, and no digest is empty. */
+export function writeStateMessage(message: StateMessage): Uint8Array {
+  const writer = new ByteWriter(32);
+  writer.u8(payloadKinds.state);
+  writer.varint(message.type === 'verify' ? 0 : message.index);
+  writer.string(message.type === 'digest' ? message.digest : '');
+  writer.boolean(message.type === 'digest' && message.isDiverged === true);
+  return writer.take();
+}
+
+/**
+ * Decodes a payload.
+ *
+ * @throws DecodeError when the bytes are not such a message.
+ */
+export function readStateMessage(payload: Uint8Array): StateMessage {
+  const reader = new ByteReader(payload.subarray(1));
+  const [index, digest, isDiverged] = [reader.varint(), reader.string(), reader.boolean()];
+  if (index === 0) return { type: 'verify' };
+  return digest === '' ? { type: 'compare', index } : { type: 'digest', index, digest, isDiverged };
+}

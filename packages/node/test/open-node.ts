@@ -1,0 +1,66 @@
+/** Opens a node on a platform whose parts the test chooses, with any engine. */
+import { type Clock, type NodeStorage, Random, type Transport } from '@synod/core';
+import {
+  type ClusterNode,
+  type NodeOptions,
+  openNode,
+  type PeerNetwork,
+  Scheduler,
+  systemClock,
+  systemDefer,
+} from '../src/index.js';
+import type { TestEngine } from './engines.js';
+
+/** Options of a node that tests change. */
+export interface TestSettings
+  extends Pick<NodeOptions<unknown>, 'founders' | 'limits' | 'skipCommands' | 'snapshotEntries' | 'onEvent'> {
+  readonly snapshotEveryBytes?: number;
+  readonly tickMs?: number;
+  /** Gives the platform addresses, so that a founder waits this long for an existing cluster. */
+  readonly probedWithinMs?: number;
+}
+
+/** The parts of a node. */
+export interface TestParts<Result> extends Pick<NodeOptions<Result>, 'id' | 'machine'> {
+  readonly engine: TestEngine;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly clock?: Clock;
+}
+
+let starts = 0;
+
+export function openTestNode<Result>(
+  options: TestParts<Result> & TestSettings,
+): Promise<ClusterNode<Result>> {
+  const { engine, storage, transport, clock = systemClock, ...settings } = options;
+  const { tickMs = 50, snapshotEveryBytes = 64 * 2 ** 20, probedWithinMs, ...rest } = settings;
+  const platform = {
+    storage,
+    transport,
+    clock,
+    defer: systemDefer,
+    scheduler: new Scheduler(clock, systemDefer),
+    random: new Random(++starts),
+    ...(probedWithinMs === undefined ? {} : { network: networkOf(probedWithinMs) }),
+  };
+  const timing = { tickMs, electionTicks: 10, heartbeatTicks: 2 };
+  return openNode({
+    ...rest,
+    platform,
+    engine: engine.codec.kind,
+    tuning: { ...engine, timing, snapshotEveryBytes },
+  });
+}
+
+function networkOf(probedWithinMs: number): PeerNetwork {
+  return {
+    address: 'ws://127.0.0.1:1',
+    probedWithinMs,
+    savedMembers: undefined,
+    saveMembers: async () => undefined,
+    updatePeers: () => undefined,
+    askToJoin: () => Promise.reject(new Error('there is no other node')),
+    onJoin: () => undefined,
+  };
+}
