@@ -3,7 +3,7 @@ import { type MethodName, status } from '@synod/etcd-client/wire';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 import type { RecentTraffic } from '@synod/telemetry/internal';
 import type { CallInterceptor } from '../services/call-gate.js';
-import type { CallFigures, CallListeners } from '../wire/server-call.js';
+import type { CallListeners } from '../wire/server-call.js';
 
 /** Methods that wait on purpose, or whose work takes long. Their duration says nothing about the node. */
 const waiting = /^(Lock|Campaign|Compact|Defragment|Hash|HashKV|MoveLeader|Member(?!List).*)$/;
@@ -42,12 +42,12 @@ export function countCalls(traffic: RecentTraffic): {
   const timed = new Map<MethodName, boolean>();
   return {
     onCall(method, code, message, call) {
-      const isTimed = timed.get(method) ?? (method.kind === 'unary' && !waiting.test(method.method));
-      timed.set(method, isTimed);
-      const { address, requestBytes, responseBytes } = call;
-      const durationMs = isTimed ? call.durationMs : 0;
-      traffic.response(method.method, { address, durationMs, requestBytes, responseBytes });
+      if (!timed.has(method)) timed.set(method, method.kind === 'unary' && !waiting.test(method.method));
+      const nowMs = performance.now();
+      const durationMs = timed.get(method) ? nowMs - call.startMs : 0;
+      traffic.response(method.method, call, durationMs, nowMs);
       if (message === undefined) return;
+      const { address, timeoutMs = Number.POSITIVE_INFINITY } = call;
       if (code !== status.canceled && code !== status.deadlineExceeded) {
         const refusal = codesByText.find(([text]) => text.test(message))?.[1] ?? codesByStatus[code];
         // The text of an invalid request can quote its keys.
@@ -56,7 +56,10 @@ export function countCalls(traffic: RecentTraffic): {
             ? 'an invalid field'
             : message;
         if (refusal !== undefined) traffic.refusal(refusal, address, () => `${method.method}: ${text}`);
-      } else if (isTimed && hasGivenUp(call))
+      } else if (
+        timed.get(method) &&
+        durationMs >= Math.min(patience.ms, patience.shareOfDeadline * timeoutMs)
+      )
         traffic.refusal(
           'TIMED_OUT',
           address,
@@ -64,12 +67,8 @@ export function countCalls(traffic: RecentTraffic): {
         );
     },
     onStreamed: ({ method }, { address, responseBytes }) =>
-      traffic.response(method, { address, durationMs: 0, requestBytes: 0, responseBytes }),
+      traffic.response(method, { address, requestBytes: 0, responseBytes }, 0),
   };
-}
-
-function hasGivenUp({ durationMs, timeoutMs = Number.POSITIVE_INFINITY }: CallFigures): boolean {
-  return durationMs >= Math.min(patience.ms, patience.shareOfDeadline * timeoutMs);
 }
 
 /** Names of gRPC's status codes, by number. */

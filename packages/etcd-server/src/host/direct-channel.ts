@@ -58,7 +58,7 @@ class DirectCall implements Call, Sink<object>, Exchange {
   readonly requestBytes: number;
   responseBytes = 0;
   isUnsent = true;
-  readonly #startMs = performance.now();
+  readonly startMs = performance.now();
   readonly #listeners: CallListeners;
   readonly #request: ChannelRequest;
   readonly #receiver: Receiver;
@@ -72,10 +72,6 @@ class DirectCall implements Call, Sink<object>, Exchange {
     this.#request = request;
     this.#receiver = receiver;
     this.requestBytes = request.frame.length - prefixBytes;
-  }
-
-  get durationMs(): number {
-    return performance.now() - this.#startMs;
   }
 
   get signal(): AbortSignal {

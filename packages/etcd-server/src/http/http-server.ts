@@ -251,12 +251,15 @@ export class HttpServer {
       if (!('encrypted' in incoming.socket)) this.#checkHost(request, found.route);
       reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object' && found.route.path.startsWith('/v1/kv'))
-        this.#traffic?.response(`${found.route.method} ${found.route.path}`, {
-          address,
-          durationMs: performance.now() - startMs,
-          requestBytes: Number(incoming.headers['content-length'] ?? 0),
-          responseBytes: reply.body?.length ?? 0,
-        });
+        this.#traffic?.response(
+          `${found.route.method} ${found.route.path}`,
+          {
+            address,
+            requestBytes: Number(incoming.headers['content-length'] ?? 0),
+            responseBytes: reply.body?.length ?? 0,
+          },
+          performance.now() - startMs,
+        );
       if (reply === 'streamed') this.#trackStream(outgoing);
       else if (reply !== 'delegated') sendAnswer(outgoing, reply, !this.#isDraining);
     } catch (error) {

@@ -38,8 +38,8 @@ interface Output {
 
 /** Measurements of a call. */
 export interface CallFigures extends Pick<Call, 'address' | 'timeoutMs' | 'requestBytes'> {
-  /** Time since the call began, in milliseconds. */
-  readonly durationMs: number;
+  /** When the call began, by `performance.now()`. */
+  readonly startMs: number;
   /** Size of the latest response message. */
   readonly responseBytes: number;
 }
@@ -93,9 +93,9 @@ const timeoutUnitsMs: Readonly<Record<string, number>> = {
 export abstract class ServerCall implements Call, Sink<object>, Holder {
   requestBytes = 0;
   responseBytes = 0;
+  readonly startMs = performance.now();
   protected readonly host: CallHost;
   protected readonly route: Route;
-  readonly #startMs = performance.now();
   readonly #input = new ByteQueue();
   readonly #output: Output;
   /** `ended`: the client has sent everything. `done`: everything has been passed to the handler. */
@@ -137,10 +137,6 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   protected abstract finish(error: RpcError | undefined, body?: Buffer | string): void;
   /** Whether the client is gone. This can become true before the `close` event is emitted. */
   protected abstract get isDisconnected(): boolean;
-
-  get durationMs(): number {
-    return performance.now() - this.#startMs;
-  }
 
   get timeoutMs(): number | undefined {
     const header = this.metadata('grpc-timeout');

@@ -92,8 +92,11 @@ export class Monitoring {
     const traffic = this.#loaded?.traffic;
     const outcome = result.then(
       () => {
-        const durationMs = performance.now() - startMs;
-        traffic?.response(name, { address: undefined, durationMs, requestBytes: 0, responseBytes: 0 });
+        traffic?.response(
+          name,
+          { requestBytes: 0, responseBytes: 0 },
+          performance.now() - startMs,
+        );
         return indexOf() ?? 0;
       },
       (error: unknown) => {

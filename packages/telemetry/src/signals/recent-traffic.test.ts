@@ -18,11 +18,12 @@ it('names the client that causes most of a load, but only to those who may know'
   const traffic = new RecentTraffic();
   for (let nowMs = 0; nowMs < 8_000; nowMs += 10) {
     const isLarge = nowMs % 1_000 === 0;
-    const exchange = { address: `other-${nowMs}`, durationMs: 1, requestBytes: 9, responseBytes: 9 };
-    traffic.response('Put', exchange, nowMs);
+    const exchange = { address: `other-${nowMs}`, requestBytes: 9, responseBytes: 9 };
+    traffic.response('Put', exchange, 1, nowMs);
     traffic.response(
       'Range',
-      isLarge ? { ...exchange, address: 'lister', durationMs: 900, responseBytes: 1e7 } : exchange,
+      isLarge ? { ...exchange, address: 'lister', responseBytes: 1e7 } : exchange,
+      isLarge ? 900 : 1,
       nowMs,
     );
   }

@@ -10,9 +10,7 @@ import { limits } from './quantities.js';
 /** A request that has been answered, or one message of a stream. */
 export interface Exchange {
   /** Address of the client. */
-  readonly address: string | undefined;
-  /** 0 for a message of a stream, and for a request that waits on purpose, such as one for a lock. */
-  readonly durationMs: number;
+  readonly address?: string | undefined;
   readonly requestBytes: number;
   readonly responseBytes: number;
 }
@@ -67,9 +65,13 @@ export class RecentTraffic {
     clients.set(key, (clients.get(key) ?? 0) + 1);
   }
 
-  /** Counts a response. The kind, such as `Put`, must be one of a fixed set. */
-  response(kind: string, exchange: Exchange, nowMs = performance.now()): void {
-    const { address, durationMs, requestBytes, responseBytes } = exchange;
+  /**
+   * Counts a response. The kind, such as `Put`, must be one of a fixed set.
+   *
+   * @param durationMs - 0 for a message of a stream, and for a request that waits on purpose, such as one for a lock.
+   */
+  response(kind: string, exchange: Exchange, durationMs: number, nowMs = performance.now()): void {
+    const { address, requestBytes, responseBytes } = exchange;
     const { loads } = this.#advance(nowMs);
     const tally = loads.get(kind) ?? newTally(kind);
     if (tally.count++ === 0) loads.set(kind, tally);
