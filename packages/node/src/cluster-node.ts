@@ -431,7 +431,7 @@ export class ClusterNode<Result> {
   }
 
   /**
-   * Subscribes to the events of this node.
+   * Subscribes to the events of this node, except those of {@link ClusterNode.onProgress}.
    *
    * @param listener - Called in the middle of a step, so it must return quickly and must not call the node. Its errors do
    * not affect the node: the first one is reported by `process.emitWarning`.
@@ -439,6 +439,14 @@ export class ClusterNode<Result> {
    */
   onEvent(listener: (event: NodeEvent) => void): () => void {
     return this.#loop.events.subscribe(listener);
+  }
+
+  /**
+   * Like {@link ClusterNode.onEvent}, for the events of every batch of writes or reads: `entriesAppended`, `saved`,
+   * `commitAdvanced`, `applied` and `readConfirmed`.
+   */
+  onProgress(listener: (event: NodeEvent) => void): () => void {
+    return this.#loop.events.subscribe(listener, 'progress');
   }
 
   /** Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops. */

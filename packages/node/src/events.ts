@@ -119,6 +119,9 @@ export interface NodeEvent {
   readonly event: EngineEvent | RuntimeEvent | PlatformEvent | WaitingEvent;
 }
 
+/** The types of the events that every batch of writes or reads causes. */
+const progressTypes = new Set(['entriesAppended', 'saved', 'commitAdvanced', 'applied', 'readConfirmed']);
+
 interface Subscription {
   readonly listener: (event: NodeEvent) => void;
   hasThrown: boolean;
@@ -128,25 +131,27 @@ interface Subscription {
 export class EventStream {
   readonly #node: NodeId;
   readonly #clock: Clock;
-  readonly #subscriptions = new Set<Subscription>();
+  readonly #subscriptions = { others: new Set<Subscription>(), progress: new Set<Subscription>() };
 
   constructor(node: NodeId, clock: Clock) {
     this.#node = node;
     this.#clock = clock;
   }
 
-  /** Returns a function that ends the subscription. */
-  subscribe(listener: (event: NodeEvent) => void): () => void {
+  /** Subscribes to the events of each batch, or to all others. Returns a function that ends the subscription. */
+  subscribe(listener: (event: NodeEvent) => void, kind: 'progress' | 'others' = 'others'): () => void {
     parseFunction(listener, 'listener');
     const subscription = { listener, hasThrown: false };
-    this.#subscriptions.add(subscription);
-    return () => void this.#subscriptions.delete(subscription);
+    this.#subscriptions[kind].add(subscription);
+    return () => void this.#subscriptions[kind].delete(subscription);
   }
 
-  /** Passes an event to all listeners. */
+  /** Passes an event to the listeners of its kind. */
   emit(event: NodeEvent['event']): void {
+    const subscriptions = this.#subscriptions[progressTypes.has(event.type) ? 'progress' : 'others'];
+    if (subscriptions.size === 0) return;
     const stamped = { atMs: this.#clock.now(), node: this.#node, event };
-    for (const subscription of this.#subscriptions) {
+    for (const subscription of subscriptions) {
       try {
         describeAsyncValue(subscription.listener(stamped), (error) => this.#report(subscription, error));
       } catch (error) {

@@ -86,8 +86,10 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
     | undefined;
   /** Receives the outcome of each call of `submit`, for traces. Called in the asynchronous context of that call. */
   readonly onSubmit?: ((outcome: Promise<LogIndex>) => void) | undefined;
-  /** Receives all events from the start. It is called in the middle of a step, so it must not call the node. */
+  /** Like `ClusterNode.onEvent`, from the start. It is called in the middle of a step, so it must not call the node. */
   readonly onEvent?: ((event: NodeEvent) => void) | undefined;
+  /** Like `ClusterNode.onProgress`, from the start. */
+  readonly onProgress?: ((event: NodeEvent) => void) | undefined;
 }
 
 /** The settings of a node, and the ticks that follow from them. */
@@ -109,6 +111,7 @@ const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
   'wrapEngine',
   'onSubmit',
   'onEvent',
+  'onProgress',
 ];
 
 /** Checks the options that do not depend on the storage, and fills in the defaults. */

@@ -43,6 +43,8 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     );
     if (options.onEvent !== undefined) events.subscribe(parseFunction(options.onEvent, 'onEvent'));
     const problems = new PeerProblems();
+    if (options.onProgress !== undefined)
+      events.subscribe(parseFunction(options.onProgress, 'onProgress'), 'progress');
     platform.onEvent?.((event) => {
       problems.update(event);
       events.emit(event);

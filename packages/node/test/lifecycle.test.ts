@@ -198,7 +198,8 @@ describe('events', () => {
   it('contain time and node, and are passed to listeners until they unsubscribe', async () => {
     const { node, clock } = await openSolo();
     const heard: string[] = [];
-    const leave = node.onEvent(({ atMs, node: id, event }) => heard.push(`${atMs} ${id} ${event.type}`));
+    node.onEvent(({ event }) => heard.push(`rare ${event.type}`));
+    const leave = node.onProgress(({ atMs, node: id, event }) => heard.push(`${atMs} ${id} ${event.type}`));
     await node.propose(add(1));
     expect(heard).toEqual([`${clock.now()} n1 saved`, `${clock.now()} n1 applied`]);
     leave();
@@ -215,7 +216,7 @@ describe('events', () => {
     const hear = (warning: Error) => warnings.push(warning);
     process.on('warning', hear);
     const { node } = await openSolo();
-    node.onEvent(listener);
+    node.onProgress(listener);
     await node.propose(add(1));
     await node.propose(add(1));
     await settled();

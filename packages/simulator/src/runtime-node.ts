@@ -274,6 +274,7 @@ export class RuntimeNode {
       snapshotEntries: snapshotEveryEntries,
       retainedEntries: pick(random, [5, 100]),
       onEvent: (event) => this.#onEvent(event),
+      onProgress: (event) => this.#onEvent(event),
       ...(addresses && {
         addresses: { [id]: { peer: this.address } },
         join: this.joins && asked.length > 0 ? pick(random, asked).address : undefined,

@@ -5,13 +5,10 @@
 import type { EventDocument } from '../documents/status-documents.js';
 
 const routine: ReadonlySet<string> = new Set([
-  // Engine events.
+  // Engine events, which a replay reports.
   'entriesAppended',
   'commitAdvanced',
   'readConfirmed',
-  // Runtime events.
-  'saved',
-  'applied',
   // Transport events, which the runtime also reports.
   'connecting',
   'retrying',

@@ -24,11 +24,8 @@ export class ReplicaMeter {
 
   /** @param node - The node. Its events are counted from now on. */
   constructor(node: ClusterNode<unknown>) {
-    this.#node = parseFunctions(node, 'node', ['onEvent']);
-    node.onEvent((event) => {
-      this.#count(event);
-      if (this.#isTiming) this.#time(event);
-    });
+    this.#node = parseFunctions(node, 'node', ['onEvent', 'onProgress']);
+    node.onEvent((event) => this.#count(event));
   }
 
   /**
@@ -37,6 +34,7 @@ export class ReplicaMeter {
    * @param connected - The result of the transport's `connected()`, for `synod_server_failures_tolerated`.
    */
   values(connected?: readonly NodeId[]): MetricValues {
+    if (!this.#isTiming) this.#node.onProgress((event) => this.#time(event));
     this.#isTiming = true;
     const { engine, ...status } = this.#node.status();
     const counts = this.#node.metrics();

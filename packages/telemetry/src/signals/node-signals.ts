@@ -63,6 +63,7 @@ export class NodeSignals {
     this.#node = node;
     this.#observer = observer;
     this.#disk = new DiskMonitor(systemOf(node.platform)?.directory);
+    node.onProgress(({ event }) => event.type === 'saved' && this.#saved(event.durationMs));
     this.#updateLinks();
     answerPings(node, (peer) => this.#links.get(peer));
     this.#timer = setInterval(() => {
@@ -77,8 +78,7 @@ export class NodeSignals {
 
   /** Records an event of the node. */
   observe(event: NodeEvent['event']): void {
-    if (event.type === 'saved') this.#saved(event.durationMs);
-    else if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
+    if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
       this.#history.add('refusedNode', () => event.refusal.reason);
     else if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
     else if (event.type === 'leaderChanged' && event.leader !== undefined)
