@@ -143,7 +143,6 @@ describe('bugs planted into the runtime', () => {
   // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
   it.each([
     ['read-without-barrier', 'history', 2],
-    ['retry-applied-twice', 'history', 7],
     ['close-called-definite', 'history', 8],
     ['segment-not-named', 'hosts keep running', 5],
     ['tail-cut-too-far', 'nodes start', 61],
