@@ -117,6 +117,7 @@ export const sidebar = [
   ...tasks,
   section('Look up', [
     page('API reference', '/api/'),
+    guide('Settings', 'settings'),
     guide('Limits', 'limits'),
     guide('Benchmarks', 'benchmarks'),
     guide('Glossary', 'glossary'),

@@ -21,7 +21,9 @@ describe('exit codes', () => {
     });
     const error = new SynodError({ code: 'REPLICA_FAILED', message: 'the replica stopped', cause });
     expect(exitCodeOf(error)).toBe(20);
-    expect(describeError(error)).toMatch(/to skip the command, start all nodes with: --skip-command 1207@3$/);
+    expect(describeError(error)).toMatch(
+      /to skip the command, start all nodes with: --skip-commands 1207@3$/,
+    );
   });
 
   it('are 1 for all other errors, even if the chain of causes is cyclic', () => {

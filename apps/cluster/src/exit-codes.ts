@@ -57,7 +57,7 @@ export function describeError(error: unknown): string {
 function skipOption(error: unknown): string | undefined {
   for (const link of causes(error)) {
     if (link instanceof StateMachineError && link.method === 'apply')
-      return `--skip-command ${link.at.index}@${link.at.term}`;
+      return `--skip-commands ${link.at.index}@${link.at.term}`;
   }
   return undefined;
 }

@@ -4,8 +4,8 @@ import { numericIdOf } from '@synod/etcd-server';
 import { KvStateMachine } from '@synod/etcd-server/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readEtcdFlags } from '../src/config/etcd-flags.js';
-import { readEtcdOptions } from '../src/config/etcd-options.js';
+import { readFlags } from '../src/config/flags.js';
+import { readNodeOptions } from '../src/config/read-node-options.js';
 import { startGateway } from '../src/gateway/gateway.js';
 import { startNode } from '../src/node/node-host.js';
 
@@ -85,7 +85,7 @@ async function startMembers(engine: string) {
   const urlOf = (n: number) => `http://127.0.0.1:${base + n}`;
   const numbers = [1, 2, 3];
   const start = async (n: number) => {
-    const flags = await readEtcdFlags([], {
+    const flags = await readFlags('etcd', [], {
       ETCD_NAME: `m${n}`,
       ETCD_ENGINE: engine,
       ETCD_DATA_DIR: `${data}/m${n}`,
@@ -94,7 +94,7 @@ async function startMembers(engine: string) {
       ETCD_INITIAL_CLUSTER: numbers.map((other) => `m${other}=${urlOf(other)}`).join(),
       ETCD_BCRYPT_COST: '4',
     });
-    const options = await readEtcdOptions(flags);
+    const options = await readNodeOptions(flags);
     const node = await startNode(options);
     onTestFinished(() => node.host.close());
     await node.host.publish(`m${n}`, node.clientUrls);

@@ -3,7 +3,8 @@ import * as path from 'node:path';
 import { KvStateMachine } from '@synod/etcd-server/kv';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { readNodeOptions } from '../src/config/node-flags.js';
+import { readFlags } from '../src/config/flags.js';
+import { readNodeOptions } from '../src/config/read-node-options.js';
 import { startNode } from '../src/node/node-host.js';
 import { runSynod } from './cluster-process.js';
 
@@ -11,19 +12,20 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   const ids = ['n1', 'n2', 'n3'];
   const data = await temporaryDirectory('diverged');
   const port = await reservePorts(ids.length);
-  const flags = {
-    cluster: 'orders',
-    peers: ids.map((id, at) => `${id}=ws://127.0.0.1:${port + at}`).join(),
-    clientListen: '127.0.0.1:0',
-    engine: 'raft',
-    electionTimeoutMs: '500',
-    heartbeatMs: '100',
-    snapshotEntries: '1000',
-    retainedEntries: '1000',
-    recordBytesMax: '4096',
-  };
+  const peers = ids.map((id, at) => `${id}=ws://127.0.0.1:${port + at}`).join();
+  const flags = [
+    '--cluster=orders',
+    `--peers=${peers}`,
+    '--client-listen=0',
+    '--snapshot-entries=1000',
+    '--retained-entries=1000',
+  ];
   const nodes = await Promise.all(
-    ids.map(async (id) => startNode(await readNodeOptions({ ...flags, id, data: path.join(data, id) }))),
+    ids.map(async (id) =>
+      startNode(
+        await readNodeOptions(await readFlags('node', [...flags, '--id', id, '--data', path.join(data, id)])),
+      ),
+    ),
   );
   onTestFinished(async () => {
     vi.restoreAllMocks();

@@ -193,7 +193,7 @@ export class SkipTooLateError extends SynodError {
       code: 'SKIP_TOO_LATE',
       message:
         `the command at index ${index} cannot be skipped, because the snapshot of this node already covers all commands ` +
-        `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-command). If its state ` +
+        `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-commands). If its state ` +
         'then differs from that of the other nodes, the error STATE_DIVERGED names the repair',
     });
     this.index = index;

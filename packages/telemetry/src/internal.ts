@@ -24,7 +24,7 @@ export { lostDiskExitCode } from './explain/advice.js';
 export type { Observation } from './explain/cluster-view.js';
 export { explainer } from './explain/observe-cluster.js';
 export { serverMetrics } from './metrics/node-metrics.js';
-export { NodeRecording, type RecordingEvent, recordBytesMaxDefault } from './recording/node-recording.js';
+export { NodeRecording, type RecordingEvent } from './recording/node-recording.js';
 export {
   type RecordingFile,
   RecordingFiles,

@@ -10,7 +10,7 @@ import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
 import type { WorkersDocument } from '../api/rest-documents.js';
-import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from '../config/shared-flags.js';
+import { addSettingFlags } from '../config/shared-flags.js';
 import { exitCodes } from '../exit-codes.js';
 import { strategyNames } from '../gateway/node-balancer.js';
 import type { DemoWorkers } from '../local/demo-workers.js';
@@ -18,6 +18,7 @@ import {
   type ClusterFlags,
   type LocalCluster,
   portDefault,
+  sharedSettings,
   startLocalCluster,
 } from '../local/local-cluster.js';
 import { shutdownRequested } from './shutdown-signal.js';
@@ -47,18 +48,15 @@ export function addDemoCommand(program: Command): void {
     .option('--port <n>', `port of the gateway, 0 for any (default: ${portDefault}, or the next free port)`)
     .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'round-robin')
     .option('--verbose', 'print the complete output of all nodes');
-  addPeerSecurityFlags(addClientPortFlags(addEngineFlags(command)))
-    .option(
-      '--cacert <file>',
-      'certificate authorities of the nodes, for the gateway; in all file names, {id} is replaced by the node id or by gateway',
-    )
-    .addHelpText('after', help)
-    .action(runDemo);
+  addSettingFlags(command, sharedSettings).addHelpText('after', help).action(runDemo);
 }
 
 const help = `
 Each node is a process. The demo writes the key "greeting" and reads it back. Its workers register as a service, elect a
 leader and answer requests. All nodes record their steps, and you can inject faults. For your own data, use --bare.
+
+The settings of the store in "synod node --help", such as --store and --quota-bytes, are passed on to the nodes. In the
+names of certificates and tokens, {id} is replaced by the id of a node, or by gateway.
 
 Example:
   $ synod demo --nodes 5

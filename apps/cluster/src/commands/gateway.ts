@@ -1,13 +1,9 @@
 import type { Command } from 'commander';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
-import { addClientPortFlags } from '../config/shared-flags.js';
+import { addSettingFlags, clientPortFlags, readGatewaySecurity } from '../config/shared-flags.js';
 import { startGateway } from '../gateway/gateway.js';
 import { parseStrategy, strategyNames } from '../gateway/node-balancer.js';
-import {
-  readClientPortSecurity,
-  readClientSecurity,
-  type SecurityFlags,
-} from '../security/security-options.js';
+import { readClientSecurity, type SecurityFlags } from '../security/security-options.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { printLine, printNotices } from './terminal.js';
 
@@ -26,7 +22,7 @@ export function addGatewayCommand(program: Command): void {
     .option('--listen <host:port>', 'address to listen on for clients', '127.0.0.1:8700')
     .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'round-robin')
     .option('--cacert <file>', 'certificate authorities of the nodes, in PEM, for https:// addresses');
-  addClientPortFlags(command)
+  addSettingFlags(command, clientPortFlags)
     .addHelpText(
       'after',
       `
@@ -45,7 +41,7 @@ async function runGateway(flags: GatewayFlags): Promise<void> {
     ...listen,
     listenOption: '--listen',
     strategy: parseStrategy(flags.strategy),
-    security: readClientPortSecurity(flags, listen.host),
+    security: await readGatewaySecurity(flags, listen.host),
     nodeSecurity: readClientSecurity(flags),
   });
   printLine(`gateway at ${gateway.url}`);

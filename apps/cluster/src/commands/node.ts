@@ -1,113 +1,121 @@
-/** `synod node`: runs one node in this process, in the foreground. */
-
-import {
-  type FeedEvent,
-  formatJson,
-  formatText,
-  isEnabled,
-  type LogLevel,
-  logLevels,
-  logLineOf,
-} from '@synod/telemetry/internal';
-import { type Command, Option } from 'commander';
+/** `synod node` and `synod etcd`: run one node in this process, in the foreground. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { isSynodError } from '@synod/core';
+import { withAdvice } from '@synod/node/system';
+import { type Flags, type NodeCommand, readFlags } from '../config/flags.js';
 import { lostDiskError } from '../config/lost-disk.js';
-import { type NodeFlags, readNodeOptions } from '../config/node-flags.js';
-import { addClientPortFlags, addEngineFlags, addPeerSecurityFlags } from '../config/shared-flags.js';
+import { directoryOf, readNodeOptions } from '../config/read-node-options.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeReport } from '../local/node-process.js';
-import { runNode } from './run-node.js';
+import { type RunningNode, startNode } from '../node/node-host.js';
+import type { NodeOptions } from '../node/node-options.js';
+import { version } from '../version.js';
+import { NodeLog } from './node-log.js';
+import { shutdownRequested } from './shutdown-signal.js';
 import { printLine } from './terminal.js';
 
-/** Adds the command. */
-export function addNodeCommand(program: Command): void {
-  const command = program
-    .command('node')
-    .description('run one node of a cluster')
-    .requiredOption('--id <id>', 'id of this node')
-    .option('--cluster <name>', 'name of the cluster, the same on every node')
-    .option(
-      '--peers <list>',
-      'ids and addresses of all nodes, including this one, as n1=ws://HOST:PORT,n2=…; the initial members of a new cluster',
-    )
-    .option(
-      '--join <url>',
-      'peer or client address of a node, or address of a gateway, of the running cluster to join, instead of --cluster, --peers and --engine',
-    )
-    .requiredOption('--client-listen <host:port>', 'address to listen on for clients')
-    .requiredOption('--data <dir>', 'data directory of this node')
-    .option(
-      '--listen <host:port>',
-      'address to listen on for peers (default: the address of this node in --peers)',
-    )
-    .option('--advertise <host>', 'with --join: host name or address at which other nodes reach this machine')
-    .option(
-      '--client-urls <list>',
-      'client addresses of the nodes, to direct clients to the leader, as n1=http://HOST:PORT,…',
-    )
-    .option('--cacert <file>', 'with --join: certificate authorities of the server at that address, in PEM')
-    .addOption(
-      new Option('--log-level <level>', 'lowest level that is printed').choices(logLevels).default('info'),
-    )
-    .addOption(
-      new Option('--log-format <format>', 'default: text on a terminal, otherwise json').choices([
-        'text',
-        'json',
-      ]),
-    )
-    .addOption(new Option('--verbose', 'the same as --log-level debug').implies({ logLevel: 'debug' }));
-  addPeerSecurityFlags(addClientPortFlags(addEngineFlags(command)))
-    .addHelpText(
-      'after',
-      `
-Example, the first of three nodes on one machine:
-  $ synod node --id n1 --cluster demo --data ./n1 --client-listen 127.0.0.1:8701 \\
-      --peers n1=ws://127.0.0.1:8751,n2=ws://127.0.0.1:8752,n3=ws://127.0.0.1:8753
+/**
+ * Maximum time for closing a node, in milliseconds. After this time, the process exits anyway; acknowledged data is
+ * already durable.
+ */
+const closeTimeoutMs = 4_000;
 
-A fourth node, which becomes a voter with "synod member promote n4":
-  $ synod node --id n4 --join http://127.0.0.1:8701 --data ./n4 --listen 127.0.0.1:8754 --client-listen 127.0.0.1:8704
-
-Exit codes: 2 invalid option, 10 data corrupt, 11 data directory deleted or replaced, 12 disk failed, 13 directory in use,
-14 address in use, 15 internal error, 16 data of another version, 17 data discarded by "synod wal repair",
-20 state machine failed, 21 directory of another node, cluster or engine, 1 any other error.`,
-    )
-    .action(run);
-}
-
-interface Flags extends NodeFlags {
-  readonly logLevel: LogLevel;
-  readonly logFormat?: 'text' | 'json';
-}
-
-async function run(flags: Flags): Promise<void> {
+/**
+ * Runs the command until a signal arrives or the member is removed.
+ *
+ * @param args - The command line after the command.
+ * @throws The error with which the node failed.
+ */
+export async function runNodeCommand(program: NodeCommand, args: readonly string[]): Promise<void> {
+  const flags = await readFlags(program, args, process.env);
+  if (flags.request === 'help') return printLine((await import('../config/help.js')).helpText(program));
+  if (flags.request === 'version')
+    return printLine(`etcd Version: ${flags.settings.reportedVersion}\nSynod Version: ${version}`);
   // A programming error ends the process with a stack trace. The reason is also sent to the parent process.
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', message: error.stack ?? String(error) }),
   );
-  const { data, logLevel, logFormat = process.stdout.isTTY ? 'text' : 'json' } = flags;
-  const threshold = { level: logLevel };
-  const log = (event: FeedEvent): void => {
-    const line = logLineOf(event.event);
-    if (isEnabled(line.level, threshold))
-      printLine((logFormat === 'text' ? formatText : formatJson)(event, line));
-  };
-  await runNode({
-    data,
-    threshold,
-    log,
-    readOptions: () => readNodeOptions(flags),
-    onStart: ({ clientUrls: [clientUrl], peerUrl }, { id, cluster }) => {
-      report({ type: 'listening' });
-      const message = `node ${id} of ${cluster}: clients at ${clientUrl}, peers at ${peerUrl}, data in ${data}`;
-      log({ node: id, timeMs: Date.now(), event: { type: 'started', message } });
-      return undefined;
-    },
-    lostDiskError: (options, cause) => lostDiskError(flags, options, cause),
-  }).catch((error: unknown) => {
+  limitHeapGrowth();
+  await runNode(flags, new NodeLog(flags)).catch((thrown: unknown) => {
+    const error = withAdvice(thrown, { program, directory: directoryOf(flags) });
     report({ type: 'failed', message: describeError(error) });
     throw error;
   });
 }
 
+/** Starts a node, waits for a shutdown request, and then drains and closes the node. */
+async function runNode(flags: Flags, log: NodeLog): Promise<void> {
+  // Joining and opening a long log take time, and interrupting them is as safe as a crash. So a shutdown request does
+  // not wait for the startup to finish.
+  const requested = shutdownRequested();
+  const options = await Promise.race([readNodeOptions(flags), requested]);
+  if (options === undefined) return;
+  for (const note of flags.notes) log.say('warn', options.id, 'configuration', note);
+  let node: RunningNode | undefined;
+  try {
+    node = (await Promise.race([startNode(options, log.threshold), requested])) ?? undefined;
+    if (node === undefined) return;
+    node.events.follow((event) => log.write(event));
+    report({ type: 'listening' });
+    const { failed } = node.host.opened().node;
+    await Promise.race([serve(node, options, flags, log), requested, failed]);
+    await Promise.race([node.host.drain(), failed]);
+  } catch (error) {
+    throw isSynodError(error) && error.code === 'INCARNATION_LOST'
+      ? lostDiskError(flags, options, error)
+      : error;
+  } finally {
+    await Promise.race([node?.host.close(), sleep(closeTimeoutMs)]);
+  }
+  log.write({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
+}
+
+/** Announces the node. Resolves when a member that behaves as etcd's was removed, and rejects if its initial check fails. */
+async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log: NodeLog): Promise<void> {
+  const { id, cluster, data, settings } = options;
+  const say = (message: string) => log.say('info', id, 'started', message);
+  const never = new Promise<never>(() => {});
+  const corruption = node.host.opened().server.checked.then(
+    () => never,
+    (error: unknown) =>
+      isSynodError(error) && error.code === 'STATE_DIVERGED' ? Promise.reject(error) : never,
+  );
+  if (flags.program === 'node')
+    say(`node ${id} of ${cluster}: clients at ${node.clientUrls[0]}, peers at ${node.peerUrl}, data in ${data}`);
+  else
+    say(
+      `Synod ${version} starts member ${id} of cluster ${cluster} with ${settings.engine}, data in ${data}`,
+    );
+  if (flags.program === 'node' && options.names === undefined) return await corruption;
+  // Scripts and etcd's own tests wait for these lines.
+  say(`listening for peers on ${new URL(node.peerUrl).host}`);
+  const { advertiseClientUrls } = flags.settings;
+  const name = flags.settings.id ?? flags.settings.name ?? id;
+  const urls = advertiseClientUrls.length > 0 ? advertiseClientUrls : node.clientUrls;
+  void node.host.publish(name, urls).then(() => {
+    say(`enabled capabilities for version ${settings.reportedVersion.replace(/\.\d+$/, '')}`);
+    say(`published {Name:${name} ClientURLs:[${urls.join(' ')}]} to cluster ${cluster}`);
+    say('ready to serve client requests');
+    for (const [scheme = '', address] of node.clientUrls.map((url) => url.split('://')))
+      say(`serving ${scheme.endsWith('s') ? '' : 'insecure '}client requests on ${address}`);
+  });
+  await Promise.race([node.host.removed(), corruption]);
+  log.say('warn', id, 'removed', 'the member has been permanently removed from the cluster');
+}
+
 function report(message: NodeReport): void {
   if (process.connected) process.send?.(message);
+}
+
+/**
+ * On a machine with a lot of memory, V8 lets the heap grow to four times its live data before it collects. Keys and
+ * values are outside the heap, so collections are cheap and can be more frequent. V8 reads this flag after each
+ * collection, so the flag can be set at run time.
+ */
+const growthFlag = '--heap-growing-percent';
+
+/** Limits the heap to about twice its live data, unless Node.js was started with an explicit value for this flag. */
+function limitHeapGrowth(): void {
+  if (!process.execArgv.some((flag) => flag.startsWith(growthFlag))) setFlagsFromString(`${growthFlag}=100`);
 }

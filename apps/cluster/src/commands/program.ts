@@ -1,6 +1,5 @@
 /** The command line of the program `synod`. */
 import { Command, CommanderError } from 'commander';
-import { helpText } from '../config/flag-table.js';
 import { exitOk, exitUsage } from '../exit-codes.js';
 import { version } from '../version.js';
 
@@ -10,8 +9,7 @@ type Commands = readonly [names: readonly string[], load: () => Promise<(program
 const groups: Readonly<Record<string, readonly Commands[]>> = {
   'Run a cluster:': [
     [['demo'], async () => (await import('./demo.js')).addDemoCommand],
-    [['node'], async () => (await import('./node.js')).addNodeCommand],
-    [['etcd'], async () => addEtcdHelp],
+    [['node', 'etcd'], async () => (await import('../config/help.js')).addNodeHelp],
     [['gateway'], async () => (await import('./gateway.js')).addGatewayCommand],
     [['certificates'], async () => (await import('./certificates.js')).addCertificatesCommand],
   ],
@@ -73,12 +71,4 @@ async function createProgram(name: string): Promise<Command> {
     'after',
     '\nExample:\n  $ synod demo\n  $ synod put color green        (in another terminal)\n  $ synod get color',
   );
-}
-
-/** Only for the help: main.ts runs this command. */
-function addEtcdHelp(program: Command): void {
-  program
-    .command('etcd')
-    .description("run one node with etcd's flags")
-    .configureHelp({ formatHelp: () => `${helpText()}\n` });
 }

@@ -7,7 +7,7 @@ import { type QuorumRecovery, recoverQuorum } from '@synod/raft';
 import { openWalDirectory } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
-import { isNodeDirectory } from '../node/directory-owner.js';
+import { isNodeDirectory } from '../offline/node-directory.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RecoverFlags {

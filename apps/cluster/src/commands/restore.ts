@@ -1,12 +1,11 @@
 /** `synod restore`: creates a new cluster from a backup, from a snapshot of etcd, or from a running etcd. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
 import { copyFromEtcd, isEtcdSnapshot, readEtcdSnapshot } from '@synod/etcd-server';
 import { applicationKind, type NewCluster, readBackupFile, readBackupHeader } from '@synod/node/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
-import { parseEngineKind } from '../config/node-flags.js';
 import { nodesMax } from '../local/local-cluster.js';
 import { describeStore, type LoadStore, loadBackup, restoreCluster } from '../offline/store-backup.js';
 import { addEtcdFlags, type EtcdFlags, parseEtcd } from './endpoint.js';
@@ -94,7 +93,7 @@ function parseNewCluster(flags: RestoreFlags): NewCluster {
   return {
     directory: flags.data,
     ids,
-    engine: flags.engine === undefined ? undefined : parseEngineKind(flags.engine),
+    engine: flags.engine === undefined ? undefined : parseChoice(flags.engine, '--engine', ['raft', 'paxos']),
     cluster: flags.cluster,
   };
 }

@@ -1,239 +1,265 @@
-/** Reads etcd's flags from the command line (in the syntax of Go's package `flag`), the environment, or a YAML file. */
-import { readFile } from 'node:fs/promises';
+/**
+ * The flags of etcd 3.4 to 3.6 that are not the alias of one setting: those that are translated into settings, and those
+ * that Synod does not implement. Their names lack the prefix `experimental-`.
+ */
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
-import { closest } from 'fastest-levenshtein';
-import { describeError } from '../exit-codes.js';
-import {
-  betaGate,
-  type FlagName,
-  featureGates,
-  flagAliases,
-  supportedFlags,
-  unsupportedFlags,
-} from './flag-table.js';
+import { parseChoice } from '@synod/core/toolkit';
+import type { SettingName } from '@synod/node';
+import { type FlagValue, itemsOf, parseBoolean, parseDurationMs } from './flag-values.js';
 
-/** Whether a flag is boolean, for every known flag. */
-const isBooleanFlag: ReadonlyMap<string, boolean> = new Map([
-  ...Object.entries(supportedFlags).map(([name, [value]]) => [name, typeof value === 'boolean'] as const),
-  ...unsupportedFlags.flatMap(({ values = [], booleans = [] }) =>
-    [...values, ...booleans].map((name) => [name, booleans.includes(name)] as const),
-  ),
-]);
+/** Flags that are translated into settings or only checked, with their descriptions. */
+export const translatedFlags = {
+  'auto-compaction-mode': 'periodic, which is the default, or revision.',
+  'auto-compaction-retention': 'History to keep: hours, a duration such as 5m, or revisions. 0 keeps all.',
+  'feature-gates': 'Features as NAME=true,…, such as InitialCorruptCheck and LeaseCheckpoint.',
+  'corrupt-check-time': "Longest time between comparisons of the members' states, at least 10s.",
+  'compact-hash-check-time': 'The same as --corrupt-check-time.',
+  logger: 'capnslog for lines of text, or zap for JSON. --log-format has precedence.',
+  'enable-log-rotation': 'Refused if --log-outputs names a file, because files are not rotated.',
+  version: 'Prints the version.',
+  help: 'Prints the help.',
+};
 
-/** Maps each section of the configuration file to the prefix that turns its keys into flag names. */
-const sections = new Map([
+/** Maps each section of the configuration file to the prefix that turns its keys into flags. */
+export const fileSections: ReadonlyMap<string, string> = new Map([
   ['client-transport-security', ''],
   ['peer-transport-security', 'peer-'],
   ['socket-options', 'socket-'],
   ['discovery-config', 'discovery-'],
 ]);
 
-const unitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 3.6e6 };
+/** Other names of flags. Some exist only in the configuration file. */
+const flagAliases: ReadonlyMap<string, string> = new Map([
+  ['h', 'help'],
+  ['log-output', 'log-outputs'],
+  ['snapshot-catch-up-entries', 'snapshot-catchup-entries'],
+  ['skip-client-san-verification', 'peer-skip-client-san-verification'],
+]);
 
-/** Values of the flags. Each accessor throws an InvalidArgumentError that names the flag if its value is invalid. */
-export class EtcdFlags {
-  readonly #values: ReadonlyMap<string, string>;
-  /** Warnings about settings that have no effect. */
-  readonly notes: string[];
+/** The feature gates of etcd 3.6, with the setting or flag that each sets. All but `betaGate` are alpha features. */
+const featureGates: ReadonlyMap<string, string> = new Map([
+  ['InitialCorruptCheck', 'checksAtStart'],
+  ['CompactHashCheck', 'compact-hash-check-enabled'],
+  ['LeaseCheckpoint', 'checkpointsLeases'],
+  ['LeaseCheckpointPersist', 'enable-lease-checkpoint-persist'],
+  ['SetMemberLocalAddr', 'set-member-localaddr'],
+  ['StopGRPCServiceOnDefrag', 'stop-grpc-service-on-defrag'],
+  ['TxnModeWriteWithSharedBuffer', 'txn-mode-write-with-shared-buffer'],
+]);
+/** The only beta feature. */
+const betaGate = 'TxnModeWriteWithSharedBuffer';
 
+/** Flags that Synod does not implement. */
+interface UnsupportedFlags {
+  readonly reason: string;
   /**
-   * @param values - The values that were given, by flag.
-   * @param notes - Warnings that were collected while the flags were read.
+   * Whether the node refuses to start with these flags, because ignoring them would be unsafe or would create a
+   * different cluster than intended.
    */
-  constructor(values: ReadonlyMap<string, string>, notes: string[]) {
-    this.#values = values;
-    this.notes = notes;
-  }
-
-  /** Returns the value, or the default if it is absent or empty. */
-  text(name: FlagName): string {
-    return this.#values.get(name) || String(supportedFlags[name][0]);
-  }
-
-  /** Returns whether a flag is set. A boolean flag is set if it is true, and any other flag if it is not empty. */
-  has(name: FlagName): boolean {
-    return isEnabled(name, this.text(name));
-  }
-
-  /** Returns the items of a list separated by commas. */
-  list(name: FlagName): readonly string[] {
-    return this.text(name)
-      .split(',')
-      .map((item) => item.trim())
-      .filter((item) => item !== '');
-  }
-
-  /** Returns an integer from `min` to `max`. */
-  integer(name: FlagName, min: number, max?: number): number {
-    const text = this.text(name);
-    return parseInteger(Number.isNaN(Number(text)) ? text : Number(text), `--${name}`, min, max);
-  }
-
-  /** Returns a duration in milliseconds. */
-  durationMs(name: FlagName): number {
-    return parseDurationMs(this.text(name), `--${name}`);
-  }
-
-  /** Returns one of the allowed values. */
-  choice<const Value extends string>(name: FlagName, allowed: readonly Value[]): Value {
-    const value = allowed.find((each) => each === this.text(name));
-    if (value !== undefined) return value;
-    throw new InvalidArgumentError(
-      `--${name} is "${this.text(name)}": it must be one of ${allowed.join(', ')}`,
-    );
-  }
+  readonly areRefused?: true;
+  /** The one value with which such a flag is still accepted. */
+  readonly allowed?: string;
+  /** Names of the flags that take a value. */
+  readonly values?: readonly string[];
+  readonly booleans?: readonly string[];
 }
 
-/**
- * Reads the flags. The command line has precedence over the environment; a configuration file replaces both.
- *
- * @param args - The command line, without the command.
- * @throws InvalidArgumentError for an unknown flag, and for an unsupported one that must not be ignored.
- */
-export async function readEtcdFlags(
-  args: readonly string[],
-  environment: NodeJS.ProcessEnv,
-): Promise<EtcdFlags> {
-  const notes: string[] = [];
-  const values = new Map([...readEnvironment(environment, notes), ...readArguments(args)]);
-  const file = values.get('config-file');
-  if (file) {
-    for (const name of values.keys()) {
-      if (['config-file', 'engine', 'reported-version', 'help', 'version'].includes(name)) continue;
-      notes.push(`--${name} has no effect: only ${file} is read`);
-      values.delete(name);
-    }
-    for (const [name, value] of await readConfiguration(file, notes)) values.set(name, value);
-  }
-  for (const [name, value] of readGates(values.get('feature-gates') ?? '')) values.set(name, value);
-  for (const { reason, areRefused, allowed, values: others = [], booleans = [] } of unsupportedFlags) {
-    for (const name of [...others, ...booleans]) {
-      const value = values.get(name);
-      if (!value) continue;
-      if (!areRefused) notes.push(`--${name} has no effect: ${reason}`);
-      else if (isEnabled(name, value) && value !== allowed)
-        throw new InvalidArgumentError(`--${name} is not supported: ${reason}`);
-    }
-  }
-  return new EtcdFlags(values, notes);
-}
+const discovery = (end: string): string => `discovery-${end}`;
 
-function* readEnvironment(environment: NodeJS.ProcessEnv, notes: string[]): Generator<[string, string]> {
-  if (environment.SYNOD_ENGINE) yield ['engine', environment.SYNOD_ENGINE];
-  for (const [variable, value] of Object.entries(environment)) {
-    // Installation scripts set ETCD_VERSION to a version number.
-    if (!value || !/^ETCD_(?!VERSION$|UNSUPPORTED_ARCH$)/.test(variable)) continue;
-    const name = canonical(variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-'));
-    if (isBooleanFlag.has(name)) yield [name, value];
-    else notes.push(`the variable ${variable} is unknown; ${nearest(name)}`);
-  }
-}
+/** All other flags of etcd, grouped by the reason why they have no effect. */
+const unsupportedFlags: readonly UnsupportedFlags[] = [
+  {
+    reason: 'Synod has its own storage, which is entirely in --data-dir and always durable',
+    values: [
+      'wal-dir',
+      'max-snapshots',
+      'max-wals',
+      'backend-batch-interval',
+      'backend-batch-limit',
+      'backend-bbolt-freelist-type',
+      'bootstrap-defrag-threshold-megabytes',
+      'compaction-batch-limit',
+      'compaction-sleep-interval',
+      'downgrade-check-time',
+    ],
+    booleans: ['unsafe-no-fsync', 'stop-grpc-service-on-defrag', 'txn-mode-write-with-shared-buffer'],
+  },
+  {
+    reason: 'elections always use pre-vote and need no tuning',
+    booleans: ['pre-vote', 'initial-election-tick-advance'],
+  },
+  {
+    reason: 'members always compare their states while they run',
+    booleans: ['compact-hash-check-enabled'],
+  },
+  { reason: 'lease checkpoints are always stored', booleans: ['enable-lease-checkpoint-persist'] },
+  { reason: 'a member never connects to a client URL', values: ['client-cert-file', 'client-key-file'] },
+  {
+    reason: 'the connection settings are fixed',
+    values: [
+      'grpc-keepalive-min-time',
+      'grpc-keepalive-interval',
+      'grpc-keepalive-timeout',
+      'raft-read-timeout',
+      'raft-write-timeout',
+    ],
+    booleans: ['socket-reuse-port', 'socket-reuse-address'],
+  },
+  { reason: 'no CORS headers are sent, so pages of other origins cannot read responses', values: ['cors'] },
+  {
+    reason: 'the certificate of a member is compared with its peer URL, not with its source address',
+    booleans: ['peer-skip-client-san-verification', 'set-member-localaddr'],
+  },
+  {
+    reason: 'Synod has its own diagnostics',
+    values: [
+      'metrics',
+      'log-package-levels',
+      'log-rotation-config-json',
+      'warning-apply-duration',
+      'warning-unary-request-duration',
+    ],
+    booleans: ['enable-pprof'],
+  },
+  {
+    reason: 'set OTEL_EXPORTER_OTLP_ENDPOINT to send traces',
+    values: ['address', 'instance-id', 'sampling-rate', 'service-name'].map(
+      (end) => `distributed-tracing-${end}`,
+    ),
+    booleans: ['enable-distributed-tracing'],
+  },
+  {
+    reason: 'only the v3 API is served',
+    values: ['enable-v2v3', 'v2-deprecation'],
+    booleans: ['enable-v2'],
+  },
+  {
+    reason: 'there is no proxy and no discovery',
+    values: [
+      ...['fallback', 'proxy', 'srv-name', 'cacert', 'cert', 'key', 'user', 'password'].map(discovery),
+      ...['dial-timeout', 'request-timeout', 'keepalive-time', 'keepalive-timeout'].map(discovery),
+      'proxy-failure-wait',
+      'proxy-refresh-interval',
+      'proxy-dial-timeout',
+      'proxy-write-timeout',
+      'proxy-read-timeout',
+    ],
+    booleans: ['insecure-transport', 'insecure-skip-tls-verify'].map(discovery),
+  },
+  {
+    areRefused: true,
+    reason: 'list the members in --initial-cluster',
+    values: ['discovery', 'discovery-srv', 'discovery-endpoints', 'discovery-token'],
+  },
+  { areRefused: true, reason: 'connect clients to the members', values: ['proxy'], allowed: 'off' },
+  {
+    areRefused: true,
+    reason: 'use "synod recover-quorum" (Raft), or restore a snapshot',
+    booleans: ['force-new-cluster'],
+  },
+  {
+    areRefused: true,
+    reason: 'use one certificate for both directions',
+    values: ['peer-client-cert-file', 'peer-client-key-file'],
+  },
+  {
+    areRefused: true,
+    reason: 'Node.js cannot lock its memory; turn swap off instead',
+    booleans: ['memory-mlock'],
+  },
+  {
+    areRefused: true,
+    reason: 'ticks are derived from --election-timeout-ms and --heartbeat-ms',
+    values: ['tick-ms', 'election-ticks', 'heartbeat-ticks'],
+  },
+];
 
-function* readArguments(args: readonly string[]): Generator<[string, string]> {
-  const rest = args.at(-1) === '--' ? args.slice(0, -1) : [...args];
-  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    const [, given, attached] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-    if (given === undefined) {
-      const remedy = ['gateway', 'grpc-proxy'].includes(word)
-        ? "etcd's proxies are not included; run them with the etcd program"
-        : 'write --flag VALUE, or --flag=false for a boolean flag';
-      throw new InvalidArgumentError(`'${word}' is not a valid flag: ${remedy}`);
-    }
-    const name = canonical(given);
-    if (!isBooleanFlag.has(name))
-      throw new InvalidArgumentError(`flag provided but not defined: -${given}; ${nearest(name)}`);
-    const value = attached ?? (isBooleanFlag.get(name) ? 'true' : rest.shift());
-    if (value === undefined) throw new InvalidArgumentError(`flag needs an argument: -${name}`);
-    yield [name, value];
-  }
-}
+/** Whether a flag is boolean, for every flag of this file. */
+export const otherFlags: ReadonlyMap<string, boolean> = new Map([
+  ...Object.keys(translatedFlags).map((name) => [name, /^(enable-|version|help)/.test(name)] as const),
+  ...unsupportedFlags.flatMap(({ values = [], booleans = [] }) =>
+    [...values, ...booleans].map((name) => [name, booleans.includes(name)] as const),
+  ),
+]);
 
-async function readConfiguration(file: string, notes: string[]): Promise<ReadonlyMap<string, string>> {
-  const { parse } = await import('yaml');
-  let document: unknown;
-  try {
-    document = parse(await readFile(file, 'utf8'), { intAsBigInt: true });
-  } catch (error) {
-    throw new InvalidArgumentError(`--config-file cannot be read: ${describeError(error)}`);
-  }
-  const values = new Map<string, string>();
-  for (const [key, value] of settingsIn(document, file)) {
-    const prefix = sections.get(key);
-    const name = canonical(key);
-    if (prefix === undefined) {
-      // In the configuration file, a duration can be an integer number of nanoseconds, as in Go.
-      const isNanoseconds = typeof value === 'bigint' && /-(check-time|notify-interval)$/.test(name);
-      if (isBooleanFlag.has(name)) values.set(name, `${String(value)}${isNanoseconds ? 'ns' : ''}`);
-      else notes.push(`${key} in ${file} is unknown; ${nearest(name)}`);
-      continue;
-    }
-    for (const [inner, setting] of settingsIn(value, key)) {
-      const flag = [canonical(prefix + inner), `${prefix || 'client-'}cert-${inner}`].find((each) =>
-        isBooleanFlag.has(each),
-      );
-      if (flag === undefined)
-        throw new InvalidArgumentError(`${key}.${inner} in ${file} is unknown; ${nearest(prefix + inner)}`);
-      values.set(flag, String(setting));
-    }
-  }
-  return values;
-}
+/** Time between two comparisons of the members' states, in milliseconds. */
+const stateCheckMs = 10_000;
+const logStreams = ['default', 'stderr', 'stdout', 'systemd/journal'];
 
-/** Returns the flags that a list of feature gates sets. A gate that is named has precedence over `AllAlpha` or `AllBeta`. */
-function* readGates(list: string): Generator<[string, string]> {
-  const given = new Map<string, string>();
-  for (const item of list.split(',').filter((each) => each.trim() !== '')) {
-    const [gate = '', value = ''] = item.split('=').map((part) => part.trim());
-    const known = [...featureGates.keys(), 'AllAlpha', 'AllBeta'];
-    if (!known.includes(gate) || !/^(1|t|true|0|f|false)$/i.test(value))
-      throw new InvalidArgumentError(
-        `--feature-gates contains "${item}": write NAME=true or NAME=false, with one of ${known.join(', ')}`,
-      );
-    given.set(gate, value);
-  }
-  for (const [gate, flag] of featureGates) {
-    const value = given.get(gate) ?? given.get(gate === betaGate ? 'AllBeta' : 'AllAlpha');
-    if (value !== undefined) yield [flag, value];
-  }
-}
-
-function settingsIn(mapping: unknown, subject: string): readonly [string, unknown][] {
-  if (typeof mapping !== 'object' || Array.isArray(mapping))
-    throw new InvalidArgumentError(`--config-file: ${subject} must consist of lines such as "name: value"`);
-  return Object.entries(mapping ?? {}).filter(([, value]) => value !== null);
-}
-
-function canonical(name: string): string {
-  // etcd 3.6 has dropped this prefix from most flags, and accepts both forms.
+/** Returns the name under which a flag is known. etcd 3.6 has dropped the prefix from most flags, and accepts both forms. */
+export function canonicalFlag(name: string): string {
   const stable = name.replace(/^experimental-/, '');
   return flagAliases.get(stable) ?? stable;
 }
 
-function nearest(name: string): string {
-  return `the most similar flag is --${closest(name, [...isBooleanFlag.keys()])}`;
-}
-
-function isEnabled(name: string, value: string): boolean {
-  if (!isBooleanFlag.get(name)) return value !== '';
-  if (/^(1|t|true|yes|on)$/i.test(value)) return true;
-  if (/^(0|f|false|no|off)$/i.test(value)) return false;
-  throw new InvalidArgumentError(`--${name} is "${value}": it must be true or false`);
-}
-
 /**
- * Parses a duration in Go's syntax, such as `1h30m`, to milliseconds, rounded up.
+ * Adds the settings that the flags of this file stand for, and notes the flags that have no effect.
  *
- * @param subject - Name of the value, for the error.
- * @throws InvalidArgumentError when it has another format.
+ * @param values - The given values, by setting or flag.
+ * @throws InvalidArgumentError for a flag that promises more than the node does.
  */
-export function parseDurationMs(text: string, subject: string): number {
-  const parts = [...text.matchAll(/(\d*\.?\d+)(ns|us|ms|s|m|h)/g)];
-  if (text !== '0' && (text === '' || parts.map(([part]) => part).join('') !== text))
-    throw new InvalidArgumentError(
-      `${subject} is "${text}": it must be a duration such as 500ms, 10s or 1h30m`,
+export function translateOtherFlags(values: Map<string, FlagValue>, notes: string[]): void {
+  const set = (name: SettingName, from: FlagValue, text: string) =>
+    values.set(name, values.get(name) ?? { ...from, text });
+  const [gates, logger, retention, mode] = [
+    'feature-gates',
+    'logger',
+    'auto-compaction-retention',
+    'auto-compaction-mode',
+  ].map((name) => values.get(name));
+  if (gates !== undefined) for (const [name, value] of readGates(gates)) values.set(name, value);
+  if (logger !== undefined)
+    set(
+      'logFormat',
+      logger,
+      parseChoice(logger.text, logger.subject, ['capnslog', 'zap']) === 'zap' ? 'json' : 'text',
     );
-  return Math.ceil(
-    parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitsMs[unit] ?? 0), 0),
-  );
+  const isByRevision = mode && parseChoice(mode.text, mode.subject, ['periodic', 'revision']) === 'revision';
+  if (retention !== undefined && isByRevision) set('autoCompactionRevisions', retention, retention.text);
+  else if (retention !== undefined) {
+    const text = retention.text.replace(/^\d+$/, '$&h');
+    set('autoCompactionMs', retention, String(parseDurationMs({ ...retention, text })));
+  }
+  checkPromises(values);
+  for (const { reason, areRefused, allowed, values: others = [], booleans = [] } of unsupportedFlags) {
+    for (const name of [...others, ...booleans]) {
+      const value = values.get(name);
+      if (value === undefined) continue;
+      if (!areRefused) notes.push(`--${name} has no effect: ${reason}`);
+      else if (booleans.includes(name) ? parseBoolean(value) : value.text !== allowed)
+        throw new InvalidArgumentError(`--${name} is not supported: ${reason}`);
+    }
+  }
+}
+
+function checkPromises(values: ReadonlyMap<string, FlagValue>): void {
+  for (const value of [values.get('corrupt-check-time'), values.get('compact-hash-check-time')])
+    if (value !== undefined && parseDurationMs(value) > 0 && parseDurationMs(value) < stateCheckMs)
+      throw new InvalidArgumentError(
+        `${value.subject} is ${value.text}, but members compare their states every 10s: use at least that`,
+      );
+  const rotation = values.get('enable-log-rotation');
+  const hasFile = itemsOf(values.get('logOutputs')?.text ?? '').some((name) => !logStreams.includes(name));
+  if (rotation !== undefined && parseBoolean(rotation) && hasFile)
+    throw new InvalidArgumentError(
+      '--enable-log-rotation is not supported: log to stderr, or use logrotate with its option copytruncate',
+    );
+}
+
+/** Returns what a list of feature gates sets. A gate that is named has precedence over `AllAlpha` or `AllBeta`. */
+function* readGates(list: FlagValue): Generator<[string, FlagValue]> {
+  const given = new Map<string, string>();
+  for (const item of itemsOf(list.text)) {
+    const [gate = '', value = ''] = item.split('=').map((part) => part.trim());
+    const known = [...featureGates.keys(), 'AllAlpha', 'AllBeta'];
+    if (!known.includes(gate) || !/^(1|t|true|0|f|false)$/i.test(value))
+      throw new InvalidArgumentError(
+        `${list.subject} contains "${item}": write NAME=true or NAME=false, with one of ${known.join(', ')}`,
+      );
+    given.set(gate, value);
+  }
+  for (const [gate, name] of featureGates) {
+    const text = given.get(gate) ?? given.get(gate === betaGate ? 'AllBeta' : 'AllAlpha');
+    if (text !== undefined) yield [name, { ...list, text }];
+  }
 }

@@ -1,26 +1,85 @@
-/** Finds the running cluster that a node is to join. */
-import { type NodeId, SynodError } from '@synod/core';
+/** Finds the cluster of a node that has an id: the founders in `--peers`, or the running cluster at `--join`. */
+import { type EngineKind, InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
+import { parseNodeId } from '@synod/core/toolkit';
+import { urlOf } from '@synod/etcd-server/http';
 import type { MemberList, NodeUrls } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
-import { parseUrl } from '../addresses.js';
+import { type HostPort, isWildcard, parseNodeAddresses, parseUrl, type Scheme } from '../addresses.js';
 import { RestClient } from '../api/rest-client.js';
 import { describeError } from '../exit-codes.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { transportTls } from '../security/peer-tls.js';
 import { type PeerSecurity, readClientSecurity, type SecurityFlags } from '../security/security-options.js';
+import type { Flags } from './flags.js';
+
+/** The directory and the ports of a node. */
+export type NodePorts = Pick<NodeOptions, 'data' | 'client' | 'peer' | 'clientSecurity' | 'peerSecurity'>;
+
+/** The identity of a node, and what it knows about its cluster. */
+export type NodeMembers = Omit<NodeOptions, keyof NodePorts | 'program' | 'settings' | 'additional'> & {
+  readonly engine: EngineKind;
+};
+
+/**
+ * Returns the cluster of a node. With `--join`, this may contact the running cluster.
+ *
+ * @throws SynodError naming the first invalid flag, or when the cluster cannot be reached.
+ */
+export async function findCluster({ settings, spell }: Flags, ports: NodePorts): Promise<NodeMembers> {
+  const { join, cluster, engine, advertise } = settings;
+  const id = parseNodeId(settings.id, spell('id'));
+  const scheme = ports.peerSecurity.tls === undefined ? 'ws' : 'wss';
+  if (join === undefined) {
+    if (cluster === undefined)
+      throw new InvalidArgumentError('--cluster is missing: set it to the same name on all nodes');
+    const peers = parseNodeAddresses(settings.peers ?? '', spell('peers'), scheme);
+    const urls =
+      settings.clientUrls === undefined
+        ? []
+        : parseNodeAddresses(settings.clientUrls, spell('clientUrls'), 'http', 'https');
+    const clientUrls = new Map(urls.map((address) => [address.id, address.url]));
+    return { id, cluster, engine, peers, clientUrls, founders: peers.map((peer) => peer.id) };
+  }
+  if (settings.peers !== undefined || cluster !== undefined)
+    throw new InvalidArgumentError(
+      '--join cannot be combined with --cluster and --peers: omit both when joining',
+    );
+  const peer = addressOf(scheme, ports.peer, spell('listen'), advertise);
+  const client =
+    settings.advertiseClientUrls[0] ??
+    addressOf(ports.clientSecurity.tls ? 'https' : 'http', ports.client, spell('clientListen'), advertise);
+  const found = await askCluster(
+    id,
+    { peer, client },
+    { ...settings, join, data: ports.data },
+    ports.peerSecurity,
+  );
+  return { id, peers: [{ id, url: peer }], clientUrls: new Map([[id, client]]), ...found };
+}
+
+/**
+ * Returns the URL under which other nodes reach this one. Refuses wildcard addresses and port 0, because other nodes
+ * cannot connect to those.
+ */
+function addressOf(scheme: Scheme, { host, port }: HostPort, flag: string, advertised?: string): string {
+  if (port === 0) throw new InvalidArgumentError(`${flag} has port 0: with --join, a fixed port is required`);
+  if (advertised === undefined && isWildcard(host))
+    throw new InvalidArgumentError(
+      `${flag} is ${host}, which others cannot reach: add --advertise with the name or address of this machine`,
+    );
+  return urlOf(scheme, advertised ?? host, port);
+}
 
 /**
  * Returns the cluster at the address in `--join`, and the peer address of a member. A node that has already joined with
  * the same addresses asks nobody.
- *
- * @throws SynodError when the cluster cannot be reached.
  */
-export async function findCluster(
+async function askCluster(
   id: NodeId,
   own: NodeUrls,
   flags: SecurityFlags & { readonly join: string; readonly data: string },
   security: PeerSecurity,
-): Promise<Pick<MemberList, 'cluster' | 'engine'> & Pick<NodeOptions, 'join'>> {
+): Promise<Pick<NodeMembers, 'cluster' | 'engine' | 'join'>> {
   const endpoint = parseUrl(flags.join, '--join', 'ws', 'wss', 'http', 'https');
   const saved = await readMemberFile(flags.data);
   const { address, clientUrl } = saved?.members.find((member) => member.id === id) ?? {};

@@ -1,17 +1,17 @@
-/** Tells the operator of `synod node` how to replace a node whose disk was lost. */
+/** Tells the operator how to replace a node whose disk was lost. */
 import * as path from 'node:path';
 import { SynodError } from '@synod/core';
 import { IncarnationLostError } from '@synod/node';
 import { isWildcard } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import { securityFileFlags } from '../security/security-options.js';
-import { formatFlags, type NodeFlags } from './node-flags.js';
+import { type Flags, type FlagValues, formatFlags } from './flags.js';
 
 const clientFlags = ['cacert', 'cert', 'key', 'tokenFile'] as const;
 const nodeFlags = [
   'id',
   'join',
-  'data',
+  'directory',
   'listen',
   'clientListen',
   'advertise',
@@ -24,15 +24,27 @@ const nodeFlags = [
  *
  * @param cause - The error with which a peer refused the node.
  */
-export function lostDiskError(flags: NodeFlags, options: NodeOptions, cause: unknown): SynodError {
+export function lostDiskError({ settings }: Flags, options: NodeOptions, cause: unknown): SynodError {
+  const { id, data } = options;
+  if (options.names !== undefined) {
+    const message =
+      `member ${id} has already been bootstrapped with a directory other than ${data}, so its votes are lost: ` +
+      `run "etcdctl member remove ${id}" and "etcdctl member add", then start it with --initial-cluster-state existing`;
+    return new SynodError({ code: 'INCARNATION_LOST', message });
+  }
   const joining = joinFlagsOf(options, cause instanceof IncarnationLostError ? cause.peer : '');
-  return new SynodError({
-    code: 'INCARNATION_LOST',
-    message:
-      `${flags.data} is not the directory with which ${flags.id} joined the cluster: its disk was replaced or wiped, and its votes are ` +
-      `lost. Restore the original directory, but never an older copy. If it is lost, ${describeReplacement({ ...joining, ...flags })}`,
-    cause,
+  const replacement = describeReplacement({
+    ...settings,
+    id,
+    directory: data,
+    join: settings.join ?? joining.join,
+    listen: settings.listen.length > 0 ? settings.listen : joining.listen,
+    advertise: settings.advertise ?? joining.advertise,
   });
+  const message =
+    `${data} is not the directory with which ${id} joined the cluster: its disk was replaced or wiped, and its votes are ` +
+    `lost. Restore the original directory, but never an older copy. If it is lost, ${replacement}`;
+  return new SynodError({ code: 'INCARNATION_LOST', message, cause });
 }
 
 /** Returns the options that an initial member would need to join the cluster through `peer`, or else another node. */
@@ -51,16 +63,21 @@ function joinFlagsOf({ id, peers, clientUrls, ...listeners }: NodeOptions, peer:
  *
  * @param node - Options of the lost node. `join` is the client address of another node, if one is known.
  */
-export function describeReplacement(node: Partial<NodeFlags> & Pick<NodeFlags, 'id' | 'data'>): string {
+export function describeReplacement(
+  node: FlagValues & { readonly id: string; readonly directory: string; readonly join?: string | undefined },
+): string {
   const [, base = node.id, replacements = '0'] = /^(.*)-r(\d+)$/.exec(node.id) ?? [];
   const id = `${base}-r${Number(replacements) + 1}`;
   // The replacement needs a new directory, because the failed start has already written to the old one. If the old
   // directory is named after the node, use a sibling directory. Otherwise use a subdirectory, since the parent may not
   // be writable.
-  const data = path.join(path.basename(node.data) === node.id ? path.dirname(node.data) : node.data, id);
+  const directory = path.join(
+    path.basename(node.directory) === node.id ? path.dirname(node.directory) : node.directory,
+    id,
+  );
   const { join = 'URL' } = node;
   const endpoint = join.startsWith('ws') ? 'URL' : join;
-  const start = formatFlags({ ...node, id, data, join }, nodeFlags);
+  const start = formatFlags({ ...node, id, directory, join }, nodeFlags);
   const replace = [node.id, id, '--endpoint', endpoint, ...formatFlags(node, clientFlags)];
   const sentences = [
     `start a node with a new id with "synod node ${start.map(quote).join(' ')}", and then run ` +

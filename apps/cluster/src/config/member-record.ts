@@ -19,25 +19,40 @@ import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
 import type { PeerSecurity } from '../security/security-options.js';
-import type { EtcdFlags } from './etcd-flags.js';
-import { describePeer } from './join-cluster.js';
-import { parseEngineKind } from './node-flags.js';
+import type { Flags } from './flags.js';
+import { describePeer, type NodeMembers, type NodePorts } from './join-cluster.js';
 
 /** The identity of a member and its cluster, and the names that the flags give to the members. */
-export interface MemberRecord extends SavedMembers {
+interface MemberRecord extends SavedMembers {
   readonly names: readonly NamedMember[];
 }
 
 /**
- * Returns the record. Imports the data if `etcdctl snapshot restore` has created the directory.
+ * Returns the cluster of a member that is named as in etcd. Imports the data if `etcdctl snapshot restore` has created the directory.
  *
  * @throws SynodError when the flags contradict each other, or the cluster to join does not have this member.
  */
-export async function readMemberRecord(
-  flags: EtcdFlags,
-  data: string,
-  security: PeerSecurity,
-): Promise<MemberRecord> {
+export async function findEtcdCluster(flags: Flags, { data, peerSecurity }: NodePorts): Promise<NodeMembers> {
+  const { id, cluster, engine, founders, names, ...initialMembers } = await readMemberRecord(
+    flags,
+    data,
+    peerSecurity,
+  );
+  // No addresses are fixed, because they would override those set by "etcdctl member update".
+  return {
+    id,
+    cluster,
+    engine,
+    founders,
+    names,
+    initialMembers,
+    peers: [],
+    clientUrls: new Map(),
+    joinNeedsAdd: true,
+  };
+}
+
+async function readMemberRecord(flags: Flags, data: string, security: PeerSecurity): Promise<MemberRecord> {
   const saved = await readMemberFile(data);
   if (saved !== undefined) return withNames(saved, flags);
   const restored = await readRestoredEtcdDirectory(data);
@@ -57,18 +72,18 @@ export async function readMemberRecord(
   const members = initialMembers(flags);
   const founding = foundingRecord(flags, members, security);
   const own = ownMember(flags, members);
-  const advertised = [...flags.list('initial-advertise-peer-urls')].sort();
+  const advertised = [...flags.settings.initialAdvertisePeerUrls].sort();
   if (advertised.length > 0 && advertised.join() !== own.peerURLs.join())
     flags.notes.push(
       `--initial-advertise-peer-urls differs from --initial-cluster, so ${own.peerURLs.join()} is used`,
     );
-  if (flags.choice('initial-cluster-state', ['new', 'existing']) === 'new') return founding;
+  if (flags.settings.initialClusterState === 'new') return founding;
   const others = members.flatMap((member) => (member === own ? [] : member.peerURLs));
   return withNames(await findAddedMember(own.peerURLs, others, security), flags);
 }
 
 /** Names the members after those in the flags that have the same address. */
-function withNames(saved: SavedMembers, flags: EtcdFlags): MemberRecord {
+function withNames(saved: SavedMembers, flags: Flags): MemberRecord {
   try {
     const names = initialMembers(flags).flatMap((named) => {
       const id = idAt(saved, named.peerURLs);
@@ -88,11 +103,7 @@ function idAt({ members }: Pick<SavedMembers, 'members'>, peerURLs: readonly str
   return members.find(({ address = '' }) => addresses.includes(address))?.id;
 }
 
-function foundingRecord(
-  flags: EtcdFlags,
-  members: readonly NamedMember[],
-  security: PeerSecurity,
-): MemberRecord {
+function foundingRecord(flags: Flags, members: readonly NamedMember[], security: PeerSecurity): MemberRecord {
   const urls = members.flatMap(({ peerURLs }) => peerURLs);
   const scheme = security.tls === undefined ? 'http://' : 'https://';
   for (const [position, url] of urls.entries()) {
@@ -107,7 +118,7 @@ function foundingRecord(
   return {
     id: ownMember(flags, members).id,
     cluster: deriveClusterName(members.map(({ id }) => id)),
-    engine: parseEngineKind(flags.text('engine') || 'raft'),
+    engine: flags.settings.engine,
     founders: members.map(({ id }) => id),
     index: 0,
     members: members.map(({ id, peerURLs }) => ({
@@ -118,10 +129,10 @@ function foundingRecord(
   };
 }
 
-function initialMembers(flags: EtcdFlags): readonly NamedMember[] {
-  const items = flags.has('initial-cluster')
-    ? flags.list('initial-cluster')
-    : advertisedPeerUrls(flags).map((url) => `${flags.text('name')}=${url}`);
+function initialMembers(flags: Flags): readonly NamedMember[] {
+  const { initialCluster, initialClusterToken: token, name: own } = flags.settings;
+  const items =
+    initialCluster.length > 0 ? initialCluster : advertisedPeerUrls(flags).map((url) => `${own}=${url}`);
   const urlsByName = new Map<string, string[]>();
   for (const item of items) {
     const [, name, url = ''] = /^([^=]+)=(.*)$/.exec(item) ?? [];
@@ -129,25 +140,25 @@ function initialMembers(flags: EtcdFlags): readonly NamedMember[] {
       throw new InvalidArgumentError(`--initial-cluster contains "${item}": it must be NAME=URL`);
     urlsByName.set(name, [...(urlsByName.get(name) ?? []), url].sort());
   }
-  const token = flags.text('initial-cluster-token');
   return [...urlsByName].map(([name, peerURLs]) => ({ id: deriveNodeId(peerURLs, token), name, peerURLs }));
 }
 
-function advertisedPeerUrls(flags: EtcdFlags): readonly string[] {
-  if (flags.has('initial-advertise-peer-urls')) return flags.list('initial-advertise-peer-urls');
-  return flags
-    .list('listen-peer-urls')
-    .map((url) => (isWildcard(parseEtcdUrl(url).host) ? url.replace(/\/\/.*:/, '//localhost:') : url));
+function advertisedPeerUrls(flags: Flags): readonly string[] {
+  const { initialAdvertisePeerUrls, listen } = flags.settings;
+  if (initialAdvertisePeerUrls.length > 0) return initialAdvertisePeerUrls;
+  return listen.map((url) =>
+    isWildcard(parseEtcdUrl(url, flags.spell('listen')).host) ? url.replace(/\/\/.*:/, '//localhost:') : url,
+  );
 }
 
-function ownMember(flags: EtcdFlags, members: readonly NamedMember[]): NamedMember {
+function ownMember(flags: Flags, members: readonly NamedMember[]): NamedMember {
   // If the restored cluster has only one member and --initial-cluster is not set, --name need not match.
-  const isAlone = members.length === 1 && !flags.has('initial-cluster');
-  const own = members.find(({ name }) => isAlone || name === flags.text('name'));
+  const isAlone = members.length === 1 && !flags.isGiven('initialCluster');
+  const own = members.find(({ name }) => isAlone || name === flags.settings.name);
   if (own !== undefined) return own;
   const names = members.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(
-    `--name is ${flags.text('name')}: it must be one of the initial members, ${names}`,
+    `--name is ${flags.settings.name}: it must be one of the initial members, ${names}`,
   );
 }
 

@@ -1,65 +1,33 @@
-/** Options that several commands share: timing, snapshots, recordings, certificates and tokens. */
+/** Options that several commands share: the settings of nodes, certificates and tokens. */
 
-import { recordBytesMaxDefault } from '@synod/telemetry/internal';
+import type { ClientPortSecurity } from '@synod/etcd-server/http';
+import { type SettingName, settingTable, spellSetting } from '@synod/node';
 import { type Command, Option } from 'commander';
+import { type FlagValues, formatFlags, readFlags, variableOf } from './flags.js';
+import { describeSetting } from './help.js';
+import { findTlsFlag, readClientPortSecurity } from './port-security.js';
 
-/** Adds the options. */
-export function addEngineFlags(command: Command): Command {
-  return command
-    .addOption(
-      new Option('--engine <name>', 'consensus engine: raft or paxos').env('SYNOD_ENGINE').default('raft'),
-    )
-    .option(
-      '--store <kind>',
-      'where values and history are kept: memory, or lmdb for data larger than the memory',
-      'memory',
-    )
-    .option('--election-timeout-ms <ms>', 'minimum election timeout', '500')
-    .option('--heartbeat-ms <ms>', 'time between heartbeats of the leader', '100')
-    .option('--snapshot-entries <n>', 'number of log entries between snapshots', '10000')
-    .option('--retained-entries <n>', 'number of older log entries to keep after a snapshot', '5000')
-    .option(
-      '--skip-command <index@term,…>',
-      'committed commands to skip because the state machine fails on them; must be the same on all nodes',
-    )
-    .option(
-      '--record <dir>',
-      'keep a recording of the most recent steps in this directory, for synod replay and the dashboard',
-    )
-    .option(
-      '--record-bytes-max <n>',
-      "size of a node's recording at which its oldest files are deleted",
-      String(recordBytesMaxDefault),
-    );
+/** The settings that protect a client port. */
+export const clientPortFlags = ['cert', 'key', 'clientCa', 'tokenFile', 'insecureAllowAnyClient'] as const;
+
+/** Adds settings of `synod node` to another command. The help leaves out those that concern only the store. */
+export function addSettingFlags(command: Command, names: readonly SettingName[]): Command {
+  for (const name of names) {
+    const { type, range } = settingTable.program[name];
+    const value =
+      type === 'boolean' ? '[boolean]' : `<${/^[A-Z]+$/.test(range) ? range.toLowerCase() : 'value'}>`;
+    const option = new Option(`${spellSetting(name, 'node')} ${value}`, describeSetting(name, 'node'));
+    const isOfStore = Object.hasOwn(settingTable.store, name) && !Object.hasOwn(settingTable.node, name);
+    command.addOption(option.env(variableOf(name)).hideHelp(isOfStore));
+  }
+  return command;
 }
 
-/** Adds the TLS and token options for serving a client port. */
-export function addClientPortFlags(command: Command): Command {
-  return command
-    .option('--cert <file>', 'certificate for clients, in PEM; clients then use https://')
-    .option('--key <file>', 'private key of the certificate, in PEM')
-    .option('--client-ca <file>', 'certificate authorities of clients; clients must present a certificate')
-    .option('--token-file <file>', 'tokens, one per line; clients must send one of them')
-    .option(
-      '--insecure-allow-any-client',
-      'beyond loopback, let anyone who can connect read and change everything',
-    );
-}
-
-/** Adds the TLS and token options for connections between nodes. */
-export function addPeerSecurityFlags(command: Command): Command {
-  return command
-    .option(
-      '--peer-cert <file>',
-      'certificate for connections between nodes, in PEM, with the id of this node as DNS name; --peers then uses wss://',
-    )
-    .option('--peer-key <file>', 'private key of the certificate, in PEM')
-    .option('--peer-ca <file>', 'certificate authorities of the other nodes, in PEM')
-    .option(
-      '--peer-token-file <file>',
-      'secrets shared by all nodes, one per line; the first is used, all are accepted',
-    )
-    .option('--insecure-allow-any-peer', 'beyond loopback, let anyone who can connect join the cluster');
+/** Returns the protection of a gateway's port, by the same rules as for a node. */
+export async function readGatewaySecurity(values: FlagValues, host: string): Promise<ClientPortSecurity> {
+  const flags = await readFlags('node', formatFlags(values, clientPortFlags));
+  const scheme = findTlsFlag(flags, 'client') === undefined ? 'http' : 'https';
+  return await readClientPortSecurity(flags, [{ host, port: 0, schemes: [scheme] }]);
 }
 
 /** Adds the TLS and token options of commands that connect to a client port. */

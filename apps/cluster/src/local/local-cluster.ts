@@ -9,15 +9,16 @@ import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
 import { RestError, urlOf } from '@synod/etcd-server/http';
+import { type SettingName, settingTable } from '@synod/node';
 import { parseHostPort, type Scheme } from '../addresses.js';
 import type { ActiveFault } from '../api/rest-documents.js';
-import { type EngineFlags, formatFlags, type NodeFlags, readEngineFlags } from '../config/node-flags.js';
+import { type FlagValues, formatFlags, readFlags } from '../config/flags.js';
+import { readGatewaySecurity } from '../config/shared-flags.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
 import { parseStrategy } from '../gateway/node-balancer.js';
 import {
   type ClientSecurity,
-  readClientPortSecurity,
   readClientSecurity,
   type SecurityFlags,
   securityFileFlags,
@@ -29,7 +30,7 @@ import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
 
 /** Options of a local cluster, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */
-export interface ClusterFlags extends EngineFlags, SecurityFlags {
+export interface ClusterFlags extends SecurityFlags {
   readonly nodes?: string;
   readonly data: string;
   /** Host of the gateway. The nodes listen on 127.0.0.1 only. */
@@ -47,23 +48,14 @@ export interface ClusterFlags extends EngineFlags, SecurityFlags {
 export const portDefault = 8_700;
 /** Maximum number of nodes on one machine. */
 export const nodesMax = 9;
-/** The options that a node gets. */
-const nodeFlags = [
-  ...([
-    'id',
-    'cluster',
-    'peers',
-    'clientListen',
-    'clientUrls',
-    'data',
-    'engine',
-    'store',
-    'skipCommand',
-  ] as const),
-  ...(['electionTimeoutMs', 'heartbeatMs', 'snapshotEntries', 'retainedEntries'] as const),
-  ...(['record', 'recordBytesMax'] as const),
+/** The settings that are passed on to every node. */
+export const sharedSettings: readonly SettingName[] = [
+  ...(Object.keys(settingTable.store) as SettingName[]),
   ...securityFileFlags,
+  ...(['insecureAllowAnyClient', 'record', 'recordBytesMax'] as const),
 ];
+/** The settings that are chosen for each node. */
+const ownSettings = ['id', 'directory', 'cluster', 'peers', 'clientListen', 'clientUrls'] as const;
 
 /** A running cluster. */
 export interface LocalCluster {
@@ -95,8 +87,8 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   const workerCount = parseInteger(Number(flags.workers ?? 0), '--workers', 0, nodesMax);
   const port = flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port;
   const strategy = parseStrategy(flags.strategy);
-  const { engine } = readEngineFlags(flags).settings;
-  const security = readClientPortSecurity(flagsOf('gateway', flags), host);
+  const { engine } = (await readFlags('node', formatFlags(flags, sharedSettings))).settings;
+  const security = await readGatewaySecurity(flagsOf('gateway', flags), host);
   const clientSecurity = readClientSecurity(flagsOf('gateway', flags));
   const identity = await openClusterDirectory(data, count, engine);
   const { cluster, nodes } = identity;
@@ -108,7 +100,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   const peers = listOf(urlsOf(flags.peerCert === undefined ? 'ws' : 'wss', ports.peers));
   const processes = new Map<NodeId, NodeProcess>();
   for (const [at, id] of nodes.entries()) {
-    const own = { id, data: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
+    const own = { id, directory: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
     processes.set(id, new NodeProcess(id, argumentsOf(all), output));
   }
@@ -153,13 +145,13 @@ function flagsOf(id: string, flags: ClusterFlags): ClusterFlags {
 }
 
 /** Returns the arguments with which Node.js runs one node. */
-function argumentsOf(flags: ClusterFlags & NodeFlags): readonly string[] {
+function argumentsOf(flags: ClusterFlags & FlagValues): readonly string[] {
   return [
     ...(flags.allowFaults ? agentArguments : []),
     // The build combines all source files into dist/main.js, so this is the path of the running program.
     fileURLToPath(new URL('./main.js', import.meta.url)),
     'node',
-    ...formatFlags(flags, nodeFlags),
+    ...formatFlags(flags, [...ownSettings, ...sharedSettings]),
     ...(flags.verbose ? ['--verbose', '--log-format', 'text'] : []),
   ];
 }

@@ -1,6 +1,6 @@
 /** The node of the program: the host of the store, with the REST routes for keys and for the log level. */
 import type { NodeId } from '@synod/core';
-import { reachableHost, urlOf, withListenOption } from '@synod/etcd-server/http';
+import { reachableHost, urlOf } from '@synod/etcd-server/http';
 import { StoreHost, StoreObserver } from '@synod/etcd-server/internal';
 import type { NodeUrls } from '@synod/node';
 import { storeKind } from '@synod/node/internal';
@@ -9,7 +9,6 @@ import type { EventFeed, LogThreshold } from '@synod/telemetry/internal';
 import { traced, tracing } from '../api/process-tracing.js';
 import { transportTls } from '../security/peer-tls.js';
 import { version } from '../version.js';
-import { withOptionNames } from './directory-owner.js';
 import { keyRoutes } from './key-routes.js';
 import { logLevelRoutes } from './log-level-routes.js';
 import type { NodeOptions } from './node-options.js';
@@ -44,13 +43,12 @@ export async function startNode(
     { id, cluster, version, program, record: options.recording, traces: traces !== undefined },
     names,
   );
-  const option = program === 'node' ? '--client-listen' : '--listen-client-urls';
   const host: StoreHost = new StoreHost({
     ...{ id, settings, observer, names },
     port: {
-      addresses: [{ ...client, option }, ...(additional?.clients ?? []).map((each) => ({ ...each, option }))],
-      http: (additional?.http ?? []).map((each) => ({ ...each, option: '--listen-client-http-urls' })),
-      metrics: (additional?.metrics ?? []).map((each) => ({ ...each, option: '--listen-metrics-urls' })),
+      addresses: [client, ...additional.clients],
+      http: additional.http,
+      metrics: additional.metrics,
       security: options.clientSecurity,
       routes: [
         ...keyRoutes(() => host.opened().server.store, observer).map(traced),
@@ -77,8 +75,7 @@ export async function startNode(
     return { host, events: observer.events, clientUrls: host.port?.urls ?? [], peerUrl };
   } catch (error) {
     await host.close();
-    const peerOption = program === 'node' ? '--listen and --peers' : '--listen-peer-urls';
-    throw withOptionNames(withListenOption(error, peerOption), options.data);
+    throw error;
   }
 }
 
@@ -96,7 +93,7 @@ async function openPlatform(
     listen: {
       host: peer.host,
       port: peer.port,
-      additional: (additional?.peers ?? []).map(({ host, port }) => ({ host, port })),
+      additional: additional.peers.map(({ host, port }) => ({ host, port })),
     },
     address: peers.find((each) => each.id === id)?.url,
     token: peerSecurity.tokens,

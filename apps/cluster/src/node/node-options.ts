@@ -1,4 +1,4 @@
-/** Options of a node. `synod node` and `synod etcd` differ only in how they fill them in. */
+/** Options of a node. */
 import type { NodeId } from '@synod/core';
 import type { NamedMember } from '@synod/etcd-server';
 import type { ClientPortSecurity, ListenAddress } from '@synod/etcd-server/http';
@@ -29,7 +29,7 @@ export interface NodeOptions {
   /** Address to listen on for clients. */
   readonly client: ListenAddress;
   /** Further addresses to listen on. Those in `metrics` serve only metrics and health. If `http` has any, they serve HTTP/1.1, and the client addresses only gRPC. */
-  readonly additional?: Readonly<Record<'clients' | 'http' | 'peers' | 'metrics', readonly ListenAddress[]>>;
+  readonly additional: Readonly<Record<'clients' | 'http' | 'peers' | 'metrics', readonly ListenAddress[]>>;
   /** Known URLs of the nodes' REST interfaces, for leader hints. */
   readonly clientUrls: ReadonlyMap<NodeId, string>;
   /** Data directory. */

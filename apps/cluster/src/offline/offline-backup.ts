@@ -25,8 +25,8 @@ import {
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../local/cluster-directory.js';
-import { isNodeDirectory } from '../node/directory-owner.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
+import { isNodeDirectory } from './node-directory.js';
 
 /** Options of an offline backup. */
 export interface OfflineBackupOptions {

@@ -20,7 +20,7 @@ export function transportTls(
   addressOf: (peer: NodeId) => string | undefined,
   onRefused: (peer: NodeId, reason: string) => void,
 ): TransportTls {
-  const { policy, isUnverified = false } = security;
+  const { policy, isUnverified = false, namesIds = false } = security;
   const renewal = source && {
     ...source,
     read: () => transportTls(security, source.read(), addressOf, onRefused),
@@ -28,7 +28,7 @@ export function transportTls(
   const own = { cert, key, ...policy?.protocol, ...(renewal && { source: renewal }) };
   if (isUnverified) return { ...own, ca: cert, insecureSkipVerify: true };
   const verified = { ...own, ca: ca ?? rootCertificates, mutual: ca !== undefined };
-  if (policy === undefined) return verified;
+  if (namesIds || policy === undefined) return verified;
   const acceptsCertificate = (certificate: X509Certificate, peer: NodeId): boolean => {
     const address = addressOf(peer);
     if (address === undefined) return false;

@@ -16,7 +16,7 @@ export { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-str
 export * from './http-limits.js';
 export { type HttpRequest, readTimeoutMs } from './http-request.js';
 export { HttpServer } from './http-server.js';
-export { type ListenAddress, ListenError, reachableHost, urlOf, withListenOption } from './listeners.js';
+export { type ListenAddress, ListenError, reachableHost, urlOf } from './listeners.js';
 export * from './operator-routes.js';
 export { createRequestHandler, type HandlerOptions, type RequestHandler } from './request-handler.js';
 export * from './rest-errors.js';

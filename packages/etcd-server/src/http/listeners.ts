@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import { connect, Server, type Socket } from 'node:net';
 import { SynodError } from '@synod/core';
-import { TransportListenError } from '@synod/transport-ws';
 
 /** An address on which an HTTP server listens. */
 export interface ListenAddress {
@@ -72,17 +71,6 @@ export class ListenError extends SynodError {
   constructor(host: string, port: number, cause: Error, option = '--port') {
     super({ code: 'LISTEN_FAILED', message: listenMessage(host, port, cause, option), cause });
   }
-}
-
-/**
- * Adds the name of the command line option to a transport error. The transport itself does not know that name.
- *
- * @param option - Option of the command line that sets the address.
- * @returns A {@link ListenError}, or the unchanged error if it is not a failure to listen.
- */
-export function withListenOption(error: unknown, option: string): unknown {
-  if (!(error instanceof TransportListenError) || !(error.cause instanceof Error)) return error;
-  return new ListenError(error.host, error.port, error.cause, option);
 }
 
 function listenMessage(host: string, port: number, cause: Error, option: string): string {

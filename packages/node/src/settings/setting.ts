@@ -31,7 +31,7 @@ export interface SettingDetails<Value> {
   /** etcd's flag, without the dashes; `true` if it is the same as Synod's. */
   readonly etcd?: string | true;
   /** How a value under etcd's name is written, if that differs. */
-  readonly etcdSyntax?: 'count' | 'duration' | 'quota' | 'word';
+  readonly etcdSyntax?: 'count' | 'duration' | 'quota' | 'urls' | 'word';
   /** The flag that messages name, if it is not the name in kebab case. */
   readonly flag?: string;
   /** The option of `open` and `embed` for a setting that the program takes as text or as a file. */

@@ -34,6 +34,16 @@ export interface SettingScopes {
   readonly program: ProgramSettings;
 }
 
+/** Who gives the settings. */
+export interface SettingsCaller {
+  /** The program whose defaults and spellings apply. Default: the general defaults, and the names of options. */
+  readonly program?: Program;
+  /** Names of the caller's options that are not settings. */
+  readonly others?: readonly string[];
+  /** Returns the name of a setting in an error. Default: {@link spellSetting}. */
+  readonly spell?: (name: SettingName) => string;
+}
+
 /** The rows of each scope, by name. */
 export const settingTable: {
   readonly [Scope in keyof SettingScopes]: Readonly<Record<keyof SettingScopes[Scope], Setting>>;
@@ -46,21 +56,20 @@ export const settingTable: {
 /**
  * Checks the settings among a caller's options, and fills in the defaults.
  *
- * @param caller - The program whose defaults and spellings apply, and the names of the options that are not settings.
  * @returns Only the settings.
  * @throws InvalidArgumentError for an unknown name or a wrong value.
  */
 export function parseSettings<Scope extends keyof SettingScopes>(
   options: SettingOptions<SettingScopes[Scope]>,
   scope: Scope,
-  { program, others = [] }: { readonly program?: Program; readonly others?: readonly string[] } = {},
+  { program, others = [], spell = (name) => spellSetting(name, program) }: SettingsCaller = {},
 ): SettingScopes[Scope] {
   const rows = Object.entries<Setting>(settingTable[scope]);
   checkNames(options, others, Object.keys(settingTable[scope]));
   const values: Record<string, unknown> = {};
   for (const [name, row] of rows) {
     const value: unknown = Reflect.get(options, name);
-    if (value !== undefined) values[name] = row.parse(value, spellSetting(name as SettingName, program));
+    if (value !== undefined) values[name] = row.parse(value, spell(name as SettingName));
   }
   const given = { ...values };
   for (const [name, row] of rows) {
@@ -69,7 +78,7 @@ export function parseSettings<Scope extends keyof SettingScopes>(
     values[name] ??= typeof fallback === 'function' ? fallback(base) : fallback;
   }
   const settings = values as unknown as SettingScopes[Scope];
-  checkCombinations(settings, (name) => spellSetting(name, program));
+  checkCombinations(settings, spell);
   return settings;
 }
 

@@ -150,7 +150,7 @@ export const programSettings = {
   join: text('URL'),
   /** With `--join`: host name or address at which other nodes reach this machine. */
   advertise: text('HOST'),
-  /** With `--join`: certificate authorities of the server at that address, in PEM. */
+  /** Certificate authorities of the nodes' client ports, in PEM, for `--join` and for a gateway. */
   cacert: text('FILE'),
   /** Without `--id`: name of this member. */
   name: text('NAME', { defaults: { etcd: 'default' }, etcd: true }),
@@ -168,11 +168,13 @@ export const programSettings = {
   listen: list('HOST:PORT or URL', {
     defaults: { etcd: ['http://localhost:2380'] },
     etcd: 'listen-peer-urls',
+    etcdSyntax: 'urls',
   }),
   /** Addresses to listen on for clients. */
   clientListen: list('HOST:PORT or URL', {
     defaults: { etcd: ['http://localhost:2379'] },
     etcd: 'listen-client-urls',
+    etcdSyntax: 'urls',
     option: 'serve.port',
   }),
   /** Addresses for HTTP and JSON. The client addresses then serve only gRPC. */

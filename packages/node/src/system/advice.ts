@@ -1,5 +1,6 @@
 /** Rewrites the errors of a node so that their advice names settings as the caller spells them. */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import { TransportListenError } from '@synod/transport-ws';
 import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
@@ -44,6 +45,8 @@ function adviceOn(error: unknown, caller: NodeCaller): string | undefined {
       `other machines can reach the peer port at ${error.host}, so anyone could join the cluster, read all data and remove all ` +
       `members: add ${spell('peerTokenFile')} or ${spell('peerCert')}. On a network that you trust completely, add ${spell('insecureAllowAnyPeer')}`
     );
+  if (error instanceof TransportListenError && !isLibrary)
+    return `${error.message}. Set the address with ${spell('listen')}${program === 'node' ? ' and --peers' : ''}`;
   if (!(error instanceof Error && 'code' in error)) return undefined;
   if (error.code === 'INCARNATION_LOST' && isLibrary)
     return (
@@ -51,7 +54,7 @@ function adviceOn(error: unknown, caller: NodeCaller): string | undefined {
       'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
       `directory, with join: '${join}', and call node.members.replace('${id}', 'NEW ID')`
     );
-  if (!unusableCodes.includes(error.code)) return undefined;
+  if (caller.directory === undefined || !unusableCodes.includes(error.code)) return undefined;
   return `${spell('directory')}: ${directory} cannot be used (${error.message}): use a directory that this user can write to`;
 }
 

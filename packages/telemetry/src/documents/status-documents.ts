@@ -1,5 +1,7 @@
 /** Types of the JSON documents about a node: status, members, log and events. Absent values are omitted, never `null`. */
+
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
+import type { Program } from '@synod/node';
 import type { SignalsDocument } from './explain-documents.js';
 
 /** Response to a failed request, with any status. */
@@ -28,8 +30,7 @@ export interface ErrorDocument {
  */
 export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
 
-/** How a node was started: by `synod node`, by `synod etcd`, or by an application. */
-export type Program = 'node' | 'etcd' | 'library';
+export type { Program };
 
 /** A problem that limits the service of a node or gateway, or soon will. */
 export interface ProblemDocument {

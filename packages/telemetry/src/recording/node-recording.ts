@@ -11,7 +11,7 @@ import {
 } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeValue, parseInteger, parseKnown } from '@synod/core/toolkit';
-import type { EngineChoice, NodeTiming } from '@synod/node';
+import { type EngineChoice, type NodeTiming, parseSettings } from '@synod/node';
 import { describeCauses } from '../events/causes.js';
 import { type Advice, adviceFor } from '../explain/advice.js';
 import {
@@ -28,7 +28,7 @@ export type RecordingEvent =
   | { readonly type: 'recordingPaused' | 'recordingStopped'; readonly reason: string };
 
 /** Default size limit of a node's recording. */
-export const recordBytesMaxDefault = 256 * 1024 ** 2;
+const recordBytesMaxDefault = parseSettings({}, 'program').recordBytesMax;
 const flushMs = 100;
 /** Maximum time that one file covers. */
 const fileMsMax = 5 * 60_000;

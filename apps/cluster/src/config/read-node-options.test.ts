@@ -2,15 +2,15 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readEtcdFlags } from './etcd-flags.js';
-import { readEtcdOptions } from './etcd-options.js';
+import { readFlags } from './flags.js';
+import { readNodeOptions } from './read-node-options.js';
 
 const data = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-flags-'));
 afterAll(() => fs.rm(data, { recursive: true }));
 
 async function read(line: string, environment: NodeJS.ProcessEnv = {}) {
-  const flags = await readEtcdFlags(line.match(/\S+/g) ?? [], { ETCD_DATA_DIR: data, ...environment });
-  return { ...(await readEtcdOptions(flags)), notes: flags.notes.join('\n') };
+  const flags = await readFlags('etcd', line.match(/\S+/g) ?? [], { ETCD_DATA_DIR: data, ...environment });
+  return { ...(await readNodeOptions(flags)), notes: flags.notes.join('\n') };
 }
 
 test('without flags, ports and ids are those of etcd', async () => {
@@ -61,7 +61,7 @@ client-transport-security:
     client: { port: 80, schemes: ['http', 'https'] },
   });
   expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');
-  expect(options.notes).toContain('--auto-tls does not protect');
+  expect(options.notes).toMatch(/auto-tls in .* does not protect/);
 });
 
 test('flags work with and without the prefix of etcd 3.5, and as feature gates', async () => {
@@ -130,7 +130,7 @@ test.each([
     '--listen-client-urls https://localhost:1 --auto-tls --tls-min-version TLS1.3 --tls-max-version TLS1.2',
     'above',
   ],
-  ['--data-directory x', 'most similar flag is --data-dir'],
+  ['--data-dirs x', 'most similar flag is --data-dir'],
   ['--name', 'needs an argument'],
   ['--client-cert-auth false', 'not a valid flag'],
   ['--client-cert-auth=maybe', 'true or false'],
@@ -148,4 +148,61 @@ test.each([
   ['--initial-cluster-state existing', 'must also list the running members'],
 ])('%s is refused', async (line, message) => {
   await expect(read(line)).rejects.toThrow(message);
+});
+
+async function readNode(line: string, environment: NodeJS.ProcessEnv = {}) {
+  const flags = await readFlags('node', line.match(/\S+/g) ?? [], { SYNOD_DATA: data, ...environment });
+  return await readNodeOptions(flags);
+}
+
+const founder = '--id n1 --cluster c --peers n1=ws://127.0.0.1:7001';
+
+test('each command takes the flags of the other, and keeps its own defaults', async () => {
+  expect(await read(founder)).toMatchObject({
+    id: 'n1',
+    peer: { port: 7001 },
+    client: { port: 2379 },
+    settings: { electionTimeoutMs: 400, failoverMs: 1000, keepsHistory: true },
+    peerSecurity: { allowsAnyPeer: true },
+  });
+  expect(
+    await readNode('--name a --listen-peer-urls http://localhost:2380 --client-listen 80'),
+  ).toMatchObject({
+    id: '8e9e05c52164694d',
+    settings: { electionTimeoutMs: 500, failoverMs: 1000, keepsHistory: false },
+    peerSecurity: { allowsAnyPeer: false },
+  });
+});
+
+test("synod node ignores etcd's variables, and its flags have precedence over the file", async () => {
+  const file = path.join(data, 'node.yml');
+  await fs.writeFile(file, 'client-listen: 80\nheartbeat-ms: 20\nsnapshotEntries: 7\nmax-txn-ops: 9');
+  const environment = { ETCD_NAME: 'a', SYNOD_HEARTBEAT_MS: '30' };
+  expect(await readNode(`${founder} --config-file ${file} --max-txn-ops 3`, environment)).toMatchObject({
+    client: { port: 80 },
+    settings: { heartbeatMs: 30, snapshotEntries: 7, transactionOperationsMax: 3 },
+  });
+  await fs.writeFile(file, 'token-fil: tokens');
+  await expect(readNode(`${founder} --config-file ${file}`)).rejects.toThrow('similar flag is --token-file');
+});
+
+test.each([
+  ['--client-listen 80', '--id is missing'],
+  ['--id n1 --client-listen 80', '--peers is missing'],
+  [`${founder} --client-listen 80 --initial-cluster a=http://a:1`, 'cannot be used with --id'],
+  ['--name a --join http://a:1', 'cannot be used without --id'],
+  [`${founder} --client-listen 0.0.0.0:80`, 'add --token-file or --client-ca'],
+  [`${founder} --client-listen 80,10.0.0.1:80`, 'at 10.0.0.1'],
+  [`${founder} --client-listen 80 --listen-client-http-urls http://0.0.0.0:81`, 'add --token-file'],
+  [`${founder} --listen-client-urls http://0.0.0.0:80 --client-ca ca.pem`, 'which needs TLS'],
+  [`${founder} --client-listen 80 --token-file=`, '--token-file is empty'],
+  [`${founder} --client-listen 80 --peer-crl-file crl.pem`, 'cannot be used with --id'],
+  ['--election-ticks 40', '--election-timeout-ms'],
+  ['--skip-command 1@1', 'similar flag is --skip-commands'],
+  [
+    '--election-timeout 200 --heartbeat-ms 100',
+    '--election-timeout is 200: it must be at least 3 times --heartbeat-ms',
+  ],
+])('synod node %s is refused', async (line, message) => {
+  await expect(readNode(line)).rejects.toThrow(message);
 });

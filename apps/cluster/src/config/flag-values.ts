@@ -1,0 +1,97 @@
+/** Converts the text of a flag, a variable or a key of the configuration file to the type of its setting. */
+import { InvalidArgumentError, type LogPosition } from '@synod/core';
+import { timerDelayMsMax } from '@synod/core/toolkit';
+import type { JwtSettings, Setting } from '@synod/node';
+import { readSecurityFile } from '../security/security-files.js';
+
+/** A value as the operator has written it. */
+export interface FlagValue {
+  readonly text: string;
+  /** The flag, variable or key, for messages. */
+  readonly subject: string;
+  /** Whether the name is etcd's, so that etcd's syntax applies. */
+  readonly isEtcds: boolean;
+}
+
+const unitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 3.6e6 };
+const etcdWords: Readonly<Record<string, string>> = { panic: 'error', fatal: 'error', console: 'text' };
+
+/**
+ * Returns the value of a setting, or `undefined` if the text stands for the default. The setting checks the range.
+ *
+ * @throws InvalidArgumentError when the text does not have the form of that type.
+ */
+export function parseFlagValue({ type, range, etcdSyntax }: Setting, value: FlagValue): unknown {
+  const { text, subject } = value;
+  const syntax = value.isEtcds ? etcdSyntax : undefined;
+  if (syntax === 'duration') return Math.min(parseDurationMs(value), timerDelayMsMax) || undefined;
+  if (syntax === 'count' && text === '0') return undefined;
+  if (syntax === 'quota' && /^-\d+$/.test(text)) return Number.MAX_SAFE_INTEGER;
+  if (syntax === 'word') return etcdWords[text] ?? text;
+  if (type === 'positions') return text.split(',').map((item) => parsePosition(item, subject));
+  // A variable of the shell that is not set must not switch a protection off.
+  if (text.trim() === '') throw new InvalidArgumentError(`${subject} is empty: it must be ${range}`);
+  if (type === 'integer') return Number.isNaN(Number(text)) ? text : Number(text);
+  if (type === 'boolean') return parseBoolean(value);
+  if (type === 'jwt') return parseJwt(value);
+  if (type === 'text') return text;
+  const items = itemsOf(text);
+  if (syntax === 'urls' && items.some((item) => !item.includes('://')))
+    throw new InvalidArgumentError(
+      `${subject} is "${text}": it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
+    );
+  return items;
+}
+
+/** Returns the items of a list that is separated by commas. */
+export function itemsOf(text: string): readonly string[] {
+  return text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+}
+
+/** Parses a boolean in any form that Go or YAML accept. */
+export function parseBoolean({ text, subject }: FlagValue): boolean {
+  if (/^(1|t|true|yes|on)$/i.test(text)) return true;
+  if (/^(0|f|false|no|off)$/i.test(text)) return false;
+  throw new InvalidArgumentError(`${subject} is "${text}": it must be true or false`);
+}
+
+/** Parses a duration in Go's syntax, such as `1h30m`, to milliseconds, rounded up. */
+export function parseDurationMs({ text, subject }: Omit<FlagValue, 'isEtcds'>): number {
+  const parts = [...text.matchAll(/(\d*\.?\d+)(ns|us|ms|s|m|h)/g)];
+  if (text !== '0' && (text === '' || parts.map(([part]) => part).join('') !== text))
+    throw new InvalidArgumentError(
+      `${subject} is "${text}": it must be a duration such as 500ms, 10s or 1h30m`,
+    );
+  return Math.ceil(
+    parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitsMs[unit] ?? 0), 0),
+  );
+}
+
+function parsePosition(text: string, subject: string): LogPosition {
+  const [, index, term] = /^(\d+)@(\d+)$/.exec(text) ?? [];
+  if (index !== undefined && term !== undefined) return { index: Number(index), term: Number(term) };
+  throw new InvalidArgumentError(
+    `${subject} contains ${JSON.stringify(text)}: it must be INDEX@TERM, such as 1207@3, as in the error message of the node`,
+  );
+}
+
+function parseJwt({ text, subject }: FlagValue): JwtSettings | undefined {
+  const [type, ...items] = itemsOf(text);
+  if (type === 'simple') return undefined;
+  const matches = items.map((item) => /^(pub-key|priv-key|sign-method|ttl)=(.+)$/.exec(item));
+  const options = new Map(matches.map((match) => [match?.[1], match?.[2]]));
+  const method = options.get('sign-method');
+  if (type !== 'jwt' || method === undefined || options.has(undefined))
+    throw new InvalidArgumentError(
+      `${subject} is "${text}": it must be simple, or jwt,sign-method=METHOD with priv-key=FILE, pub-key=FILE and ttl=DURATION`,
+    );
+  const [privateKey, publicKey] = ['priv-key', 'pub-key'].map((name) => {
+    const file = options.get(name);
+    return file && readSecurityFile(file, `${name} in ${subject}`);
+  });
+  const ttlMs = parseDurationMs({ text: options.get('ttl') ?? '5m', subject: `ttl in ${subject}` });
+  return { method, privateKey, publicKey, ttlSeconds: Math.ceil(ttlMs / 1000) };
+}

@@ -1,0 +1,217 @@
+/**
+ * Reads the settings of `synod node` and `synod etcd` from the command line (in the syntax of Go's package `flag`), the
+ * environment and a YAML file. All names are derived from the table of settings.
+ */
+import { readFile } from 'node:fs/promises';
+import { InvalidArgumentError } from '@synod/core';
+import { nearestName } from '@synod/core/toolkit';
+import {
+  type ProgramSettings,
+  parseSettings,
+  type SettingName,
+  settingTable,
+  spellSetting,
+} from '@synod/node';
+import { describeError } from '../exit-codes.js';
+import { canonicalFlag, fileSections, otherFlags, translateOtherFlags } from './etcd-flags.js';
+import { type FlagValue, parseFlagValue } from './flag-values.js';
+
+/** The two commands that run a node. They differ in their defaults and in the layout of their log. */
+export type NodeCommand = 'node' | 'etcd';
+
+/** What the operator has asked for. */
+export interface Flags {
+  readonly program: NodeCommand;
+  readonly settings: ProgramSettings;
+  /** Set if the program is only to print something. */
+  readonly request: 'help' | 'version' | undefined;
+  /** Warnings about flags that have no effect. */
+  readonly notes: string[];
+  /** Returns whether the operator has set a setting. */
+  isGiven(name: SettingName): boolean;
+  /** Returns a setting as the operator has written it, or would write it. */
+  spell(this: void, name: SettingName): string;
+}
+
+/** Values of settings, as Commander or `readFlags` return them. */
+export type FlagValues = { readonly [Name in SettingName]?: unknown };
+
+/** What a flag means. `name` is a setting, or one of etcd's other flags. */
+interface KnownFlag {
+  readonly name: string;
+  readonly isBoolean: boolean;
+  readonly isEtcds: boolean;
+}
+
+/** The names of all settings. */
+export const settingNames = Object.keys(settingTable.program) as readonly SettingName[];
+
+const knownFlags = new Map<string, KnownFlag>();
+for (const name of settingNames) {
+  const { type, etcd } = settingTable.program[name];
+  const own = { name, isBoolean: type === 'boolean', isEtcds: false };
+  knownFlags.set(spellSetting(name, 'node').slice(2), own).set(kebabCase(name), own);
+  if (etcd !== undefined) knownFlags.set(spellSetting(name, 'etcd').slice(2), { ...own, isEtcds: true });
+}
+for (const [name, isBoolean] of otherFlags) knownFlags.set(name, { name, isBoolean, isEtcds: true });
+
+/**
+ * Reads the flags. The command line has precedence over the environment, and both over the configuration file. But in
+ * `synod etcd`, as in etcd, that file replaces etcd's flags and variables.
+ *
+ * @param args - The command line, without the command.
+ * @throws InvalidArgumentError for an unknown flag, a wrong value, or an unsupported flag that must not be ignored.
+ */
+export async function readFlags(
+  program: NodeCommand,
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv = {},
+): Promise<Flags> {
+  const notes: string[] = [];
+  const values = new Map([
+    ...(program === 'etcd' ? readEtcdVariables(environment, notes) : []),
+    ...readVariables(environment),
+    ...readArguments(args),
+  ]);
+  const request = (['help', 'version'] as const).find((name) => values.delete(name));
+  const file = values.get('configFile')?.text;
+  if (file) {
+    for (const [name, { subject, isEtcds }] of values) {
+      if (program !== 'etcd' || !isEtcds || name === 'configFile') continue;
+      notes.push(`${subject} has no effect: only ${file} is read`);
+      values.delete(name);
+    }
+    const onUnknown = (problem: string) => (program === 'etcd' ? notes.push(problem) : refuse(problem));
+    for (const [name, value] of new Map(readConfiguration(await readYaml(file), file, onUnknown)))
+      if (!values.has(name)) values.set(name, value);
+  }
+  // etcd treats an empty value as absent.
+  for (const [name, { text, isEtcds }] of values) if (isEtcds && text === '') values.delete(name);
+  translateOtherFlags(values, notes);
+  const given = settingNames.map((name) => {
+    const value = values.get(name);
+    return [name, value && parseFlagValue(settingTable.program[name], value)];
+  });
+  const spell = (name: SettingName) => values.get(name)?.subject ?? spellSetting(name, program);
+  const settings = parseSettings(Object.fromEntries(given), 'program', { program, spell });
+  return { program, settings, request, notes, spell, isGiven: (name) => values.has(name) };
+}
+
+/** Turns values into the words of a command line. Settings without a value are left out. */
+export function formatFlags(values: FlagValues, names: readonly SettingName[]): string[] {
+  return names.flatMap((name) => {
+    const [flag, text] = [spellSetting(name, 'node'), String(values[name])];
+    if (values[name] === undefined) return [];
+    return settingTable.program[name].type === 'boolean' ? [`${flag}=${text}`] : [flag, text];
+  });
+}
+
+/** Returns the environment variable of a setting, such as `SYNOD_HEARTBEAT_MS`. */
+export function variableOf(name: SettingName): string {
+  return `SYNOD_${spellSetting(name, 'node').slice(2).replaceAll('-', '_').toUpperCase()}`;
+}
+
+/** Returns whether a command-line argument is a flag of etcd that `synod` itself does not have. */
+export function isFlagOfEtcd(word: string): boolean {
+  const [, flag = ''] = /^--?([^=]+)/.exec(word) ?? [];
+  return knownFlags.get(flag)?.isEtcds === true && flag !== 'help' && flag !== 'version';
+}
+
+type NamedValue = [name: string, value: FlagValue];
+
+function* readArguments(args: readonly string[]): Generator<NamedValue> {
+  const rest = args.at(-1) === '--' ? args.slice(0, -1) : [...args];
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    const [, given, attached] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+    if (given === undefined) {
+      const remedy = ['gateway', 'grpc-proxy'].includes(word)
+        ? "etcd's proxies are not included; run them with the etcd program"
+        : 'write --flag VALUE, or --flag=false for a boolean flag';
+      refuse(`'${word}' is not a valid flag: ${remedy}`);
+    }
+    const { name, isBoolean, isEtcds } =
+      findFlag(given) ?? refuse(`flag provided but not defined: -${given}; ${suggest(given)}`);
+    const text =
+      attached ?? (isBoolean ? 'true' : rest.shift()) ?? refuse(`flag needs an argument: -${given}`);
+    yield [name, { text, subject: `--${given}`, isEtcds }];
+  }
+}
+
+/** Unknown variables are not reported, because the other commands have some with the same prefix. */
+function* readVariables(environment: NodeJS.ProcessEnv): Generator<NamedValue> {
+  for (const name of settingNames) {
+    const subject = variableOf(name);
+    const text = environment[subject];
+    if (text) yield [name, { text, subject, isEtcds: false }];
+  }
+}
+
+function* readEtcdVariables(environment: NodeJS.ProcessEnv, notes: string[]): Generator<NamedValue> {
+  for (const [subject, text] of Object.entries(environment)) {
+    // Installation scripts set ETCD_VERSION to a version number.
+    if (!text || !/^ETCD_(?!VERSION$|UNSUPPORTED_ARCH$)/.test(subject)) continue;
+    const given = subject.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
+    const flag = findFlag(given);
+    if (flag === undefined) notes.push(`the variable ${subject} is unknown; ${suggest(given)}`);
+    else yield [flag.name, { text, subject, isEtcds: flag.isEtcds }];
+  }
+}
+
+async function readYaml(file: string): Promise<unknown> {
+  const { parse } = await import('yaml');
+  try {
+    return parse(await readFile(file, 'utf8'), { intAsBigInt: true });
+  } catch (error) {
+    return refuse(`--config-file cannot be read: ${describeError(error)}`);
+  }
+}
+
+function* readConfiguration(
+  document: unknown,
+  file: string,
+  onUnknown: (problem: string) => void,
+): Generator<NamedValue> {
+  for (const [key, value] of entriesOf(document, file)) {
+    const prefix = fileSections.get(key);
+    if (prefix === undefined) {
+      const flag = findFlag(kebabCase(key));
+      // In etcd's file, a duration can be an integer number of nanoseconds, as in Go.
+      const unit = typeof value === 'bigint' && /-(check-time|notify-interval)$/.test(key) ? 'ns' : '';
+      const subject = `${key} in ${file}`;
+      if (flag === undefined) onUnknown(`${subject} is unknown; ${suggest(key)}`);
+      else yield [flag.name, { text: String(value) + unit, subject, isEtcds: flag.isEtcds }];
+      continue;
+    }
+    for (const [inner, text] of entriesOf(value, key)) {
+      const subject = `${key}.${inner} in ${file}`;
+      const { name, isEtcds } =
+        findFlag(prefix + inner) ??
+        findFlag(`${prefix || 'client-'}cert-${inner}`) ??
+        refuse(`${subject} is unknown; ${suggest(prefix + inner)}`);
+      yield [name, { text: String(text), subject, isEtcds }];
+    }
+  }
+}
+
+function entriesOf(mapping: unknown, subject: string): readonly [string, unknown][] {
+  if (typeof mapping !== 'object' || Array.isArray(mapping))
+    refuse(`--config-file: ${subject} must consist of lines such as "name: value"`);
+  return Object.entries(mapping ?? {}).filter(([, value]) => value !== null);
+}
+
+function findFlag(given: string): KnownFlag | undefined {
+  return knownFlags.get(canonicalFlag(given));
+}
+
+function suggest(given: string): string {
+  const nearest = nearestName(canonicalFlag(given), [...knownFlags.keys()]);
+  return nearest === undefined ? '--help lists the flags' : `the most similar flag is --${nearest}`;
+}
+
+function kebabCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, '-$&').toLowerCase();
+}
+
+function refuse(problem: string): never {
+  throw new InvalidArgumentError(problem);
+}

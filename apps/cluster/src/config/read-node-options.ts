@@ -1,0 +1,111 @@
+/** Turns the settings of the program into the options of a node: its ports, their protection, and its cluster. */
+import { InvalidArgumentError } from '@synod/core';
+import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
+import type { ListenAddress } from '@synod/etcd-server/http';
+import { pickSettings, type SettingName } from '@synod/node';
+import { parseHostPort, parseNodeAddresses } from '../addresses.js';
+import type { NodeOptions } from '../node/node-options.js';
+import type { Flags } from './flags.js';
+import { findCluster } from './join-cluster.js';
+import { findEtcdCluster } from './member-record.js';
+import { findTlsFlag, readClientPortSecurity, readPeerSecurity } from './port-security.js';
+
+/** The members are either listed with their ids, or named as in etcd, which derives the ids. */
+const withId: readonly SettingName[] = ['cluster', 'peers', 'clientUrls', 'join', 'advertise'];
+const withoutId: readonly SettingName[] = [
+  'name',
+  'initialCluster',
+  'initialClusterState',
+  'initialClusterToken',
+  'initialAdvertisePeerUrls',
+];
+
+/** Returns the data directory, if it is set or has a default. */
+export function directoryOf({ program, settings }: Flags): string | undefined {
+  return settings.directory ?? (program === 'etcd' ? `${settings.id ?? settings.name}.etcd` : undefined);
+}
+
+/**
+ * Returns the options of the node. At the first start this may generate certificates and contact the running cluster.
+ *
+ * @param flags - The flags. Warnings are added to their notes.
+ * @throws SynodError naming the first invalid flag, or when the cluster cannot be joined.
+ */
+export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
+  const { program, settings, spell } = flags;
+  const { id, name, record } = settings;
+  const missing = (setting: SettingName, what: string): never => {
+    throw new InvalidArgumentError(`${spell(setting)} is missing: set it to ${what}`);
+  };
+  if (id === undefined && name === undefined) missing('id', 'the id of this node');
+  const misplaced = (id === undefined ? withId : withoutId).find((each) => flags.isGiven(each));
+  if (misplaced !== undefined)
+    throw new InvalidArgumentError(
+      `${spell(misplaced)} cannot be used ${id === undefined ? 'without' : 'with'} ${spell('id')}: use either --id with --peers or --join, or --name with --initial-cluster`,
+    );
+  const clients = listenAddresses(flags, 'clientListen');
+  const client = clients[0] ?? missing('clientListen', 'the address on which this node accepts clients');
+  const data = directoryOf(flags) ?? missing('directory', 'the data directory of this node');
+  const peers = listenAddresses(flags, 'listen', peerAddressesOf(flags));
+  const peer = peers[0] ?? missing('listen', 'the address on which this node accepts peer connections');
+  const http = listenAddresses(flags, 'listenClientHttpUrls');
+  const metrics = listenAddresses(flags, 'listenMetricsUrls');
+  const clientSecurity = await readClientPortSecurity(flags, [...clients, ...http], metrics, data);
+  const peerSecurity = await readPeerSecurity(flags, peers, data);
+  for (const url of settings.advertiseClientUrls) parseEtcdUrl(url, spell('advertiseClientUrls'));
+  const ports = { data, client, peer, clientSecurity, peerSecurity };
+  const { engine, ...members } = await (id === undefined ? findEtcdCluster : findCluster)(flags, ports);
+  if (flags.isGiven('engine') && engine !== settings.engine)
+    flags.notes.push(`${spell('engine')} has no effect: the cluster was created with ${engine}`);
+  const advertised = settings.advertiseClientUrls.filter((url) => url.startsWith('http'));
+  return {
+    program,
+    ...ports,
+    ...members,
+    additional: { clients: clients.slice(1), peers: peers.slice(1), http, metrics },
+    clientUrls: new Map([...members.clientUrls, ...advertised.map((url) => [members.id, url] as const)]),
+    settings: { ...pickSettings(settings, 'store'), engine },
+    recording: record === undefined ? undefined : { directory: record, bytesMax: settings.recordBytesMax },
+  };
+}
+
+/** Returns the setting `listen`, or else this node's address in the setting `peers`. */
+function peerAddressesOf(flags: Flags): readonly string[] {
+  const { id, peers, join, listen } = flags.settings;
+  if (id !== undefined && peers === undefined && join === undefined)
+    throw new InvalidArgumentError(
+      '--peers is missing: use --cluster and --peers, or --join URL to join a running cluster',
+    );
+  if (peers === undefined) return listen;
+  const own = parseNodeAddresses(peers, flags.spell('peers'), 'ws', 'wss').find((peer) => peer.id === id);
+  if (own === undefined)
+    throw new InvalidArgumentError(`--peers does not contain ${id}: list all nodes, including this one`);
+  const { hostname, port } = new URL(own.url);
+  return flags.isGiven('listen') ? listen : [`${hostname}:${port}`];
+}
+
+/**
+ * Parses addresses, and combines URLs that differ only in their scheme. `HOST:PORT` has TLS if any flag asks for that. In
+ * a URL, `localhost` stands for the IPv4 loopback address, as in Go.
+ */
+function listenAddresses(
+  flags: Flags,
+  name: 'listen' | 'clientListen' | 'listenClientHttpUrls' | 'listenMetricsUrls',
+  texts = flags.settings[name],
+): readonly ListenAddress[] {
+  const addresses = new Map<string, ListenAddress>();
+  for (const text of texts) {
+    const isUrl = text.includes('://');
+    const { isSecure, ...address }: EtcdUrl = isUrl
+      ? parseEtcdUrl(text, flags.spell(name))
+      : {
+          ...parseHostPort(text, flags.spell(name)),
+          isSecure: findTlsFlag(flags, name === 'listen' ? 'peer' : 'client') !== undefined,
+        };
+    const host = isUrl && address.host === 'localhost' ? '127.0.0.1' : address.host;
+    const key = address.path ?? `${host} ${address.port}`;
+    const schemes = new Set(addresses.get(key)?.schemes).add(isSecure ? 'https' : 'http');
+    addresses.set(key, { ...address, host, option: flags.spell(name), schemes: [...schemes] });
+  }
+  return [...addresses.values()];
+}

@@ -1,0 +1,222 @@
+/**
+ * Walks the table of settings. The descriptions in the help and the reference are generated from the comments of the
+ * table: after a change of the table, update them with `vitest -u`.
+ */
+import * as fs from 'node:fs/promises';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import { EtcdServer, embed, startEtcd } from '@synod/etcd-server';
+import {
+  openNode,
+  type Program,
+  parseSettings,
+  type SettingName,
+  settingTable,
+  spellSetting,
+} from '@synod/node';
+import { machine, open } from 'synod';
+import { openCluster } from 'synod/testing';
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import { startNode } from '../node/node-host.js';
+import { translatedFlags } from './etcd-flags.js';
+import { readFlags, settingNames, variableOf } from './flags.js';
+import { readNodeOptions } from './read-node-options.js';
+
+vi.mock('@synod/node', async (load) => {
+  const original = await load<typeof import('@synod/node')>();
+  return { ...original, openNode: vi.fn(original.openNode) };
+});
+
+const root = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-settings-'));
+afterAll(() => fs.rm(root, { recursive: true }));
+const secretFile = path.join(root, 'secret');
+await fs.writeFile(secretFile, 'secret');
+const newDirectory = () => fs.mkdtemp(path.join(root, 'node-'));
+const counter = machine({ initial: { count: 0 }, commands: {} });
+const namesOf = (scope: keyof typeof settingTable) => Object.keys(settingTable[scope]) as SettingName[];
+
+/** Returns a valid value that is not the default of the program, and its text. */
+function sampleOf(name: SettingName, program?: Program): readonly [unknown, string] {
+  const { type, range } = settingTable.program[name];
+  const fallback = parseSettings({}, 'program', program && { program })[name];
+  if (type === 'positions') return [[{ index: 1207, term: 3 }], '1207@3'];
+  if (type === 'list') return [['http://a:1', 'http://b:1'], 'http://a:1,http://b:1'];
+  if (type === 'jwt')
+    return [
+      { method: 'HS256', privateKey: Buffer.from('secret'), ttlSeconds: 60 },
+      `jwt,sign-method=HS256,priv-key=${secretFile},ttl=1m`,
+    ];
+  if (typeof fallback === 'boolean') return [!fallback, String(!fallback)];
+  if (typeof fallback === 'number') {
+    const value = fallback === 0 ? 1e7 : fallback + (fallback > 1e9 ? -1 : 1);
+    return [value, String(value)];
+  }
+  const word = range.includes('3.5.24') ? '3.5.24' : range.split(' or ').find((each) => each !== fallback);
+  return [word, word ?? ''];
+}
+
+/** Returns samples of all settings of a scope, in two sets, because the two kinds of compaction exclude each other. */
+function samplesOf(scope: 'node' | 'store', program?: Program): readonly Record<string, unknown>[] {
+  const entries = namesOf(scope).map((name) => [name, sampleOf(name, program)[0]] as const);
+  return ['autoCompactionMs', 'autoCompactionRevisions'].map((without) =>
+    Object.fromEntries(entries.filter(([name]) => name !== without)),
+  );
+}
+
+const hosts = {
+  open: async (options: object) =>
+    open({ ...options, machine: counter, id: 'n1', directory: await newDirectory() }),
+  openCluster: (options: object) => openCluster(counter, { ...options, size: 1 }),
+  embed: async (options: object) => embed({ ...options, id: 'n1', directory: await newDirectory() }),
+  startEtcd: (options: object) => startEtcd(options),
+};
+
+/** Opens and closes a node, and checks what the node and the store have received. */
+async function expectToReach(
+  settings: Record<string, unknown>,
+  start: () => Promise<{ close(): Promise<void> }>,
+) {
+  const closing = vi.spyOn(EtcdServer.prototype, 'close');
+  await (await start()).close();
+  const [server] = closing.mock.contexts as EtcdServer[];
+  closing.mockRestore();
+  const ofNode = Object.fromEntries(namesOf('node').map((name) => [name, settings[name]]));
+  expect(vi.mocked(openNode).mock.lastCall?.[0]).toMatchObject(ofNode);
+  expect(server?.settings ?? ofNode).toMatchObject(settings);
+}
+
+describe.each([
+  ['open', 'node', 'library'],
+  ['openCluster', 'node', undefined],
+  ['embed', 'store', 'library'],
+  ['startEtcd', 'store', undefined],
+] as const)('%s', (host, scope, program) => {
+  it('passes every setting on', async () => {
+    for (const sample of samplesOf(scope, program)) {
+      // A store without a directory can only be in memory.
+      const settings = host === 'startEtcd' ? { ...sample, store: 'memory' } : sample;
+      await expectToReach(settings, () => hosts[host](settings));
+    }
+  });
+
+  it('refuses a wrong value of every setting, and suggests names', async () => {
+    const refused = (options: object, text: string) =>
+      expect(hosts[host](options)).rejects.toMatchObject({
+        code: 'INVALID_ARGUMENT',
+        message: expect.stringContaining(text),
+      });
+    for (const name of namesOf(scope))
+      for (const wrong of [-1, null, 'x']) await refused({ [name]: wrong }, `${name} is`);
+    await refused({ electionTimeout: 100 }, 'did you mean electionTimeoutMs');
+    await refused({ timing: { heartbeatMs: 10 } }, 'write heartbeatMs directly');
+  });
+});
+
+describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
+  it('reads every setting from its flag, its variable, the file and under the name of etcd', async () => {
+    const file = path.join(root, `${program}.yml`);
+    for (const name of settingNames.filter((each) => each !== 'configFile')) {
+      const [value, text] = sampleOf(name, program);
+      const [flag, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
+      const etcdText = settingTable.program[name].etcdSyntax === 'duration' ? `${text}ms` : text;
+      const etcdVariable = `ETCD${alias.slice(1).replaceAll('-', '_').toUpperCase()}`;
+      await fs.writeFile(file, `${flag.slice(2)}: ${JSON.stringify(text)}`);
+      for (const flags of [
+        await readFlags(program, [`${flag}=${text}`]),
+        await readFlags(program, [], { [variableOf(name)]: text }),
+        await readFlags(program, ['--config-file', file]),
+        await readFlags(program, [`${alias}=${etcdText}`]),
+        await readFlags('etcd', [], { [etcdVariable]: etcdText }),
+      ])
+        expect(flags.settings[name], name).toEqual(value);
+    }
+  });
+
+  it('refuses a wrong value under the name that was used', async () => {
+    for (const name of namesOf('store')) {
+      const [flag, variable] = [spellSetting(name, program), variableOf(name)];
+      await expect(readFlags(program, [`${flag}=x`])).rejects.toMatchObject({
+        code: 'INVALID_ARGUMENT',
+        message: expect.stringContaining(flag),
+      });
+      await expect(readFlags(program, [], { [variable]: 'x' })).rejects.toThrow(variable);
+    }
+  });
+
+  it('passes every setting of the node and the store on', async () => {
+    for (const settings of samplesOf('store', program)) {
+      const given = Object.keys(settings) as SettingName[];
+      const args = given.map((name) => `${spellSetting(name, 'node')}=${sampleOf(name, program)[1]}`);
+      const own = [
+        '--id=n1',
+        '--cluster=c',
+        '--peers=n1=ws://127.0.0.1:0',
+        '--client-listen=http://127.0.0.1:0',
+      ];
+      const flags = await readFlags(program, [...args, ...own, '--data', await newDirectory()]);
+      await expectToReach(settings, async () => (await startNode(await readNodeOptions(flags))).host);
+    }
+  });
+});
+
+describe('the generated files', async () => {
+  const source = await fs.readFile(
+    new URL('../../../../packages/node/src/settings/table.ts', import.meta.url),
+    'utf8',
+  );
+  const descriptions = Object.fromEntries(
+    [...source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])+)\*\/\n {2}(\w+): /gm)].map(
+      ([, comment = '', name]) => [name, comment.replaceAll(/\n\s*\*/g, '').trim()],
+    ),
+  );
+
+  it('have a description of every setting for the help', async () => {
+    expect(Object.keys(descriptions)).toEqual(settingNames);
+    await expect(`${JSON.stringify(descriptions, undefined, 2)}\n`).toMatchFileSnapshot(
+      './descriptions.json',
+    );
+  });
+
+  it('have a row of every setting in the reference', async () => {
+    const programs = { library: 'applications', node: '`synod node`', etcd: '`synod etcd`' };
+    const defaultOf = (name: SettingName, program?: Program) => {
+      const value = parseSettings({}, 'program', program && { program })[name];
+      const text = String(typeof value === 'object' ? Object.values(value).join() : (value ?? ''));
+      return text === '' ? 'none' : `\`${text}\``;
+    };
+    const rowOf = (name: SettingName) => {
+      const { range, option } = settingTable.program[name];
+      const isOption = Object.hasOwn(settingTable.store, name);
+      const [flag, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
+      const names = [isOption ? name : [], flag].flat().map((each) => `\`${each}\``);
+      const others = Object.entries(programs)
+        .map(([program, label]) => [label, defaultOf(name, program as Program)])
+        .filter(([, value]) => value !== defaultOf(name));
+      return [
+        [...names, ...(alias === flag ? [] : [`etcd: \`${alias}\``])].join('<br>'),
+        descriptions[name] + (option === undefined ? '' : ` In an application: \`${option}\`.`),
+        /^[A-Z]+\b|=/.test(range) ? `\`${range}\`` : range,
+        [defaultOf(name), ...others.map((each) => each.join(': '))].join('<br>'),
+      ];
+    };
+    const table = (title: string, heading: readonly string[], rows: readonly (readonly string[])[]) =>
+      `## ${title}\n\n${[heading, heading.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('')}`;
+    const section = (title: string, names: readonly SettingName[], without: object = {}) =>
+      table(
+        title,
+        ['name', 'meaning', 'values', 'default'],
+        names.filter((name) => !(name in without)).map(rowOf),
+      );
+    const page = [
+      section('Every node', namesOf('node')),
+      section('The key-value store', namesOf('store'), settingTable.node),
+      section('Only the program', settingNames, settingTable.store),
+      table(
+        'Other flags of etcd',
+        ['flag', 'meaning'],
+        Object.entries(translatedFlags).map(([name, text]) => [`\`--${name}\``, text]),
+      ),
+    ];
+    await expect(page.join('\n')).toMatchFileSnapshot('../../../../docs/generated/settings.md');
+  });
+});
