@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { timeoutOf } from '../src/connection/failures.js';
 import { connect } from '../src/index.js';
-import { frozenMessage } from '../src/wire/rpc.js';
+import { frozenMessage, RpcError, status } from '../src/wire/rpc.js';
 
 const url = 'http://127.0.0.1:1';
 const client = connect(url);
@@ -76,5 +76,7 @@ test.each([
   ['the connection was closed', /check the endpoints and certificates/],
 ])('the advice after a timeout fits the cause: %s', (problem, advice) => {
   const channel = { isInProcess: problem.startsWith('the embedded node') };
-  expect(timeoutOf(problem, channel).message).toMatch(advice);
+  const system = Object.assign(new Error(problem), { code: /E[A-Z]+/.exec(problem)?.[0] });
+  const failure = new RpcError(status.unavailable, problem.replace('the embedded node n1: ', ''), system);
+  expect(timeoutOf(problem, channel, 'none', failure).message).toMatch(advice);
 });

@@ -82,7 +82,9 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
       isSynodError(error) && error.code === 'STATE_DIVERGED' ? Promise.reject(error) : never,
   );
   if (flags.program === 'node')
-    say(`node ${id} of ${cluster}: clients at ${node.clientUrls[0]}, peers at ${node.peerUrl}, data in ${data}`);
+    say(
+      `node ${id} of ${cluster}: clients at ${node.clientUrls[0]}, peers at ${node.peerUrl}, data in ${data}`,
+    );
   else
     say(
       `Synod ${version} starts member ${id} of cluster ${cluster} with ${settings.engine}, data in ${data}`,

@@ -115,14 +115,21 @@ export class Connection {
     const deadlineMs = performance.now() + timeoutMs;
     let attemptMs = isRepeatable ? Math.max(firstAttempt.leastMs, timeoutMs * firstAttempt.share) : timeoutMs;
     let problem = 'the login has not completed';
+    let cause: RpcError | undefined;
     for (let failures = 0; ; ) {
       this.#throwIfEnded(signal, 'none');
       const remainingMs = deadlineMs - performance.now();
       if (remainingMs <= 0)
-        throw timeoutOf(`${name} failed for ${timeoutMs} ms (${problem})`, this.#route.endpoint.channel);
+        throw timeoutOf(
+          `${name} failed for ${timeoutMs} ms (${problem})`,
+          this.#route.endpoint.channel,
+          'none',
+          cause,
+        );
       const metadata = name === 'Authenticate' ? this.#anonymous : this.#metadata;
       if (metadata === undefined) {
-        problem = (await this.#awaitLogin(remainingMs, signal)) ?? problem;
+        const failure = await this.#awaitLogin(remainingMs, signal);
+        if (failure?.cause instanceof RpcError) [problem, cause] = [failure.message, failure.cause];
         continue;
       }
       const route = this.#route;
@@ -142,12 +149,12 @@ export class Connection {
       if (isTimeout) attemptMs *= 2;
       // A short time limit says nothing about the server.
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
-      if (!isCutShort || failures === 0) problem = `${channel.name}: ${error.message}`;
+      if (!isCutShort || failures === 0) [problem, cause] = [`${channel.name}: ${error.message}`, error];
       const canRetry = isCutShort || this.#recover(verdict, route, metadata);
       if (!canRetry || effect === 'unknown') {
         const message = `${name} failed (${problem})`;
         throw isTimeout
-          ? timeoutOf(message, channel, effect, error)
+          ? timeoutOf(message, channel, effect, cause)
           : failureOf(verdict.code, message, effect, error);
       }
       if (++failures >= this.#channels.length)
@@ -295,7 +302,7 @@ export class Connection {
   }
 
   /** Waits for the login, which all calls share. Returns its problem if it is worth another try. */
-  async #awaitLogin(limitMs: number, signal?: AbortSignal): Promise<string | undefined> {
+  async #awaitLogin(limitMs: number, signal?: AbortSignal): Promise<EtcdError | undefined> {
     try {
       return await waitAtMost(
         limitMs,
@@ -304,7 +311,7 @@ export class Connection {
       );
     } catch (error) {
       if (!isTransient(error)) throw error;
-      return error.message;
+      return error;
     }
   }
 

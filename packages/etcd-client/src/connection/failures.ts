@@ -65,21 +65,25 @@ export function failureOf(
   return new EtcdError(code, remedy === undefined ? problem : `${problem}: ${remedy}`, effect, cause);
 }
 
-/** Returns the error for a call whose time limit has passed. */
+/**
+ * Returns the error for a call whose time limit has passed.
+ *
+ * @param cause - The last failure that says something about the server.
+ */
 export function timeoutOf(
   problem: string,
   { isInProcess }: Pick<Channel, 'isInProcess'>,
   effect: Effect = 'none',
   cause?: RpcError,
 ): EtcdError {
-  return failureOf('TIMED_OUT', problem, effect, cause, adviceOnTimeout(problem, isInProcess));
+  return failureOf('TIMED_OUT', problem, effect, cause, adviceOnTimeout(cause, isInProcess));
 }
 
-/** Chooses the advice by the last failure before the time limit. A frozen store gives its own. */
-function adviceOnTimeout(problem: string, isInProcess = false): string | undefined {
-  if (problem.includes(frozenMessage)) return undefined;
-  if (problem.includes('ECONNREFUSED')) return 'start the server, or correct the endpoints';
-  if (isInProcess || problem.includes('no leader'))
+/** A frozen store gives its own advice. gRPC has no codes for that state or a missing leader, so the server's text decides. */
+function adviceOnTimeout(failure: RpcError | undefined, isInProcess = false): string | undefined {
+  if (failure?.message.startsWith(frozenMessage)) return undefined;
+  if (Object(failure?.cause).code === 'ECONNREFUSED') return 'start the server, or correct the endpoints';
+  if (isInProcess || failure?.message === 'etcdserver: no leader')
     return 'check that a majority of the servers runs, and that they can reach each other';
   return 'check the endpoints and certificates, and that a majority of the servers runs';
 }

@@ -90,7 +90,7 @@ class Link {
     session.on('goaway', (_code, lastStreamId) => {
       for (const call of this.#calls) call.onGoAway(lastStreamId);
     });
-    session.on('error', (error) => this.destroy(describeError(error)));
+    session.on('error', (error) => this.destroy(describeError(error), error));
     session.on('close', () => this.destroy('the connection was closed'));
   }
 
@@ -108,12 +108,12 @@ class Link {
     return true;
   }
 
-  destroy(problem: string): void {
+  destroy(problem: string, cause?: Error): void {
     clearInterval(this.#timer);
     this.#onDestroyed();
     this.#session.destroy();
     this.#disconnect.abort();
-    for (const call of this.#calls) call.fail(problem);
+    for (const call of this.#calls) call.fail(problem, cause);
   }
 
   readonly #remove = (call: Http2Call): void => {
@@ -206,11 +206,11 @@ class Http2Call implements Exchange {
     if (this.#end()) this.#reset();
   }
 
-  fail(problem: string): void {
+  fail(problem: string, cause?: Error): void {
     if (!this.#end()) return;
     const { isUnsent } = this;
     this.#reset();
-    this.#receiver.onEnd(new RpcError(status.unavailable, problem), isUnsent);
+    this.#receiver.onEnd(new RpcError(status.unavailable, problem, cause), isUnsent);
   }
 
   #receive(chunk: Buffer): void {

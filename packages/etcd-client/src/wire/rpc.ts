@@ -33,9 +33,10 @@ export class RpcError extends Error {
   /**
    * @param code - The gRPC status code.
    * @param message - The text for the client.
+   * @param cause - The error of the connection, if the call failed because of one.
    */
-  constructor(code: number, message: string) {
-    super(message);
+  constructor(code: number, message: string, cause?: Error) {
+    super(message, cause && { cause });
     this.code = code;
   }
 }
