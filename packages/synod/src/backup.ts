@@ -4,7 +4,6 @@ import { describeValue, parseKnown, parseNodeId, parseString } from '@synod/core
 import type { ClusterNode } from '@synod/node';
 import type { ReplicatedMachine } from './machine/replicated-machine.js';
 import { parseEngine } from './options.js';
-import { StateTree } from './state/state-tree.js';
 
 /** Describes a backup. */
 export interface BackupInfo {
@@ -128,6 +127,7 @@ type StoredRoot = Readonly<Record<'version' | 'index' | 'nowMs', number>>;
 
 async function load(file: string) {
   const { applicationKind, readBackup, readBackupFile } = await import('@synod/node/internal');
+  const { StateTree } = await import('./state/state-tree.js');
   const tree = new StateTree();
   let root: StoredRoot = { version: 0, index: 0, nowMs: 0 };
   const reader = tree.restore((read) => {

@@ -104,6 +104,7 @@ export type {
   ReadOptions,
   WatchOptions,
 } from './node/node.js';
-export { type OpenOptions, open } from './open.js';
+export type { OpenOptions } from './node/open-machine.js';
+export { open } from './open.js';
 export { StateAccessError } from './state/draft.js';
 export { PlainDataError } from './state/plain-data.js';

@@ -1,5 +1,5 @@
 /** gRPC calls to one server over `node:http2`, and the detection of a server that no longer answers. */
-import * as http2 from 'node:http2';
+import type * as http2 from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
 import { describeThrown } from '@synod/core/toolkit';
@@ -75,7 +75,7 @@ class Link {
     // The default of maxSessionMemory, 10 MB, would reset streams when a few large values are in flight.
     const settings = { initialWindowSize: streamWindowBytes, enablePush: false };
     const options = { settings, maxSessionMemory: 4096, signal: this.#disconnect.signal, ...tls };
-    const session = http2.connect(origin, options);
+    const session = loadHttp2().connect(origin, options);
     this.#session = session;
     session.unref();
     session.once('remoteSettings', ({ maxConcurrentStreams = Number.POSITIVE_INFINITY }) => {
@@ -162,7 +162,7 @@ class Http2Call implements Exchange {
 
   get isUnsent(): boolean {
     if (this.#stream === undefined) return true;
-    return !this.#isAccepted && this.#stream.rstCode === http2.constants.NGHTTP2_REFUSED_STREAM;
+    return !this.#isAccepted && this.#stream.rstCode === loadHttp2().constants.NGHTTP2_REFUSED_STREAM;
   }
 
   get isWatch(): boolean {
@@ -246,7 +246,7 @@ class Http2Call implements Exchange {
 
   /** Node frees a stream only when its data has been read. */
   #reset(): void {
-    this.#stream?.removeAllListeners('data').resume().close(http2.constants.NGHTTP2_CANCEL);
+    this.#stream?.removeAllListeners('data').resume().close(loadHttp2().constants.NGHTTP2_CANCEL);
   }
 }
 
@@ -265,4 +265,9 @@ function describeError(error: unknown): string {
   return error instanceof AggregateError
     ? error.errors.map(describeThrown).join(', ')
     : describeThrown(error).trim();
+}
+
+/** Loaded at the first connection, because every application that imports `synod` also imports this client. */
+function loadHttp2(): typeof http2 {
+  return process.getBuiltinModule('node:http2');
 }

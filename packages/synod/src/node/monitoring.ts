@@ -92,11 +92,7 @@ export class Monitoring {
     const traffic = this.#loaded?.traffic;
     const outcome = result.then(
       () => {
-        traffic?.response(
-          name,
-          { requestBytes: 0, responseBytes: 0 },
-          performance.now() - startMs,
-        );
+        traffic?.response(name, { requestBytes: 0, responseBytes: 0 }, performance.now() - startMs);
         return indexOf() ?? 0;
       },
       (error: unknown) => {

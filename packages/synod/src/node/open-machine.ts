@@ -1,0 +1,64 @@
+/** Implements `open`: a machine on the real disk and network. */
+import type { MonitoringOptions } from '@synod/etcd-server/http';
+import { parseSettings } from '@synod/node';
+import {
+  type ApplicationOptions,
+  applicationOptionNames,
+  prepareApplicationNode,
+  warn,
+  warnOfLowMemory,
+} from '@synod/node/system';
+import type { ServeOptions } from '../clients/client-server.js';
+import { type Machine, parseMachine } from '../machine/machine.js';
+import { MachineNode } from './machine-node.js';
+import type { Node } from './node.js';
+import { openReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
+
+/** Options of {@link open}. */
+export interface OpenOptions<State, Commands, Views = unknown> extends ApplicationOptions {
+  /** The state machine. All nodes must run the same one. */
+  readonly machine: Machine<State, Commands, Views>;
+  /**
+   * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
+   */
+  readonly serve?: ServeOptions<Commands, Views>;
+  /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
+  readonly monitoring?: MonitoringOptions;
+}
+
+/** Checks the options, opens the data directory and starts the node. */
+export async function openMachine<State, Commands, Views>(
+  options: OpenOptions<State, Commands, Views>,
+): Promise<Node<State, Commands>> {
+  const others = ['machine', ...applicationOptionNames, 'serve'];
+  const settings = parseSettings(options, 'node', { program: 'library', others });
+  const { machine, serve, id, directory, monitoring } = options;
+  parseMachine(machine);
+  const setup = setupOf(machine);
+  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
+  const isChecked = process.env.NODE_ENV !== 'production';
+  const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
+  const node = new MachineNode({
+    machine,
+    replay,
+    monitoring,
+    timeOfDay: Date.now,
+    isChecked,
+    node: prepared,
+  });
+  const opened = await node.open();
+  warnOfLowMemory(opened);
+  if (isChecked) replay.snapshotOften(opened);
+  node.failed.catch(({ message }: Error) => {
+    const advice =
+      opened.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';
+    warn(`${id} has stopped: ${message}${advice}`);
+  });
+  try {
+    if (serve !== undefined) await node.serve(serve);
+    return node;
+  } catch (error) {
+    await node.stop();
+    throw error;
+  }
+}

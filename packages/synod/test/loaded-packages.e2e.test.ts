@@ -1,0 +1,45 @@
+/** The built package loads only the packages that the application uses. */
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { afterAll, expect, it } from 'vitest';
+
+afterAll(cleanUp);
+
+/** Runs code that has the package as `synod`, and returns the names of the packages that were loaded. */
+async function loadedBy(code: string): Promise<string[]> {
+  const program = `
+    import { Session } from 'node:inspector';
+    const synod = await import('synod');
+    const node = { id: 'n1', directory: ${JSON.stringify(await temporaryDirectory('loaded'))} };
+    const machine = synod.machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
+    ${code}
+    const session = new Session();
+    session.connect();
+    session.on('Debugger.scriptParsed', ({ params }) => console.log(params.url));
+    session.post('Debugger.enable');`;
+  const command = [process.execPath, '--input-type=module', '-e', program];
+  const urls = await new Subprocess(command, { cwd: new URL('..', import.meta.url) }).result();
+  const names = urls.matchAll(/\/packages\/([\w-]+)\/dist\/|.*\/node_modules\/([@\w-]+)\//g);
+  return [...new Set(Array.from(names, ([, ours, other]) => String(ours ?? other)))].sort();
+}
+
+it('a client loads no code of a node', async () => {
+  const loaded = await loadedBy(`await synod.connect('127.0.0.1:1').close();`);
+  expect(loaded).toEqual(['balancer', 'core', 'etcd-client', 'synod']);
+});
+
+it('a machine does not load the store', async () => {
+  const loaded = await loadedBy(`const opened = await synod.open({ ...node, machine });
+    await opened.commands.add();
+    await opened.close();`);
+  expect(loaded).toContain('msgpackr');
+  expect(loaded).not.toContain('etcd-server');
+  expect(loaded).not.toContain('telemetry');
+});
+
+it('the store does not load the runtime of machines', async () => {
+  const loaded = await loadedBy(`const store = await synod.embed(node);
+    await store.client.lock('job');
+    await store.close();`);
+  expect(loaded).toContain('etcd-server');
+  expect(loaded).not.toContain('msgpackr');
+});
