@@ -392,6 +392,9 @@ importers:
       '@grpc/proto-loader':
         specifier: 0.8.1
         version: 0.8.1
+      '@synod/raft':
+        specifier: workspace:^
+        version: link:../raft
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing
@@ -568,6 +571,9 @@ importers:
         specifier: 15.1.3
         version: 15.1.3
     devDependencies:
+      '@synod/raft':
+        specifier: workspace:^
+        version: link:../raft
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing

@@ -4,7 +4,6 @@
  * @packageDocumentation
  */
 export type { OpenStore } from './etcd-server.js';
-export { appliedFiles } from './host/applied-files.js';
 export { describeCommand, preview } from './host/command-summary.js';
 export { credentialsOf, throwAsRestError } from './host/root-login.js';
 export { StoreHost } from './host/store-host.js';

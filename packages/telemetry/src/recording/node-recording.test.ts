@@ -1,19 +1,15 @@
-import { promises } from 'node:fs';
+import { promises, readdirSync, readFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import * as net from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
-import { readRecording } from '@synod/core/recording';
-import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '@synod/etcd-server/http';
-import { appliedFiles } from '@synod/etcd-server/internal';
-import type { NodeStatus } from '@synod/node';
-import { parseSettings, timingOf } from '@synod/node';
+import { readRecording, replayRun } from '@synod/core/recording';
+import { parseSettings, timingOf, withEngine } from '@synod/node';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { NodeRecording, RecentTraffic, type RecordingEvent, RecordingFiles } from '@synod/telemetry/internal';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { describeRun, loadRecordings, replayRecordings } from '../offline/recording-reader.js';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { NodeRecording, type RecordingEvent } from './node-recording.js';
+import { RecordingFiles, recordingExtension } from './recording-files.js';
 
 const start: EngineStart = {
   id: 'n1',
@@ -41,21 +37,18 @@ afterEach(async () => {
 /** Records a cluster of one node that by default keeps no applied entries in memory. */
 async function record(
   bytesMax = 1_000_000,
-  {
-    cluster = 'test',
-    retainedEntries = 0,
-    incarnation = 'a1',
-    timing = timingOf(parseSettings({}, 'node')),
-  } = {},
+  { retainedEntries = 0, timing = timingOf(parseSettings({}, 'node')) } = {},
 ) {
-  const recording = await NodeRecording.open({ node: 'n1', incarnation }, { directory, bytesMax }, (event) =>
-    events.push(event),
+  const recording = await NodeRecording.open(
+    { node: 'n1', incarnation: 'a1' },
+    { directory, bytesMax },
+    (event) => events.push(event),
   );
   const engine = recording.watch(
     createRaftEngine({ ...start, retainedEntries }),
     {
-      cluster,
-      stateHash: () => cluster,
+      cluster: 'test',
+      stateHash: () => 'test',
       codec: raftMessageCodec,
       commitIndexOf: (message) => ('entries' in message ? message.commitIndex : 0),
     },
@@ -81,7 +74,7 @@ async function record(
   /** Closes the recording, and checks that it replays to the engine's final state. */
   const finish = async () => {
     await recording.close('done');
-    const report = replayRecordings(loadRecordings([directory]).values(), { includes: () => true });
+    const report = replay();
     expect(report.runs.flatMap(({ difference }) => difference ?? [])).toEqual([]);
     expect(report.runs.at(-1)?.fingerprint).toBe(engine.fingerprint());
     return report;
@@ -89,8 +82,28 @@ async function record(
   return { recording, engine, write, wait, finish };
 }
 
-const storedBytes = () =>
-  [...loadRecordings([directory]).values()].reduce((sum, { length }) => sum + length, 0);
+/** Replays the files, and lists their events and log lines. */
+function replay() {
+  const lines: string[] = [];
+  const runs = readRecording(storedFiles()).map((run) => ({
+    ...run,
+    ...withEngine('raft', ({ codec, restore }) =>
+      replayRun(run, {
+        codec,
+        restore,
+        onRecord: (record, _engine, effects) => {
+          if (record.type === 'note') lines.push(`log: ${record.text}`);
+          for (const event of effects?.events ?? [])
+            lines.push(`${run.node}.${run.run} ${JSON.stringify(event)}`);
+        },
+      }),
+    ),
+  }));
+  return { runs, lines };
+}
+
+const storedFiles = () => readdirSync(directory).filter((name) => name.endsWith(recordingExtension)).map((name) => readFileSync(path.join(directory, name)));
+const storedBytes = () => storedFiles().reduce((sum, { length }) => sum + length, 0);
 const pausedOnce = (reason: RegExp) => [
   { type: 'recordingStarted' },
   { type: 'recordingPaused', reason: expect.stringMatching(reason) },
@@ -105,7 +118,7 @@ describe("a node's recording", () => {
     recording.note('the disk is full');
     const { runs, lines } = await finish();
     expect(runs.map(({ run }) => run)).toEqual([1, 2]);
-    expect(lines.join('\n')).toMatch(/n1\.2 step \d+ {2}roleChanged .*"leader".*log: the disk is full/s);
+    expect(lines.join('\n')).toMatch(/n1\.2 \{"type":"roleChanged".*"leader".*log: the disk is full/s);
     expect((await fs.stat(path.join(directory, 'n1.2.1-a1.synodrec'))).mode & 0o077).toBe(0);
   });
 
@@ -136,7 +149,7 @@ describe("a node's recording", () => {
     await wait(6_000);
     const { runs } = await finish();
     expect(runs).toHaveLength(2);
-    expect(runs.map((run) => describeRun(run, runs))[0]).toMatch(/a gap follows$/);
+    expect(runs).toMatchObject([{ run: 1, end: undefined }, { run: 1 }]);
     expect(events).toMatchObject(pausedOnce(reason));
   });
 
@@ -184,7 +197,7 @@ describe("a node's recording", () => {
     for (let count = 0; count < entries; count++) write(bytes);
     await wait(301_000);
     await finish();
-    expect(loadRecordings([directory]).size).toBe(files);
+    expect(storedFiles().length).toBe(files);
   });
 
   it('writes all blocks of a burst at once', async () => {
@@ -205,7 +218,7 @@ describe("a node's recording", () => {
         await recording.close('crash', { hasFailed: true });
         expect(storedBytes()).toBeLessThanOrEqual(20_000);
       }
-      return readRecording(loadRecordings([directory]).values()).map(({ run }) => run);
+      return readRecording(storedFiles()).map(({ run }) => run);
     };
     await (await record()).finish();
     expect(await crashRepeatedly(0)).toEqual([2, 7, 8, 9]);
@@ -223,20 +236,6 @@ describe("a node's recording", () => {
     expect(events).toMatchObject(pausedOnce(/almost full/));
   });
 
-  it('is not compared with that of another cluster in the same directory', async () => {
-    for (const cluster of ['old', 'new']) {
-      const { write, finish } = await record(1_000_000, { cluster });
-      write();
-      expect(await finish()).toMatchObject({ divergence: undefined, comparedIndexes: 0 });
-    }
-  });
-
-  it('is described without control characters', async () => {
-    await (await record()).recording.close('a\u001bb');
-    const { runs } = await (await record()).finish();
-    expect(runs.map((run) => describeRun(run, runs))[0]).toMatch(/ended: a b$/);
-  });
-
   it('pauses while its directory is unusable, and reports this once', async () => {
     const { write, wait, finish } = await record();
     await fs.rm(directory, { recursive: true });
@@ -248,80 +247,5 @@ describe("a node's recording", () => {
     write();
     await finish();
     expect(events).toMatchObject(pausedOnce(/EEXIST/));
-  });
-});
-
-describe('a download of the recording', () => {
-  async function serve() {
-    const { recording, engine } = await record();
-    vi.useRealTimers();
-    const status = { appliedIndex: 0, engine: engine.status() };
-    const replica = { status: () => status as NodeStatus };
-    const recordedFiles = async (_: unknown, request?: HttpRequest) =>
-      await appliedFiles(
-        await recording.newest(2 ** 24, 0),
-        recording,
-        replica,
-        request ? readTimeoutMs(request) : 1,
-      );
-    const server = new HttpServer([recordingRoute({ recordedFiles })]);
-    onTestFinished(() => server.close(0).then(() => recording.close('done')));
-    const port = await server.listen({ host: '127.0.0.1', port: 0 });
-    const request = async () =>
-      (await fetch(`http://127.0.0.1:${port}/v1/recording`, { headers: { 'synod-timeout-ms': '1' } })).status;
-    return { engine, status, port, request };
-  }
-
-  it('is refused until the node has caught up with a peer whose entries it rejected', async () => {
-    const { engine, status, request } = await serve();
-    const append = { term: 5, prevLogIndex: 9, prevLogTerm: 5, entries: [], commitIndex: 9 };
-    engine.step({ type: 'receive', message: { type: 'appendEntries', from: 'n2', to: 'n1', ...append } });
-    expect(await request()).toBe(503);
-    status.appliedIndex = 9;
-    expect(await request()).toBe(200);
-  });
-
-  it('omits earlier starts while the node cannot know whether it is behind', async () => {
-    await (await record()).finish();
-    const { status, port } = await serve();
-    const startsAs = async (role: 'follower' | 'leader') => {
-      status.engine = { ...status.engine, role };
-      const bytes = await (await fetch(`http://127.0.0.1:${port}/v1/recording`)).arrayBuffer();
-      return readRecording([new Uint8Array(bytes)]).map(({ run }) => run);
-    };
-    expect(await startsAs('follower')).toEqual([2]);
-    expect(await startsAs('leader')).toEqual([1, 2]);
-  });
-
-  it('omits the files of an earlier cluster with the same name', async () => {
-    await (await record(1_000_000, { incarnation: 'b2' })).finish();
-    const { status, port } = await serve();
-    status.engine = { ...status.engine, role: 'leader' };
-    const bytes = await (await fetch(`http://127.0.0.1:${port}/v1/recording`)).arrayBuffer();
-    expect(readRecording([new Uint8Array(bytes)])).toMatchObject([{ run: 2 }]);
-  });
-
-  it('is refused while two others run, and possible again after they were aborted', async () => {
-    vi.useRealTimers();
-    // A sparse file that is larger than the buffers of a socket, so that a download lasts while nobody reads it.
-    const position = { run: 1, part: 1, incarnation: undefined, writtenMs: 0 };
-    const file = { ...position, path: path.join(directory, 'large'), bytes: 2 ** 30 };
-    await fs.writeFile(file.path, '');
-    await fs.truncate(file.path, file.bytes);
-    const server = new HttpServer(
-      [recordingRoute({ recordedFiles: async () => [file] })],
-      {},
-      {},
-      new RecentTraffic(),
-    );
-    onTestFinished(() => server.close(0));
-    const port = await server.listen({ host: '127.0.0.1', port: 0 });
-    const request = async () =>
-      (await fetch(`http://127.0.0.1:${port}/v1/recording`, { method: 'HEAD' })).status;
-    const sockets = Array.from({ length: 5 }, () => net.connect(port, '127.0.0.1'));
-    for (const socket of sockets) socket.write('GET /v1/recording HTTP/1.1\r\nhost: a\r\n\r\n');
-    await expect.poll(() => server.refusals.TOO_MANY_STREAMS, { timeout: 10_000 }).toBe(3);
-    for (const socket of sockets) socket.destroy();
-    await expect.poll(request, { timeout: 10_000 }).toBe(200);
   });
 });

@@ -1,14 +1,6 @@
 import type { Bytes, ConsensusEngine, Effects, EngineMessage, Entry } from '@synod/core';
-import { describeCommand } from '@synod/etcd-server/internal';
-import {
-  encodeCompact,
-  encodeDeleteRange,
-  encodeGrantLease,
-  encodePut,
-  encodeTransaction,
-} from '@synod/etcd-server/kv';
-import { LogTail } from '@synod/telemetry/internal';
 import { describe, expect, it } from 'vitest';
+import { LogTail } from './log-tail.js';
 
 function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<EngineMessage> {
   const unused = (): never => {
@@ -32,41 +24,22 @@ const command = (index: number, data: Bytes): Entry => ({ index, term: 3, kind: 
 
 describe('the tail of the log', () => {
   it('summarizes each entry', () => {
-    const tail = new LogTail(describeCommand);
+    const tail = new LogTail(({ length }) => `${length} bytes`);
     const engine = tail.watch(
       engineCommitting(
         [{ index: 1, term: 3, kind: 'noop', data: new Uint8Array() }],
-        [
-          command(2, encodePut({ key: 'color', value: 'green' })),
-          command(3, encodeDeleteRange({ key: Uint8Array.of(0xff) })),
-          command(
-            4,
-            encodeTransaction({
-              compares: [{ key: 'color', target: 'modRevision', result: 'equal', value: 2 }],
-              success: [{ type: 'put', key: 'color', value: 'blue' }],
-            }),
-          ),
-          command(5, encodeCompact(2)),
-          command(6, encodeGrantLease({ id: 9n, ttlSeconds: 5 })),
-          command(7, encodePut({ key: 'k', value: 'v'.repeat(100_000) })),
-          command(8, Uint8Array.of(250, 1)),
-        ],
+        [command(2, Uint8Array.of(1)), command(3, Uint8Array.of(1, 2))],
       ),
     );
     while (engine.takeEffects() !== undefined);
     expect(tail.last(100).map(({ index, summary }) => `${index} ${summary}`)).toEqual([
       '1 the first entry of a new leader',
-      '2 put "color" = "green"',
-      '3 delete base64 /w==',
-      '4 put "color" = "blue" if 1 condition is true',
-      '5 compact at revision 2',
-      '6 grant lease 9 for 5 s',
-      `7 put "k" = "${'v'.repeat(40)}…"`,
-      '8 an invalid command of 2 bytes',
+      '2 1 bytes',
+      '3 2 bytes',
     ]);
     expect(tail.last(2).map(({ index, term }) => [index, term])).toEqual([
-      [7, 3],
-      [8, 3],
+      [2, 3],
+      [3, 3],
     ]);
   });
 
@@ -85,9 +58,9 @@ describe('the tail of the log', () => {
   });
 
   it('keeps at most about entriesMax entries', () => {
-    const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, encodeCompact(2)));
+    const entries = Array.from({ length: 5_000 }, (_, at) => command(at + 1, Uint8Array.of(1)));
     for (const batches of [[entries], entries.map((entry) => [entry])]) {
-      const tail = new LogTail(describeCommand, 10);
+      const tail = new LogTail(({ length }) => `${length} bytes`, 10);
       const engine = tail.watch(engineCommitting(...batches));
       while (engine.takeEffects() !== undefined);
       expect(tail.last(1_000).length).toBeLessThan(20);

@@ -1,0 +1,109 @@
+/** Who may call what: every route of the client port against every kind of caller. */
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { memoryPlatform, parseSettings } from '@synod/node';
+import { expect, it, onTestFinished } from 'vitest';
+import { StoreHost } from '../src/host/store-host.js';
+import { StoreObserver } from '../src/host/store-observer.js';
+import { probeRoutes } from '../src/services/probes.js';
+import { jsonClient } from './support/clients.js';
+
+const [token, operatorToken] = ['the-token-of-all-clients', 'the-token-of-the-operators'];
+
+/** The port's token alone, with the login of a user, and with that of root; and the operators' token. */
+const anyone = 'nobody token user root operator';
+const withToken = 'token user root';
+
+/** The accepted callers on the port of the program, and on that of an application. etcd's authentication is enabled. */
+const table: Readonly<Record<string, readonly [program: string, application: string]>> = {
+  'GET /health': [anyone, anyone],
+  'GET /livez': [anyone, anyone],
+  'GET /readyz': [anyone, anyone],
+  'GET /v1/health': [anyone, anyone],
+  'GET /version': [withToken, anyone],
+  'GET /metrics': [withToken, anyone],
+  'POST /v3/maintenance/hash': ['root', 'root'],
+  'POST /v3/kv/range': ['user root', 'user root'],
+  'GET /v3/watch': [withToken, withToken],
+  'GET /v1/status': [withToken, 'operator'],
+  'GET /v1/status?hash': ['root', 'operator'],
+  'GET /v1/explain': ['root', 'operator'],
+  'GET /v1/log': ['root', 'operator'],
+  'GET /v1/events': ['root', 'operator'],
+  'GET /v1/backup': ['root', 'operator'],
+  'GET /v1/recording': ['root', 'operator'],
+  'GET /v1/members': ['root', 'operator'],
+  'PUT /v1/members/': ['root', 'operator'],
+  'DELETE /v1/members/': ['root', 'operator'],
+  'POST /v1/transfer-leadership': ['root', 'operator'],
+  'POST /v1/resync': ['root', 'operator'],
+  'PUT /v1/frozen': ['root', 'operator'],
+  'DELETE /v1/frozen': ['root', 'operator'],
+};
+
+/** Opens a node with two users, and returns the headers of each caller. */
+async function open(program: 'node' | 'library') {
+  const observer = new StoreObserver({ id: 'n1', cluster: 'test', program });
+  const security = { tokens: [token], ...(program === 'library' && { operatorTokens: [operatorToken] }) };
+  const port = { addresses: [{ host: '127.0.0.1', port: 0 }], security } as const;
+  const host = new StoreHost({
+    id: 'n1',
+    settings: parseSettings({ bcryptCost: 4 }, 'store'),
+    observer,
+    port,
+  });
+  onTestFinished(() => host.close());
+  await host.port?.listen();
+  const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
+  await host.open({ platform: memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) });
+  await host.publish('n1', []);
+  const [endpoint = ''] = host.port?.urls ?? [];
+  const authorization = `Bearer ${token}`;
+  const call = jsonClient({ endpoint }, { authorization });
+  for (const name of ['root', 'user']) {
+    await call('auth/user/add', { name, password: name });
+    await call('auth/role/add', { name });
+    await call('auth/user/grant', { user: name, role: name });
+  }
+  await call('auth/role/grant', { name: 'user', perm: { key: btoa('a') } });
+  await call('auth/enable');
+  const login = async (name: string) => ({
+    authorization,
+    'grpc-metadata-token': String((await call('auth/authenticate', { name, password: name })).token),
+  });
+  const callers = {
+    nobody: {},
+    token: { authorization },
+    user: await login('user'),
+    root: await login('root'),
+    operator: { authorization: `Bearer ${operatorToken}` },
+  };
+  return { endpoint, callers };
+}
+
+it('lists every route', () => {
+  const routes = [
+    ...new StoreObserver({ id: 'n1', cluster: 'test' }).routes(),
+    ...probeRoutes(expect.unreachable),
+  ];
+  expect(Object.keys(table)).toEqual(
+    expect.arrayContaining(routes.map(({ method, path }) => `${method} ${path.replace('*', '')}`)),
+  );
+});
+
+it.each([
+  ['node', 0],
+  ['library', 1],
+] as const)('the port of %s accepts only the listed callers', async (program, column) => {
+  const { endpoint, callers } = await open(program);
+  for (const [target, expected] of Object.entries(table)) {
+    const [method = '', path = ''] = target.split(' ');
+    const accepted: string[] = [];
+    for (const [name, headers] of Object.entries(callers)) {
+      const body = method === 'POST' ? JSON.stringify({ key: btoa('a') }) : null;
+      const response = await fetch(endpoint + path, { method, headers, body });
+      await response.body?.cancel();
+      if (response.status !== 401 && response.status !== 403) accepted.push(name);
+    }
+    expect.soft(accepted.join(' '), target).toBe(expected[column]);
+  }
+});

@@ -1,0 +1,83 @@
+/** The hardening of the client port, as users of `embed` and `startEtcd` get it. */
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import * as net from 'node:net';
+import { join } from 'node:path';
+import * as tls from 'node:tls';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { connect, embed, startEtcd } from '../src/index.js';
+import { jsonClient } from './support/clients.js';
+
+afterAll(cleanUp);
+
+it.each([
+  ['embed', async () => embed({ id: 'n1', directory: await temporaryDirectory('port'), serve: { port: 0 } })],
+  ['startEtcd', () => startEtcd({ connectionsMax: 1000 })],
+])('%s answers a put while 1,100 connections are silent', async (_name, open) => {
+  await using store = await open();
+  await store.client.keys('').get('a');
+  const endpoint = store.endpoint ?? '';
+  let closed = 0;
+  for (let count = 0; count < 1100; count++) {
+    const socket = net.connect(Number(new URL(endpoint).port), '127.0.0.1').on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    await once(
+      socket.on('close', () => closed++),
+      'connect',
+    );
+  }
+  // This client does not retry.
+  expect(await jsonClient({ endpoint })('kv/put', { key: btoa('a') })).toHaveProperty('header');
+  await using client = connect(endpoint);
+  await client.keys('').put('a', 1);
+  await expect.poll(() => closed).toBeGreaterThanOrEqual(100);
+});
+
+it('embed reloads the certificates for clients and peers from their files, and warns before they expire', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const [folder, port] = [await temporaryDirectory('port'), await reservePorts(2)];
+  const files = { key: join(folder, 'key.pem'), cert: join(folder, 'cert.pem'), ca: join(folder, 'ca.pem') };
+  const authority = createAuthority({ name: 'test', days: 3650 });
+  const issue = async (days: number) => {
+    const pems = { ...issueCertificate(authority, { dnsNames: ['n1'], days }), ca: authority.cert };
+    for (const name of ['key', 'cert', 'ca'] as const) await writeFile(files[name], pems[name]);
+    return pems;
+  };
+  const own = await issue(40);
+  const servedDays = () =>
+    Promise.all(
+      [port, port + 1].map(async (each) => {
+        const socket = tls.connect({ ...own, host: '127.0.0.1', port: each, servername: 'n1' });
+        await once(socket, 'secureConnect');
+        const { valid_to } = socket.getPeerCertificate();
+        socket.destroy();
+        return Math.round((Date.parse(valid_to) - Date.now()) / 86_400_000);
+      }),
+    );
+  await using store = await embed({
+    id: 'n1',
+    directory: join(folder, 'n1'),
+    peers: { n1: `wss://127.0.0.1:${port}` },
+    tls: files,
+    serve: { port: port + 1, tls: files },
+  });
+  expect(await servedDays()).toEqual([40, 40]);
+
+  vi.setSystemTime(Date.now() + 15 * 86_400_000);
+  vi.advanceTimersByTime(60_000);
+  expect(warn).toHaveBeenCalledWith(
+    expect.stringMatching(/certificate .* expires within 25 days/),
+    expect.anything(),
+  );
+  expect((await store.status()).problems).toMatchObject(Array(2).fill({ code: 'CERTIFICATE_EXPIRES' }));
+
+  vi.setSystemTime(vi.getRealSystemTime());
+  await issue(90);
+  vi.advanceTimersByTime(5_000);
+  expect(await servedDays()).toEqual([90, 90]);
+  expect((await store.status()).problems).toBeUndefined();
+});
