@@ -55,6 +55,8 @@ const checkIntervalMs = 60_000;
 export class CertificatesInUse {
   readonly #onEvent: (event: CertificateEvent) => void;
   readonly #followed = new Map<string, Followed>();
+  /** The uses whose certificates come from files. */
+  readonly #reloaded = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
   readonly #stopRenewals: (() => void)[] = [];
 
@@ -74,6 +76,7 @@ export class CertificatesInUse {
     take?: (content: Content) => void,
   ): void {
     if (content === undefined) return;
+    if (content.source !== undefined) this.#reloaded.add(use).add(`authority of the ${use}`);
     this.#timer ??= setInterval(() => this.#checkExpiry(), checkIntervalMs).unref();
     // All certificates in this process's own chain must be valid, so the earliest expiry counts. A file of authorities
     // may still contain expired authorities, so for that file the latest expiry counts.
@@ -106,7 +109,7 @@ export class CertificatesInUse {
     return [...this.#followed].flatMap(([use, { warningCount, expiresAtMs }]) => {
       if (warningCount === 0) return [];
       const code = expiresAtMs <= Date.now() ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRES';
-      return { code, message: describe(use, expiresAtMs) };
+      return { code, message: describe(use, expiresAtMs, this.#reloaded.has(use)) };
     });
   }
 
@@ -142,7 +145,7 @@ export class CertificatesInUse {
         type: leftMs <= 0 ? 'certificateExpired' : 'certificateExpires',
         use,
         expiresAtMs: followed.expiresAtMs,
-        message: describe(use, followed.expiresAtMs),
+        message: describe(use, followed.expiresAtMs, this.#reloaded.has(use)),
       });
     }
   }
@@ -176,10 +179,12 @@ export function loadTls<Tls extends object>(
   return paths.length === 0 ? tls : { ...read(), source: { files: paths.map(([, file]) => file), read } };
 }
 
-function describe(use: string, expiresAtMs: number): string {
+function describe(use: string, expiresAtMs: number, isReloaded: boolean): string {
   const leftMs = expiresAtMs - Date.now();
   const at = new Date(expiresAtMs).toISOString();
-  const advice = 'write a new certificate to the same file; it is loaded without a restart';
+  const advice = isReloaded
+    ? 'write a new certificate to the same file; it is loaded without a restart'
+    : 'restart with a new certificate, or with the path of its file, which is then reloaded when it changes';
   if (leftMs <= 0) return `the certificate of the ${use} expired at ${at}, so connections fail: ${advice}`;
   const days = Math.ceil(leftMs / dayMs);
   return `the certificate of the ${use} expires within ${days} ${days === 1 ? 'day' : 'days'}, at ${at}: ${advice}`;
