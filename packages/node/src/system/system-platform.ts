@@ -109,11 +109,8 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
  * `openWalDirectory`, such as StorageLockedError when another process uses the directory.
  */
 export async function openSystemPlatform(options: SystemPlatformOptions): Promise<SystemPlatform> {
-  const { id, cluster, directory, listen, token, limits, heartbeatMs } = parseKnown(
-    options,
-    'options',
-    optionNames,
-  );
+  parseKnown(options, 'options', optionNames);
+  const { id, cluster, directory, listen, token, limits, heartbeatMs } = options;
   if (typeof directory !== 'string' || directory === '')
     throw new InvalidArgumentError(
       `directory is ${describeValue(directory)}: set it to this node's data directory`,
