@@ -234,13 +234,15 @@ async function startWrongly(
 ): Promise<void> {
   if (!nodes.every(isFounded) || cluster.isChanging) return;
   const own = nodes.map(({ machine }) => machine.disk);
-  const startWith = (inserted: readonly Disk[], isWrong: boolean) =>
-    nodes.map((node, position) => {
-      node.crash();
+  const startWith = (inserted: readonly Disk[], isWrong: boolean) => {
+    // All processes end first, because one of them may still use the disk that another node gets.
+    for (const node of nodes) node.crash();
+    return nodes.map((node, position) => {
       node.machine.insert(inserted[position] ?? node.machine.disk);
       node.isMisconfigured = isWrong;
       return node.start(isWrong ? wrong : {});
     });
+  };
   await Promise.all(nodes.map((node) => node.close(false)));
   // Another fault may have changed the nodes in the meantime.
   if (cluster.isChanging || nodes.some(({ isDown, isMisconfigured }) => !isDown || isMisconfigured))
