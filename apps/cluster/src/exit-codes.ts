@@ -17,6 +17,7 @@ export const exitCodes: Readonly<Record<string, number>> = {
   NODE_UNREACHABLE: 5,
   NO_LEADER: 6,
   // A node, or a cluster that fails to start.
+  UNPROTECTED: exitUsage,
   STORAGE_CORRUPT: 10,
   INCARNATION_LOST: lostDiskExitCode,
   DATA_LOST: 11,
