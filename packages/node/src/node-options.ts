@@ -35,8 +35,6 @@ export interface NodeTuning {
   createEngine?(start: EngineStart): ConsensusEngine<EngineMessage>;
   /** Codec of that engine's messages. */
   readonly codec?: MessageCodec<EngineMessage>;
-  /** Growth of the log between snapshots, in bytes. */
-  readonly snapshotEveryBytes?: number;
 }
 
 /** Options of {@link openNode}. */

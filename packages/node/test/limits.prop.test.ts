@@ -37,7 +37,7 @@ const shape = fc.record({
   batchBytesMax: optional(1, 6000),
   uncommittedBytesMax: optional(1, 12_000),
   retainedBytes: optional(0, 4000),
-  snapshotEveryBytes: fc.integer({ min: 500, max: 20_000 }),
+  snapshotBytes: fc.integer({ min: 500, max: 20_000 }),
   /** Length of the padding in the state. */
   paddingBytes: fc.integer({ min: 0, max: 9000 }),
   /** Whether a follower is partitioned during the burst and catches up afterwards, from the log or with a snapshot. */
@@ -91,7 +91,7 @@ async function open(
   founders: readonly string[],
 ): Promise<Node> {
   const sum = new Sum(drawn.paddingBytes);
-  const { batchBytesMax, saveBytesMax, uncommittedBytesMax, retainedBytes, snapshotEveryBytes } = drawn;
+  const { batchBytesMax, saveBytesMax, uncommittedBytesMax, retainedBytes, snapshotBytes } = drawn;
   const given = <Options extends object>(options: Options) =>
     Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
   const batch =
@@ -111,7 +111,7 @@ async function open(
     engine,
     limits,
     tickMs,
-    snapshotEveryBytes,
+    snapshotBytes,
   });
   return { node, sum };
 }

@@ -13,8 +13,10 @@ import type { TestEngine } from './engines.js';
 
 /** Options of a node that tests change. */
 export interface TestSettings
-  extends Pick<NodeOptions<unknown>, 'founders' | 'limits' | 'skipCommands' | 'snapshotEntries' | 'onEvent'> {
-  readonly snapshotEveryBytes?: number;
+  extends Pick<
+    NodeOptions<unknown>,
+    'founders' | 'limits' | 'skipCommands' | 'snapshotEntries' | 'snapshotBytes' | 'onEvent'
+  > {
   readonly tickMs?: number;
   /** Gives the platform addresses, so that a founder waits this long for an existing cluster. */
   readonly probedWithinMs?: number;
@@ -34,7 +36,7 @@ export function openTestNode<Result>(
   options: TestParts<Result> & TestSettings,
 ): Promise<ClusterNode<Result>> {
   const { engine, storage, transport, clock = systemClock, ...settings } = options;
-  const { tickMs = 50, snapshotEveryBytes = 64 * 2 ** 20, probedWithinMs, ...rest } = settings;
+  const { tickMs = 50, probedWithinMs, ...rest } = settings;
   const platform = {
     storage,
     transport,
@@ -49,7 +51,7 @@ export function openTestNode<Result>(
     ...rest,
     platform,
     engine: engine.codec.kind,
-    tuning: { ...engine, timing, snapshotEveryBytes },
+    tuning: { ...engine, timing },
   });
 }
 

@@ -76,8 +76,8 @@ describe('a snapshot of the local state machine', () => {
     expect(node.metrics().snapshotsSaved).toBe(2);
   });
 
-  it('is taken after snapshotEveryBytes bytes', async () => {
-    const { node, engine } = await openSolo({ snapshotEveryBytes: 100 });
+  it('is taken after snapshotBytes bytes', async () => {
+    const { node, engine } = await openSolo({ snapshotBytes: 100 });
     await node.propose(new Uint8Array(60));
     await settled(6);
     expect(engine.inputsOf('snapshotSaved').length).toBe(0);

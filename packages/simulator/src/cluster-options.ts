@@ -109,8 +109,8 @@ export function drawReplicaOptions(
   { network: { payloadBytesMax }, isTuned }: ClusterOptions,
 ) {
   return {
-    snapshotEveryEntries: pick(random, [isTuned ? 3 : 200, 20, 20, 100, 10_000]),
-    snapshotEveryBytes: pick(random, [500, 5000, 1 << 20]),
+    snapshotEntries: pick(random, [isTuned ? 3 : 200, 20, 20, 100, 10_000]),
+    snapshotBytes: pick(random, [500, 5000, 1 << 20]),
     limits: {
       savesInFlightMax: pick(random, [1, 2, 16, 16]),
       payloadBytesGoal: pick(random, [1, 500, 1 << 20]),

@@ -261,7 +261,7 @@ export class RuntimeNode {
     // The operator names a member that works, if there is one.
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
-    const { limits, snapshotEveryEntries, ...tuning } = drawReplicaOptions(random, options);
+    const { limits, snapshotEntries, snapshotBytes } = drawReplicaOptions(random, options);
     const { stateMachine, skipCommands, opened } = this.#createMachine();
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
     const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
@@ -271,7 +271,7 @@ export class RuntimeNode {
       machine: stateMachine,
       skipCommands,
       founders: wrong.founders ?? founders,
-      snapshotEntries: snapshotEveryEntries,
+      snapshotEntries,
       retainedEntries: pick(random, [5, 100]),
       onEvent: (event) => this.#onEvent(event),
       onProgress: (event) => this.#onEvent(event),
@@ -286,8 +286,8 @@ export class RuntimeNode {
         : {
             engine: engine.codec.kind === 'paxos' ? 'paxos' : 'raft',
             limits,
+            snapshotBytes,
             tuning: {
-              ...tuning,
               timing: ticks,
               codec: engine.codec,
               createEngine: (start) => engine.create(start, timing, random),

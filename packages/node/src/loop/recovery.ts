@@ -112,7 +112,7 @@ export function recoverNode<Result>(
     machine,
     digest: digestOf(options.machine),
     snapshot: recovered.snapshot,
-    snapshotInterval: { entries: snapshotEntries, bytes: tuning?.snapshotEveryBytes ?? settings.snapshotBytes },
+    snapshotInterval: { entries: snapshotEntries, bytes: settings.snapshotBytes },
     tickMs,
     limits,
     sharedSettings: sharedSettings(engine.status(), tickMs, options.machine, sizes),
