@@ -29,6 +29,7 @@ import { MemberService } from './members/member-service.js';
 import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
 import { countersOf, type NodeCounters, type NodeState, type NodeStatus, statusOf } from './node-status.js';
 import type { Platform } from './platform.js';
+import type { NodeSettings } from './settings/settings.js';
 import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-report.js';
 
 /** Options of {@link ClusterNode.close}. */
@@ -59,7 +60,9 @@ export class ClusterNode<Result> {
   readonly cluster: string;
   /** Consensus protocol. */
   readonly engine: EngineKind;
-  /** Timing of the engine, with the defaults filled in. */
+  /** The settings, with the defaults filled in. */
+  readonly settings: NodeSettings;
+  /** Timing of the engine, in ticks. */
   readonly timing: NodeTiming;
   /** Default time limit of a request in milliseconds: five seconds, plus the time for an election. */
   readonly requestTimeoutMs: number;
@@ -94,14 +97,15 @@ export class ClusterNode<Result> {
   constructor(
     loop: NodeLoop<Result>,
     options: NodeOptions<Result>,
-    { engine, timing }: TimedSettings,
+    { timing, ...settings }: TimedSettings,
     addresses: AddressBook,
     problems: PeerProblems,
   ) {
     const { platform, peers } = loop;
     this.id = loop.id;
     this.cluster = platform.transport.clusterId ?? '';
-    this.engine = engine;
+    this.engine = settings.engine;
+    this.settings = settings;
     this.timing = timing;
     this.requestTimeoutMs = 5000 + 2 * timing.tickMs * timing.electionTicks;
     this.platform = platform;

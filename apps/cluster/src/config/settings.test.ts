@@ -6,8 +6,9 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { EtcdServer, embed, startEtcd } from '@synod/etcd-server';
+import { storeOf } from '@synod/etcd-server/internal';
 import {
-  openNode,
+  type ClusterNode,
   type Program,
   parseSettings,
   type SettingName,
@@ -22,9 +23,11 @@ import { translatedFlags } from './etcd-flags.js';
 import { readFlags, settingNames, variableOf } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';
 
-vi.mock('@synod/node', async (load) => {
-  const original = await load<typeof import('@synod/node')>();
-  return { ...original, openNode: vi.fn(original.openNode) };
+/** The package does not export this class. */
+const nodePrototype: ClusterNode<unknown> = await startEtcd().then(async (etcd) => {
+  const node = storeOf(await etcd.leader())?.node;
+  await etcd.close();
+  return Object.getPrototypeOf(node);
 });
 
 const root = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-settings-'));
@@ -76,12 +79,13 @@ async function expectToReach(
   settings: Record<string, unknown>,
   start: () => Promise<{ close(): Promise<void> }>,
 ) {
-  const closing = vi.spyOn(EtcdServer.prototype, 'close');
+  const [stopping, closing] = [vi.spyOn(nodePrototype, 'stop'), vi.spyOn(EtcdServer.prototype, 'close')];
   await (await start()).close();
-  const [server] = closing.mock.contexts as EtcdServer[];
-  closing.mockRestore();
+  const node = stopping.mock.contexts.at(-1) as ClusterNode<unknown>;
+  const server = closing.mock.contexts.at(-1) as EtcdServer | undefined;
+  vi.restoreAllMocks();
   const ofNode = Object.fromEntries(namesOf('node').map((name) => [name, settings[name]]));
-  expect(vi.mocked(openNode).mock.lastCall?.[0]).toMatchObject(ofNode);
+  expect(node.settings).toEqual(ofNode);
   expect(server?.settings ?? ofNode).toMatchObject(settings);
 }
 
