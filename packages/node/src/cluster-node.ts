@@ -1,18 +1,17 @@
 /**
- * A running node, as its callers see it. Calls are checked and queued here; `loop/node-loop.ts` executes them. This file
+ * A running node, as its callers see it. Single calls go to `loop/node-loop.ts`. This file
  * adds what spans several attempts or nodes: delivery to the leader, retries, the leader's tasks, and draining.
  */
 import {
   ByteReader,
   ByteWriter,
   type EngineKind,
-  InvalidArgumentError,
   isSynodError,
   type LogIndex,
   type Membership,
   type NodeId,
 } from '@synod/core';
-import { BytePool, describeValue } from '@synod/core/toolkit';
+import { BytePool } from '@synod/core/toolkit';
 import { BatchWindow } from './calls/batch-window.js';
 import type { CallOptions } from './calls/call-table.js';
 import type { PeerCalls } from './calls/peer-calls.js';
@@ -22,12 +21,12 @@ import { Retries } from './calls/retries.js';
 import { NotLeaderError, type StateDivergedError } from './errors.js';
 import type { NodeEvent } from './events.js';
 import { EarlyElections, handOver } from './leadership.js';
-import type { NodeLoop } from './loop/node-loop.js';
+import type { NodeLoop, NodeState } from './loop/node-loop.js';
 import type { AddressBook } from './members/address-book.js';
 import type { NodeUrls } from './members/addresses.js';
 import { MemberService } from './members/member-service.js';
 import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
-import { countersOf, type NodeCounters, type NodeState, type NodeStatus, statusOf } from './node-status.js';
+import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './node-status.js';
 import type { Platform } from './platform.js';
 import type { NodeSettings } from './settings/settings.js';
 import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-report.js';
@@ -120,8 +119,8 @@ export class ClusterNode<Result> {
     this.#retries = new Retries(platform, this.ended);
     this.#writes = new BatchWindow(platform);
     this.#reads = new BatchWindow(platform);
-    this.#elections = new EarlyElections(this);
-    this.members = new MemberService(this, this.#retries, loop.incarnations);
+    this.#elections = new EarlyElections(loop, timing);
+    this.members = new MemberService(loop, addresses, this.#retries);
     addresses.setMembership(loop.members.membership, loop.members.index);
     peers.handle(methods.submit, (command) => this.#proposeForwarded(command, false));
     peers.handle(methods.submitFreeing, (command) => this.#proposeForwarded(command, true));
@@ -130,7 +129,7 @@ export class ClusterNode<Result> {
       () => this.#elections.plan(),
       () => undefined,
     );
-    const report = new WaitingReport(this, loop.events);
+    const report = new WaitingReport(loop, () => this.status().reason);
     this.ended.addEventListener('abort', () => {
       report.close();
       this.#elections.close();
@@ -215,11 +214,7 @@ export class ClusterNode<Result> {
    * ```
    */
   propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
-    const loop = this.#loop;
-    const refusal = loop.refusal() ?? loop.taker.refusal(options?.freesSpace === true);
-    if (refusal !== undefined) return Promise.reject(refusal);
-    loop.schedule();
-    return loop.proposals.propose(command, options);
+    return this.#loop.propose(command, options);
   }
 
   /**
@@ -255,11 +250,7 @@ export class ClusterNode<Result> {
    * ```
    */
   read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
-    const loop = this.#loop;
-    const refusal = loop.refusal();
-    if (refusal !== undefined) return Promise.reject(refusal);
-    loop.schedule();
-    return loop.reads.read(query, options);
+    return this.#loop.read(query, options);
   }
 
   /**
@@ -278,13 +269,7 @@ export class ClusterNode<Result> {
    * ```
    */
   readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
-    const loop = this.#loop;
-    const refusal = loop.refusal();
-    if (refusal !== undefined) return Promise.reject(refusal);
-    const answer = loop.reads.readBounded(query, options, loop.applier);
-    // The engine is needed only if the read requires a barrier.
-    if (loop.reads.isQueued) loop.schedule();
-    return answer;
+    return this.#loop.readBounded(query, options);
   }
 
   /**
@@ -344,14 +329,8 @@ export class ClusterNode<Result> {
    * @returns The new leader. It can differ from `to` if there was an election in the meantime.
    * @throws {@link NotLeaderError}, {@link UnsupportedError}, {@link TimedOutError} or {@link AbortedError}.
    */
-  async transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
-    if (to !== undefined && typeof to !== 'string')
-      throw new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`);
-    const loop = this.#loop;
-    const refusal = loop.refusal();
-    if (refusal !== undefined) throw refusal;
-    const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
-    return await loop.leaderWaits.wait(options, () => loop.step(input));
+  transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    return this.#loop.transferLeadership(to, options);
   }
 
   /**
@@ -363,16 +342,12 @@ export class ClusterNode<Result> {
    * `ifMembershipIndex`; InvalidArgumentError for an invalid target; {@link UnsupportedError}.
    */
   changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
-    const loop = this.#loop;
-    const refusal = loop.refusal();
-    if (refusal !== undefined) return Promise.reject(refusal);
-    loop.schedule();
-    return loop.proposals.changeMembership(target, options);
+    return this.#loop.changeMembership(target, options);
   }
 
   /** Starts an election immediately, without waiting for an election timeout. For operators and tests. */
   campaign(): void {
-    if (this.divergence === undefined) this.#loop.step({ type: 'campaign' });
+    this.#loop.campaign();
   }
 
   /**
@@ -406,7 +381,7 @@ export class ClusterNode<Result> {
 
   /** Returns the addresses of a node, as far as they are known. */
   urlsOf(id: NodeId): NodeUrls {
-    return id === this.id ? this.#addresses.own : this.#addresses.of(id);
+    return this.#addresses.urlsOf(id);
   }
 
   /** Returns the other nodes to which this one connects, with their addresses. */
@@ -467,10 +442,10 @@ export class ClusterNode<Result> {
   async #drain(drain: CloseOptions['drain']): Promise<void> {
     if (this.ended.aborted) return;
     this.#loop.state = 'stopping';
-    await handOver(this, transferMs);
+    await handOver(this.#loop, transferMs);
     await drain?.();
     // Another node that is shutting down may have transferred the leadership to this node in the meantime.
-    await handOver(this, transferMs / 2);
+    await handOver(this.#loop, transferMs / 2);
   }
 
   #stop(drainMs: number): Promise<void> {
@@ -497,7 +472,7 @@ export class ClusterNode<Result> {
     if (this.divergence !== undefined)
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
-    return (await this.propose(this.#options.prepare?.(command) ?? command, { freesSpace })).index;
+    return (await this.#loop.propose(this.#options.prepare?.(command) ?? command, { freesSpace })).index;
   }
 
   #follow(event: NodeEvent['event']): void {

@@ -2,8 +2,7 @@
 import type { Clock, EngineEvent, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
 import { describeAsyncValue, parseFunction } from '@synod/core/toolkit';
 import type { PlatformEvent } from './platform.js';
-import { warnOfListener } from './system/node-warnings.js';
-import type { WaitingEvent } from './waiting-report.js';
+import { warnOfListener } from './system/listener-warning.js';
 
 /** An event of the node itself. */
 export type RuntimeEvent =
@@ -108,6 +107,14 @@ export type RuntimeEvent =
   | { readonly type: 'failed'; readonly reason: string; readonly cause: unknown }
   /** The node was closed. */
   | { readonly type: 'closed' };
+
+/** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
+export type WaitingEvent = {
+  /** Whether the node still waits. */
+  readonly type: 'waiting' | 'waitingEnded';
+  /** The reason, as a line for a log. */
+  readonly message: string;
+};
 
 /** An event of a node, its engine, its storage or its transport, with its time. */
 export interface NodeEvent {

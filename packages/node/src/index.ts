@@ -35,10 +35,11 @@ export {
   TimedOutError,
   UnsupportedError,
 } from './errors.js';
-export type { NodeEvent, RuntimeEvent } from './events.js';
+export type { NodeEvent, RuntimeEvent, WaitingEvent } from './events.js';
 export type { AdmissionStatus } from './identity/admission.js';
 export type { PeerMismatch } from './identity/peer-identities.js';
 export type { NodeLimits } from './limits.js';
+export type { NodeState } from './loop/node-loop.js';
 export {
   type KnownMembers,
   type NodeUrls,
@@ -61,7 +62,7 @@ export {
   type NodeTuning,
   timingOf,
 } from './node-options.js';
-export type { NodeCounters, NodeState, NodeStatus } from './node-status.js';
+export type { NodeCounters, NodeStatus } from './node-status.js';
 export { openNode } from './open-node.js';
 export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
 export { memoryPlatform } from './platform.js';
@@ -77,4 +78,3 @@ export type {
 export * from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
 export { systemClock, systemDefer } from './system/system-clock.js';
-export type { WaitingEvent } from './waiting-report.js';

@@ -1,7 +1,8 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
 import { majority, type NodeId, type Term, votersOf } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { ClusterNode } from './cluster-node.js';
+import type { NodeLoop } from './loop/node-loop.js';
+import type { NodeTiming } from './node-options.js';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;
@@ -16,15 +17,14 @@ const pauseMs = 20;
  * heard. If the evidence is wrong, the other voters refuse the pre-vote (Raft dissertation §9.6), and the leader stays.
  */
 export class EarlyElections {
-  readonly #node: ClusterNode<unknown>;
+  readonly #loop: NodeLoop;
   readonly #electionMs: number;
   readonly #heartbeatMs: number;
   readonly #turnMs: number;
   #cancel: (() => void) | undefined;
 
-  constructor(node: ClusterNode<unknown>) {
-    const { timing } = node;
-    this.#node = node;
+  constructor(loop: NodeLoop, timing: NodeTiming) {
+    this.#loop = loop;
     this.#electionMs = timing.tickMs * timing.electionTicks;
     this.#heartbeatMs = timing.tickMs * timing.heartbeatTicks;
     this.#turnMs = Math.min(turnMsMax, this.#electionMs / 6);
@@ -32,21 +32,21 @@ export class EarlyElections {
 
   /** Must be called when a connection was closed. */
   peerDown(peer: NodeId): void {
-    if (peer !== this.#node.leader) return;
-    const { term } = this.#node.status().engine;
+    if (peer !== this.#loop.leader) return;
+    const { term } = this.#loop.engine.status();
     // Deferred, because events are reported in the middle of a step.
-    this.#node.platform.defer(() => {
+    this.#loop.platform.defer(() => {
       if (!this.#isUnchanged(term)) return;
-      this.#node.forgetLeader();
+      this.#loop.step({ type: 'forgetLeader' });
       this.#campaignAfter(firstDelayMs, term);
     });
   }
 
   /** Must be called when this node was admitted or a peer has connected. */
   plan(): void {
-    this.#node.platform.defer(() => {
-      const { term, membership } = this.#node.status().engine;
-      if (!this.#isUnchanged(term) || this.#node.leader !== undefined) return;
+    this.#loop.platform.defer(() => {
+      const { term, membership } = this.#loop.engine.status();
+      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;
       const isAlone = votersOf(membership).length === 1;
       // A leader that exists has three heartbeats' time to be heard.
       this.#campaignAfter(isAlone ? 0 : 3 * this.#heartbeatMs, term);
@@ -60,21 +60,21 @@ export class EarlyElections {
   /** Campaigns in this node's turn, and again at growing intervals while the other voters refuse the pre-vote. */
   #campaignAfter(delayMs: number, term: Term): void {
     this.#cancel?.();
-    const voters = votersOf(this.#node.status().engine.membership);
-    const connected = [this.#node.id, ...this.#node.platform.transport.connected()];
+    const voters = votersOf(this.#loop.engine.status().membership);
+    const connected = [this.#loop.id, ...this.#loop.transport.connected()];
     const present = voters.filter((id) => connected.includes(id));
-    const turn = present.indexOf(this.#node.id);
+    const turn = present.indexOf(this.#loop.id);
     if (turn < 0 || present.length < majority(voters.length) || delayMs > this.#electionMs) return;
-    this.#cancel = this.#node.platform.clock.after(delayMs + turn * this.#turnMs, () => {
-      if (!this.#isUnchanged(term) || this.#node.leader !== undefined) return;
-      this.#node.campaign();
+    this.#cancel = this.#loop.clock.after(delayMs + turn * this.#turnMs, () => {
+      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;
+      this.#loop.campaign();
       this.#campaignAfter(2 * Math.max(delayMs, present.length * this.#turnMs), term);
     });
   }
 
   #isUnchanged(term: Term): boolean {
-    const { state, engine } = this.#node.status();
-    return state === 'running' && engine.term === term;
+    const { state, engine } = this.#loop;
+    return state === 'running' && engine.status().term === term;
   }
 }
 
@@ -84,12 +84,12 @@ export class EarlyElections {
  *
  * @param timeoutMs - Maximum time to wait for another leader.
  */
-export async function handOver(node: ClusterNode<unknown>, timeoutMs: number): Promise<void> {
-  const { clock, transport } = node.platform;
+export async function handOver(loop: NodeLoop, timeoutMs: number): Promise<void> {
+  const { clock, transport } = loop;
   const endMs = clock.now() + timeoutMs;
-  while (clock.now() < endMs && node.isLeader && canElectWithout(node, transport.connected())) {
+  while (clock.now() < endMs && loop.isLeader && canElectWithout(loop, transport.connected())) {
     try {
-      await node.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
+      await loop.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
     } catch {
       // The target disconnected or an election intervened. The loop checks again who leads.
       await sleep(clock, pauseMs);
@@ -98,8 +98,8 @@ export async function handOver(node: ClusterNode<unknown>, timeoutMs: number): P
 }
 
 /** Whether the connected voters are a majority without this node. */
-function canElectWithout(node: ClusterNode<unknown>, connected: readonly NodeId[]): boolean {
-  const voters = votersOf(node.status().engine.membership);
-  const others = voters.filter((id) => id !== node.id && connected.includes(id));
+function canElectWithout(loop: NodeLoop, connected: readonly NodeId[]): boolean {
+  const voters = votersOf(loop.engine.status().membership);
+  const others = voters.filter((id) => id !== loop.id && connected.includes(id));
   return others.length >= majority(voters.length);
 }

@@ -3,10 +3,7 @@ import type { EngineStatus, LogIndex, NodeId, SnapshotMeta } from '@synod/core';
 import { copyMembership } from './calls/proposals.js';
 import type { AdmissionStatus } from './identity/admission.js';
 import type { PeerMismatch } from './identity/peer-identities.js';
-import type { NodeLoop } from './loop/node-loop.js';
-
-/** Lifecycle state of a node. It is `starting` until it takes part, which at its first start needs its peers. */
-export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
+import type { NodeLoop, NodeState } from './loop/node-loop.js';
 
 /** The state of a node at one moment. */
 export interface NodeStatus {

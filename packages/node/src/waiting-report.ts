@@ -3,18 +3,9 @@
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
 import type { NodeId } from '@synod/core';
-import type { ClusterNode } from './cluster-node.js';
-import type { EventStream } from './events.js';
+import type { LoopCore } from './loop/loop-core.js';
 import type { LoopStatus } from './node-status.js';
 import type { PlatformEvent } from './platform.js';
-
-/** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
-export type WaitingEvent = {
-  /** Whether the node still waits. */
-  readonly type: 'waiting' | 'waitingEnded';
-  /** The reason, as a line for a log. */
-  readonly message: string;
-};
 
 /**
  * Time for which a node must wait before the reason is reported, in milliseconds. Normal elections and restarts finish
@@ -129,16 +120,17 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
  * is resolved.
  */
 export class WaitingReport {
-  readonly #node: ClusterNode<unknown>;
-  readonly #events: EventStream;
+  readonly #loop: LoopCore;
+  readonly #reason: () => string | undefined;
   #reported: string | undefined;
   #sinceMs: number | undefined;
   #cancel: () => void;
 
-  constructor(node: ClusterNode<unknown>, events: EventStream) {
-    this.#node = node;
-    this.#events = events;
-    this.#cancel = node.platform.clock.after(checkMs, () => this.#check());
+  /** @param reason - Returns what the node is waiting for now. */
+  constructor(loop: LoopCore, reason: () => string | undefined) {
+    this.#loop = loop;
+    this.#reason = reason;
+    this.#cancel = loop.clock.after(checkMs, () => this.#check());
   }
 
   close(): void {
@@ -146,12 +138,12 @@ export class WaitingReport {
   }
 
   #check(): void {
-    const { clock } = this.#node.platform;
+    const { clock, events } = this.#loop;
     this.#cancel = clock.after(checkMs, () => this.#check());
-    const { reason } = this.#node.status();
+    const reason = this.#reason();
     if (reason === undefined) {
       if (this.#reported !== undefined)
-        this.#events.emit({ type: 'waitingEnded', message: 'no longer waiting: the node is running' });
+        events.emit({ type: 'waitingEnded', message: 'no longer waiting: the node is running' });
       this.#reported = undefined;
       this.#sinceMs = undefined;
       return;
@@ -162,6 +154,6 @@ export class WaitingReport {
     const withoutNumbers = reason.replaceAll(/\d+/g, '#');
     if (nowMs - this.#sinceMs < reportAfterMs || withoutNumbers === this.#reported) return;
     this.#reported = withoutNumbers;
-    this.#events.emit({ type: 'waiting', message: `waiting: ${reason}` });
+    events.emit({ type: 'waiting', message: `waiting: ${reason}` });
   }
 }

@@ -112,7 +112,7 @@ it('the digest of commands does not depend on how entries without a command are 
       divergence: {},
       transport: { send },
     };
-    const check = new StateCheck(loop as unknown as NodeLoop, undefined);
+    const check = new StateCheck(loop as unknown as NodeLoop);
     check.beforeCommand(4_095, add(1));
     check.applied(endOfBatch);
     check.beforeCommand(4_097, add(2));

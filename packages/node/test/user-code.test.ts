@@ -203,7 +203,7 @@ describe('a listener of a replica that rejects', () => {
   it('causes one warning and no unhandled rejection', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const { node } = await openSolo();
-    node.onEvent((): unknown => Promise.reject(new Error('late')));
+    node.onProgress((): unknown => Promise.reject(new Error('late')));
     await node.propose(add(1));
     await settled();
     expect(warn).toHaveBeenCalledOnce();

@@ -6,7 +6,12 @@
  */
 import type { StorageSpace } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
+import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+
+interface Loop extends LoopCore {
+  readonly taker: SnapshotTaker;
+}
 
 /** Interval at which to check whether there is space again, in milliseconds. */
 const retryMs = 1000;
@@ -21,13 +26,13 @@ const transferPauseMax = 640;
 
 /** Monitors the disk space of a node's storage. */
 export class DiskSpaceWatch {
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #retryTicks: number;
   #ticksFull = 0;
   /** The earliest check at which the leadership may be transferred, and the pause after that attempt. */
   #transfer = { check: 0, pause: transferPauseFirst };
 
-  constructor(loop: NodeLoop) {
+  constructor(loop: Loop) {
     this.#loop = loop;
     this.#retryTicks = Math.max(1, Math.round(retryMs / loop.tickMs));
     loop.storage.space?.keepFree?.(() => loop.taker.bytesNeeded());

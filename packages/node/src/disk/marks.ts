@@ -12,21 +12,21 @@
  * | `decided` | the commands that a majority has agreed to skip |
  */
 import { isSynodError } from '@synod/core';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 
 /** Number of ticks between two attempts to store a mark on a full disk. */
 const retryTicks = 20;
 
 /** The marks of one node. */
 export class Marks {
-  readonly #loop: NodeLoop;
+  readonly #loop: LoopCore;
   /** The current marks, including changes that are not durable yet. */
   readonly #texts: Map<string, string>;
   /** Names of the marks that did not fit on the disk. */
   readonly #unsaved = new Set<string>();
   #ticks = 0;
 
-  constructor(loop: NodeLoop) {
+  constructor(loop: LoopCore) {
     this.#loop = loop;
     this.#texts = new Map(loop.storage.incarnations.marks);
   }

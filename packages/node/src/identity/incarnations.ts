@@ -12,10 +12,15 @@ import {
   votersOf,
 } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
+import type { Marks } from '../disk/marks.js';
 import { isStorageFull } from '../disk/marks.js';
 import { DataLostError, IncarnationLostError } from '../errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
+
+interface Loop extends LoopCore {
+  readonly marks: Marks;
+}
 
 /** The incarnations of one node and its peers. */
 export class Incarnations {
@@ -26,7 +31,7 @@ export class Incarnations {
   readonly admitted = this.#admitted.promise;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
   loss: SynodError | undefined;
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   /** Records that are being saved. Two concurrent connections of a peer must not record different incarnations. */
   readonly #recording = new Map<NodeId, Promise<void>>();
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
@@ -35,7 +40,7 @@ export class Incarnations {
   #delayMs: number;
   #isAdmitting = false;
 
-  constructor(loop: NodeLoop, identity: NodeIdentity) {
+  constructor(loop: Loop, identity: NodeIdentity) {
     const { id, founders } = identity;
     const { storage, transport, network } = loop.platform;
     this.#loop = loop;

@@ -1,4 +1,3 @@
-import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import type { NodeLoop } from '../loop/node-loop.js';
 import { type IdentityMessage, readIdentityMessage } from './identity-messages.js';
@@ -17,10 +16,9 @@ function identities(voters = founders, payloadBytesMax = 1000) {
   };
   const loop = {
     id: 'n1',
-    platform: { random: new Random(1) },
     transport: { payloadBytesMax, send },
     members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 },
-    writeCounts: { of: () => seen, check: () => undefined },
+    writeCounts: { processId: 1, of: () => seen, check: () => undefined },
     incarnations: { learnVoters: () => undefined, acceptedBy: (peer: string) => matched.push(peer) },
     events: { emit: ({ refusal }: { refusal: { reason: string } }) => refused.push(refusal.reason) },
   };

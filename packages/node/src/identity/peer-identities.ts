@@ -8,9 +8,16 @@
  * An introduction can be lost like any other payload, so a node asks again for missing ones.
  */
 import { type HelloRefusal, InvalidArgumentError, type NodeId, votersOf } from '@synod/core';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import { type IdentityMessage, type Introduction, writeIdentityMessage } from './identity-messages.js';
+import type { Incarnations } from './incarnations.js';
 import { type SharedSettings, settingsProblem } from './shared-settings.js';
+import type { WriteCounts } from './write-counts.js';
+
+interface Loop extends LoopCore {
+  readonly incarnations: Incarnations;
+  readonly writeCounts: WriteCounts;
+}
 
 /** Version of the messages between nodes, other than those of the engines. */
 const version = 1;
@@ -46,17 +53,14 @@ class Peer {
 
 /** The introductions of one node and its peers. */
 export class PeerIdentities {
-  /** Identifies this process among the processes of the node. */
-  readonly processId: number;
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #founders: readonly NodeId[];
   readonly #settings: SharedSettings;
   readonly #peers = new Map<NodeId, Peer>();
   #ticks = 0;
 
   /** @throws InvalidArgumentError when the introduction does not fit into a payload. */
-  constructor(loop: NodeLoop, founders: readonly NodeId[], settings: SharedSettings) {
-    this.processId = loop.platform.random.uint48();
+  constructor(loop: Loop, founders: readonly NodeId[], settings: SharedSettings) {
     this.#loop = loop;
     this.#founders = founders;
     this.#settings = settings;
@@ -102,11 +106,11 @@ export class PeerIdentities {
   /** Advances the time by one tick. */
   tick(): void {
     if (++this.#ticks % askTicks !== 0) return;
-    for (const [id, peer] of this.#peers) if (peer.isUp && !peer.matches) this.send(id, { type: 'ask' });
+    for (const [id, peer] of this.#peers) if (peer.isUp && !peer.matches) this.#send(id, { type: 'ask' });
   }
 
   /** Sends a message. It is lost if the transport does not accept it. */
-  send(to: NodeId, message: IdentityMessage): void {
+  #send(to: NodeId, message: IdentityMessage): void {
     this.#loop.transport.send(to, writeIdentityMessage(message), 'protocol');
   }
 
@@ -130,7 +134,8 @@ export class PeerIdentities {
   }
 
   #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
-    const own = { version, processId: this.processId, founders: this.#founders, settings: this.#settings };
+    const { processId } = this.#loop.writeCounts;
+    const own = { version, processId, founders: this.#founders, settings: this.#settings };
     return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
   }
 
@@ -145,7 +150,7 @@ export class PeerIdentities {
       versionProblem(id, theirs.version) ??
       foundersProblem ??
       (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined);
-    if (peer.processes.areTwoConfirmed) this.send(id, { type: 'copied' });
+    if (peer.processes.areTwoConfirmed) this.#send(id, { type: 'copied' });
     const problem = nodeProblem ?? settingsProblem(this.#loop.id, this.#settings, id, theirs.settings);
     const hadMatched = peer.matches;
     peer.matches = nodeProblem === undefined;

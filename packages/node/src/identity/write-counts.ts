@@ -8,8 +8,13 @@
  * durable, so neither a late nor a repeated message can make a complete storage look old.
  */
 import type { NodeId } from '@synod/core';
-import type { NodeLoop } from '../loop/node-loop.js';
-import type { WriteCount } from './identity-messages.js';
+import type { Marks } from '../disk/marks.js';
+import type { LoopCore } from '../loop/loop-core.js';
+import { type WriteCount, writeIdentityMessage } from './identity-messages.js';
+
+interface Loop extends LoopCore {
+  readonly marks: Marks;
+}
 
 /** Time between two saves of the peers' counts while they change, in milliseconds. */
 const saveEveryMs = 1000;
@@ -17,7 +22,7 @@ const markName = 'peer-writes';
 
 /** The write counts of one node and its peers. */
 export class WriteCounts {
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #atStart: WriteCount;
   /** The highest count of each peer, by its incarnation. */
   readonly #ofPeers = new Map<string | undefined, WriteCount>();
@@ -26,14 +31,19 @@ export class WriteCounts {
   #sinceSaveMs = 0;
   #hasChanged = false;
 
-  constructor(loop: NodeLoop) {
-    const { storage, marks, identities } = loop;
+  constructor(loop: Loop) {
+    const { storage, marks, platform } = loop;
     this.#loop = loop;
-    this.#atStart = { processId: identities.processId, writes: storage.writeCount ?? 0 };
+    this.#atStart = { processId: platform.random.uint48(), writes: storage.writeCount ?? 0 };
     for (const [, incarnation, processId, writes] of (marks.get(markName) ?? '').matchAll(
       /(\w+) (\d+) (\d+)/g,
     ))
       this.#ofPeers.set(incarnation, { processId: Number(processId), writes: Number(writes) });
+  }
+
+  /** Identifies this process among the processes of the node. */
+  get processId(): number {
+    return this.#atStart.processId;
   }
 
   /** Returns the highest count that a peer has reported. */
@@ -80,7 +90,11 @@ export class WriteCounts {
     for (const [peer, reported] of this.#reported) {
       if (writes <= reported) continue;
       this.#reported.set(peer, writes);
-      this.#loop.identities.send(peer, { type: 'writes', processId: this.#atStart.processId, writes });
+      this.#loop.transport.send(
+        peer,
+        writeIdentityMessage({ type: 'writes', processId: this.#atStart.processId, writes }),
+        'protocol',
+      );
     }
   }
 

@@ -7,8 +7,8 @@
  * 3. **Effects.** Messages are sent and entries are saved. A finished save is the next input.
  * 4. **Apply.** Committed entries are applied, which answers their proposals and the reads that waited for them.
  *
- * The loop owns the parts that do the work and the lifecycle that they share. Each part gets the loop, and calls the
- * loop and the other parts directly.
+ * The loop owns the parts that do the work and the lifecycle that they share. Each part gets the loop (see
+ * `loop-core.ts`), and calls the loop and the other parts directly.
  */
 import {
   ByteReader,
@@ -22,9 +22,9 @@ import {
   type EngineMessage,
   type HelloRefusal,
   type Incarnation,
+  InvalidArgumentError,
   isSynodError,
   type LogIdentity,
-  type LogIndex,
   type Membership,
   type MessageCodec,
   type NodeId,
@@ -35,11 +35,12 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
-import { deferred, entryBytes } from '@synod/core/toolkit';
+import { deferred, describeValue, entryBytes } from '@synod/core/toolkit';
+import type { CallOptions } from '../calls/call-table.js';
 import { LeaderWaits } from '../calls/leader-waits.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
-import { Proposals } from '../calls/proposals.js';
-import { Reads } from '../calls/reads.js';
+import { type Applied, type ChangeOptions, Proposals, type ProposeOptions } from '../calls/proposals.js';
+import { type BoundedAnswer, type BoundedReadOptions, type ReadOptions, Reads } from '../calls/reads.js';
 import { DiskSpaceWatch, hasReserveFor } from '../disk/disk-space-watch.js';
 import { Marks } from '../disk/marks.js';
 import { ClosedError, NotAdmittedError, ReplicaFailedError } from '../errors.js';
@@ -49,7 +50,6 @@ import { Incarnations } from '../identity/incarnations.js';
 import { PeerIdentities } from '../identity/peer-identities.js';
 import { WriteCounts } from '../identity/write-counts.js';
 import type { Limits } from '../limits.js';
-import type { NodeState } from '../node-status.js';
 import type { Platform } from '../platform.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
@@ -60,15 +60,19 @@ import { Applier } from '../state/applier.js';
 import { Divergence } from '../state/divergence.js';
 import { SkipAgreement } from '../state/skip-agreement.js';
 import { readStateMessage, StateCheck } from '../state/state-check.js';
+import type { LoopCore } from './loop-core.js';
 import { PeerOutbox, payloadKinds } from './payloads.js';
 import type { RecoveredNode } from './recovery.js';
 import { Ticker } from './ticker.js';
+
+/** Lifecycle state of a node. It is `starting` until it takes part, which at its first start needs its peers. */
+export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
 
 /** Maximum total size of the entries in the saves that wait for disk space, in bytes. */
 const heldBytesMax = 32 * 1024 * 1024;
 
 /** Runs the engine of one node, from its start until it is closed or fails. */
-export class NodeLoop<Result = unknown> implements TransportHandler {
+export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly id: NodeId;
   readonly platform: Platform;
   readonly storage: NodeStorage;
@@ -80,6 +84,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   readonly codec: MessageCodec<EngineMessage>;
   readonly events: EventStream;
   readonly peers: PeerCalls;
+  readonly digest: LoopCore['digest'];
 
   readonly marks: Marks;
   readonly diskSpace: DiskSpaceWatch;
@@ -100,11 +105,9 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   readonly outbox: PeerOutbox;
 
   state: NodeState = 'starting';
-  /** Whether the engine gets inputs: the node was admitted and has not ended. */
   isRunning = false;
   leader: NodeId | undefined;
-  /** The newest members in the log, and the index of their entry. */
-  members: { readonly membership: Membership; readonly index: LogIndex };
+  members: LoopCore['members'];
   savesInFlight = 0;
   readonly counts = { saves: 0, entriesSaved: 0, messagesReceived: 0, payloadsDropped: 0 };
   readonly #failed = deferred<never>();
@@ -144,6 +147,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     this.codec = node.codec;
     this.events = events;
     this.peers = peers;
+    this.digest = node.digest;
     this.leader = leader;
     this.members = { membership, index: membershipIndex };
     this.#identityToRecord = node.identityToRecord;
@@ -152,14 +156,14 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     this.marks = new Marks(this);
     this.diskSpace = new DiskSpaceWatch(this);
     this.incarnations = new Incarnations(this, node.identity);
-    this.identities = new PeerIdentities(this, node.identity.founders, node.sharedSettings);
     this.writeCounts = new WriteCounts(this);
+    this.identities = new PeerIdentities(this, node.identity.founders, node.sharedSettings);
     this.proposals = new Proposals(limits, tickMs, storage.space);
     this.reads = new Reads(limits, tickMs, clock);
     this.leaderWaits = new LeaderWaits(this.id, limits, tickMs);
     this.applier = new Applier(this, node.machine, node.foundingMembership);
     this.skips = new SkipAgreement(this, node.skips);
-    this.stateCheck = new StateCheck(this, node.digest);
+    this.stateCheck = new StateCheck(this);
     this.divergence = new Divergence(this, node.snapshot?.index ?? 0);
     this.snapshots = new SnapshotStore(storage, node.snapshot, platform.scheduler, this.skips.recorded);
     this.taker = new SnapshotTaker(this, node.machine, node.snapshotInterval);
@@ -285,6 +289,51 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     } catch (cause) {
       this.fail(cause);
     }
+  }
+
+  // Inputs from callers. `ClusterNode` documents them.
+
+  propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
+    const refusal = this.refusal() ?? this.taker.refusal(options?.freesSpace === true);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.schedule();
+    return this.proposals.propose(command, options);
+  }
+
+  read<Value>(query: () => Value, options: ReadOptions): Promise<Value> {
+    const refusal = this.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.schedule();
+    return this.reads.read(query, options);
+  }
+
+  readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
+    const refusal = this.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    const answer = this.reads.readBounded(query, options, this.applier);
+    // The engine is needed only if the read requires a barrier.
+    if (this.reads.isQueued) this.schedule();
+    return answer;
+  }
+
+  async transferLeadership(to: NodeId | undefined, options: CallOptions): Promise<NodeId> {
+    if (to !== undefined && typeof to !== 'string')
+      throw new InvalidArgumentError(`the argument "to" is ${describeValue(to)}: it must be a node id`);
+    const refusal = this.refusal();
+    if (refusal !== undefined) throw refusal;
+    const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
+    return await this.leaderWaits.wait(options, () => this.step(input));
+  }
+
+  changeMembership(target: Membership, options: ChangeOptions): Promise<Applied<undefined>> {
+    const refusal = this.refusal();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    this.schedule();
+    return this.proposals.changeMembership(target, options);
+  }
+
+  campaign(): void {
+    if (this.divergence.error === undefined) this.step({ type: 'campaign' });
   }
 
   // Inputs from the clock.
@@ -450,6 +499,10 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     if (this.state === 'starting') this.state = 'running';
     this.isRunning = true;
     this.schedule();
+  }
+
+  get isLeader(): boolean {
+    return this.leader === this.id;
   }
 
   /** Whether the node has failed or was closed. */

@@ -1,6 +1,6 @@
 /** The payloads that nodes exchange. The first byte of each says which part of the node it is for. */
 import { ByteWriter, type EngineMessage, type NodeId } from '@synod/core';
-import type { NodeLoop } from './node-loop.js';
+import type { LoopCore } from './loop-core.js';
 
 /** Kinds of payloads. */
 export const payloadKinds = {
@@ -25,11 +25,11 @@ export const payloadKinds = {
 
 /** Sends engine messages. All messages to one peer in one turn share a payload, which is written into a reused buffer. */
 export class PeerOutbox {
-  readonly #loop: NodeLoop;
+  readonly #loop: LoopCore;
   readonly #writers = new Map<NodeId, ByteWriter>();
   readonly counts = { payloadsSent: 0, messagesSent: 0 };
 
-  constructor(loop: NodeLoop) {
+  constructor(loop: LoopCore) {
     this.#loop = loop;
   }
 

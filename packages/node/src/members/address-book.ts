@@ -72,7 +72,12 @@ export class AddressBook {
     return peer !== own.peer || client !== own.client;
   }
 
-  /** Returns the addresses of a node. */
+  /** Returns the addresses under which a node is reached, which can be this node. */
+  urlsOf(id: NodeId): NodeUrls {
+    return id === this.#id ? this.own : this.of(id);
+  }
+
+  /** Returns the configured or learned addresses of a node. */
   of(id: NodeId): NodeUrls {
     return { ...this.#learned(id), ...this.#configured.get(id) };
   }

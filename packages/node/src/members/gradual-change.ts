@@ -6,8 +6,8 @@
 
 import { isSynodError, type LogIndex, type Member, type Membership, nextMembership } from '@synod/core';
 import { sameMembership, sleep } from '@synod/core/toolkit';
-import type { ClusterNode } from '../cluster-node.js';
 import { TimedOutError } from '../errors.js';
+import type { NodeLoop } from '../loop/node-loop.js';
 
 /** Interval at which to check whether the learners have caught up, in milliseconds. */
 const retryMs = 50;
@@ -18,7 +18,7 @@ const retryMs = 50;
  * members to the target, by joint consensus if voters change. Nodes that are not in the target are removed in the last
  * step.
  *
- * @param node - The leader.
+ * @param loop - The leader.
  * @param timeoutMs - Time limit for all steps together.
  * @param ifMembershipIndex - Index of the membership on which the target is based.
  * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
@@ -30,20 +30,20 @@ const retryMs = 50;
  * `CONFLICT`, and the other change stays in effect.
  */
 export async function changeMembershipWhenCaughtUp(
-  node: ClusterNode<unknown>,
+  loop: NodeLoop,
   target: Membership,
   timeoutMs: number,
   ifMembershipIndex: LogIndex,
 ): Promise<LogIndex> {
-  const { clock } = node.platform;
+  const { clock } = loop;
   const endMs = clock.now() + timeoutMs;
   let expected = ifMembershipIndex;
   let waitsFor = '';
   for (;;) {
-    const { membership, isMembershipPending, membershipIndex = 0 } = node.status().engine;
+    const { membership, isMembershipPending, membershipIndex = 0 } = loop.engine.status();
     // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
     // membership matches the target, and the engine then refuses the change.
-    const isKnown = node.isLeader && membershipIndex === expected && !isMembershipPending;
+    const isKnown = loop.isLeader && membershipIndex === expected && !isMembershipPending;
     if (isKnown && matches(membership, target)) return expected;
     const leftMs = endMs - clock.now();
     if (leftMs <= 0) throw new TimedOutError(`the members did not change in ${timeoutMs} ms${waitsFor}`);
@@ -54,7 +54,7 @@ export async function changeMembershipWhenCaughtUp(
     const isLast = learners.length === 0 || membershipIndex !== expected;
     const next = isLast ? target : nextMembership(membership, [...membership.members, ...learners]);
     try {
-      expected = (await node.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
+      expected = (await loop.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
         .index;
       if (next === target) return expected;
       waitsFor = '';

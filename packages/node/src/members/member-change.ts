@@ -14,15 +14,15 @@ import {
   votersOf,
 } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
-import type { ClusterNode } from '../cluster-node.js';
 import { NotLeaderError, NotReadyError } from '../errors.js';
+import type { NodeLoop } from '../loop/node-loop.js';
 import { changeMembershipWhenCaughtUp } from './gradual-change.js';
 import type { MemberPlan } from './member-plan.js';
 
 /** What a change needs. */
 interface ChangeParts {
   /** The leader. */
-  readonly node: ClusterNode<unknown>;
+  readonly loop: NodeLoop;
   /** Makes another node record the incarnations of its peers. Returns whether it has; if not, the call is repeated. */
   readonly record: (to: NodeId, peers: readonly PeerHello[]) => Promise<boolean>;
   /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */
@@ -42,17 +42,17 @@ const retryMs = 100;
  * @throws NotReadyError when too few of the new voters are connected, and the errors of `ClusterNode.changeMembership`.
  */
 export async function changeMembers(plan: MemberPlan, parts: ChangeParts): Promise<string | undefined> {
-  const { node, endMs } = parts;
-  const { clock, transport } = node.platform;
+  const { loop, endMs } = parts;
+  const { clock, transport } = loop;
   let ifMembershipIndex = parts.membershipIndex;
   const apply = async (target: Membership): Promise<string | undefined> => {
-    checkMajority(target, [node.id, ...transport.connected()]);
+    checkMajority(target, [loop.id, ...transport.connected()]);
     const timeoutMs = Math.max(1, endMs - clock.now());
     try {
-      ifMembershipIndex = await changeMembershipWhenCaughtUp(node, target, timeoutMs, ifMembershipIndex);
+      ifMembershipIndex = await changeMembershipWhenCaughtUp(loop, target, timeoutMs, ifMembershipIndex);
       return undefined;
     } catch (error) {
-      const { members } = node.status().engine.membership;
+      const { members } = loop.engine.status().membership;
       const hasAdded = target.members.every(({ id }) => members.some((member) => member.id === id));
       if (hasAdded && isSynodError(error) && error.code === 'TIMED_OUT') return error.message;
       throw error;
@@ -75,22 +75,22 @@ function checkMajority(target: Membership, connected: readonly NodeId[]): void {
 /** Makes a majority of the voters, including the new one, record the incarnations of all voters. */
 async function recordIncarnations(
   { last, newVoter }: MemberPlan,
-  { node, record, endMs }: ChangeParts,
+  { loop, record, endMs }: ChangeParts,
 ): Promise<string | undefined> {
-  const { clock, storage } = node.platform;
+  const { clock, storage } = loop;
   const voters = votersOf(last);
-  const recorded = new Set(voters.filter((id) => id === node.id));
+  const recorded = new Set(voters.filter((id) => id === loop.id));
   const missing = () => voters.filter((id) => !recorded.has(id));
   for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
-    if (!node.isLeader) throw new NotLeaderError(`${node.id} no longer leads`, undefined);
+    if (!loop.isLeader) throw new NotLeaderError(`${loop.id} no longer leads`, undefined);
     const peers = voters.flatMap((id): readonly PeerHello[] => {
-      const incarnation = id === node.id ? storage.incarnations.own : storage.incarnations.known(id);
+      const incarnation = id === loop.id ? storage.incarnations.own : storage.incarnations.known(id);
       return incarnation === undefined ? [] : [{ id, incarnation }];
     });
     const unknown = voters.find((id) => id !== newVoter && !peers.some((peer) => peer.id === id));
     if (unknown !== undefined)
       throw new NotReadyError(
-        `${unknown} was never connected to the leader ${node.id}: start it, or remove it first`,
+        `${unknown} was never connected to the leader ${loop.id}: start it, or remove it first`,
       );
     // The other voters are asked only after the new one has connected.
     const knowsAll = peers.length === voters.length;

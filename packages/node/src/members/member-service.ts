@@ -14,9 +14,9 @@ import {
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/toolkit';
 import type { Retries } from '../calls/retries.js';
-import type { ClusterNode } from '../cluster-node.js';
 import { ConflictError, NotLeaderError, NotReadyError } from '../errors.js';
-import type { Incarnations } from '../identity/incarnations.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import type { AddressBook } from './address-book.js';
 import { memberFields, parseUrls, readAddress, writeAddress } from './addresses.js';
 import { changeMembers } from './member-change.js';
 import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
@@ -52,15 +52,17 @@ const pauseMs = 50;
  * complete, and can be repeated safely.
  */
 export class MemberService {
-  readonly #node: ClusterNode<unknown>;
+  readonly #loop: NodeLoop;
+  readonly #addresses: AddressBook;
   readonly #retries: Retries;
 
   /** @internal */
-  constructor(node: ClusterNode<unknown>, retries: Retries, incarnations: Incarnations) {
-    this.#node = node;
+  constructor(loop: NodeLoop, addresses: AddressBook, retries: Retries) {
+    this.#loop = loop;
+    this.#addresses = addresses;
     this.#retries = retries;
-    const { peers } = node;
-    peers.handle(methods.urls, () => encode(node.urlsOf(node.id)));
+    const { peers, incarnations } = loop;
+    peers.handle(methods.urls, () => encode(addresses.own));
     peers.handle(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
         const refusal = await incarnations.recordPeer({ id, incarnation });
@@ -71,7 +73,7 @@ export class MemberService {
       }
       // A node cannot vote before its admission, and as a voter it would need more peers to be admitted.
       if (incarnations.admission.admitted) return new Uint8Array();
-      throw new SynodError({ code: 'NOT_READY', message: `${node.id} is not admitted yet`, retryable: true });
+      throw new SynodError({ code: 'NOT_READY', message: `${loop.id} is not admitted yet`, retryable: true });
     });
     peers.handle(methods.request, async (payload) => {
       const { request, timeoutMs } = decode(payload) as Fields;
@@ -121,24 +123,23 @@ export class MemberService {
    */
   async transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
     const from = to === undefined ? (await this.#complete({ type: 'list' }, options)).leader : undefined;
-    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#node.id;
+    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#loop.id;
   }
 
   /** Returns the members as this node knows them, without asking the leader. */
   known(): MemberList {
-    const { cluster, engine } = this.#node;
-    const status = this.#node.status();
-    const { membership, membershipIndex = 0, leader } = status.engine;
+    const { transport, engine, incarnations } = this.#loop;
+    const { membership, membershipIndex = 0, leader } = engine.status();
     return {
-      cluster,
-      engine,
-      founders: status.founders,
+      cluster: transport.clusterId ?? '',
+      engine: engine.kind,
+      founders: incarnations.identity.founders,
       ...(leader === undefined ? {} : { leader }),
       index: membershipIndex,
       members: membership.members.map(({ id, role }) => ({
         id,
         role,
-        ...memberFields(this.#node.urlsOf(id)),
+        ...memberFields(this.#addresses.urlsOf(id)),
       })),
     };
   }
@@ -168,7 +169,7 @@ export class MemberService {
   /** Repeats a request until the change is complete. */
   async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
     const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'options', ['timeoutMs']);
-    const { clock } = this.#node.platform;
+    const { clock } = this.#loop;
     const endMs = clock.now() + parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     let reason = '';
     let mayHaveEffect = false;
@@ -184,7 +185,7 @@ export class MemberService {
         // An earlier attempt has removed the member.
         if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
           next = { type: 'list' };
-        else if (isRefused || this.#node.ended.aborted) {
+        else if (isRefused || this.#loop.hasEnded) {
           const { code, message } = error;
           throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
         }
@@ -202,7 +203,7 @@ export class MemberService {
   }
 
   async #askLeader(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const { id, leader, peers } = this.#node;
+    const { id, leader, peers } = this.#loop;
     if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
     if (leader === id) return await this.#lead(request, timeoutMs);
     // The leader's time limit is shorter, so that its answer arrives in time and can say what the change waits for.
@@ -215,11 +216,11 @@ export class MemberService {
 
   /** Executes a request on the leader. */
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const node = this.#node;
-    if (!node.isLeader) throw new NotLeaderError(`${node.id} is not the leader`, node.leader);
+    const loop = this.#loop;
+    if (!loop.isLeader) throw new NotLeaderError(`${loop.id} is not the leader`, loop.leader);
     if (request.type === 'list') return this.known();
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
-    const endMs = node.platform.clock.now() + timeoutMs;
+    const endMs = loop.clock.now() + timeoutMs;
     const { membership, membershipIndex } = await this.#committedMembers(endMs);
     const { ifIndex = membershipIndex } = request;
     if (ifIndex !== membershipIndex)
@@ -229,7 +230,7 @@ export class MemberService {
     const current = await this.#withAddresses(membership);
     const plan = request.type === 'remove' ? planRemoval(current, request.id) : this.#plan(current, request);
     const record = this.#record.bind(this);
-    const waitsFor = await changeMembers(plan, { node, record, membershipIndex, endMs });
+    const waitsFor = await changeMembers(plan, { loop, record, membershipIndex, endMs });
     return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
   }
 
@@ -238,34 +239,34 @@ export class MemberService {
    * repeated would seem complete, or be refused as invalid.
    */
   async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
-    const node = this.#node;
-    for (; node.isLeader; await this.#retries.pause(pauseMs / 5)) {
-      const { membership, membershipIndex = 0, isMembershipPending } = node.status().engine;
+    const loop = this.#loop;
+    for (; loop.isLeader; await this.#retries.pause(pauseMs / 5)) {
+      const { membership, membershipIndex = 0, isMembershipPending } = loop.engine.status();
       if (!isMembershipPending) return { membership, membershipIndex };
-      if (node.platform.clock.now() >= endMs)
+      if (loop.clock.now() >= endMs)
         throw new NotReadyError(
           'the previous change of members is not complete yet: check that a majority is running',
         );
     }
-    throw new NotLeaderError(`${node.id} is not the leader`, node.leader);
+    throw new NotLeaderError(`${loop.id} is not the leader`, loop.leader);
   }
 
   async #transfer(
     { to, from }: MemberRequest & { type: 'transfer' },
     timeoutMs: number,
   ): Promise<MemberList> {
-    const node = this.#node;
+    const loop = this.#loop;
     const known = this.known();
     if (to !== undefined && !known.members.some(({ id, role }) => id === to && role === 'voter'))
       throw new InvalidArgumentError(`${to} is not a voter: only a voter can become leader`);
-    if (to === node.id || (from ?? node.id) !== node.id) return known;
-    return { ...known, leader: await node.transferLeadership(to, { timeoutMs }) };
+    if (to === loop.id || (from ?? loop.id) !== loop.id) return known;
+    return { ...known, leader: await loop.transferLeadership(to, { timeoutMs }) };
   }
 
   #plan(current: Membership, { id, role, urls = {}, replaces }: MemberRequest & { type: 'set' }): MemberPlan {
     const known = current.members.find((member) => member.id === id);
     // Either all nodes of a cluster use TLS, or none. In memory, nodes have no addresses.
-    const scheme = this.#node.urlsOf(this.#node.id).peer?.split('//')[0];
+    const scheme = this.#addresses.own.peer?.split('//')[0];
     if (scheme !== undefined && urls.peer === undefined && known === undefined && replaces !== id)
       throw new InvalidArgumentError(
         `${id} is not a member yet: start it so that it joins, or add it with its peer address, such as ${id}=${scheme}//HOST:PORT`,
@@ -281,7 +282,7 @@ export class MemberService {
   /** Makes a node record the incarnations of its peers. Returns whether it has done so. */
   async #record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean> {
     try {
-      await this.#node.peers.call(to, methods.record, encode(peers), 2 * answerMs);
+      await this.#loop.peers.call(to, methods.record, encode(peers), 2 * answerMs);
       return true;
     } catch (error) {
       if (isSynodError(error) && error.retryable) return false;
@@ -293,12 +294,12 @@ export class MemberService {
   async #withAddresses(membership: Membership): Promise<Membership> {
     const members = await Promise.all(
       membership.members.map(async (member) => {
-        const reported = await this.#node.peers
+        const reported = await this.#loop.peers
           .callFor(decode, member.id, methods.urls, new Uint8Array(), answerMs)
           .then((urls) => parseUrls(urls, member.id))
           // The node is down, so the known addresses are used.
           .catch(() => ({}));
-        const address = writeAddress({ ...this.#node.urlsOf(member.id), ...reported });
+        const address = writeAddress({ ...this.#addresses.urlsOf(member.id), ...reported });
         return address === undefined ? member : { ...member, address };
       }),
     );

@@ -15,13 +15,18 @@ import {
   type SnapshotWriter,
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import {
   type SnapshotFields,
   type SnapshotMessage,
   type SnapshotOutcome,
   writeSnapshotMessage,
 } from './snapshot-messages.js';
+import type { SnapshotStore } from './snapshot-store.js';
+
+interface Loop extends LoopCore {
+  readonly snapshots: SnapshotStore;
+}
 
 /**
  * Maximum number of bytes that wait to be written. Chunks beyond this limit are dropped, and the sender sends them
@@ -79,7 +84,7 @@ interface KeptPart extends Pick<Incoming, 'meta' | 'bytesTotal' | 'written' | 'c
 
 /** Receives the snapshots of one node. */
 export class SnapshotReceiver {
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   #incoming: Incoming | undefined;
   /**
    * The last completed transfer. It is remembered so that late chunks are answered with `complete` and not with
@@ -93,7 +98,7 @@ export class SnapshotReceiver {
   /** Number of snapshots that became durable. */
   received = 0;
 
-  constructor(loop: NodeLoop) {
+  constructor(loop: Loop) {
     this.#loop = loop;
   }
 

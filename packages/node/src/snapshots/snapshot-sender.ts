@@ -15,8 +15,13 @@ import {
   type SnapshotReader,
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
+import type { SnapshotStore } from './snapshot-store.js';
+
+interface Loop extends LoopCore {
+  readonly snapshots: SnapshotStore;
+}
 
 /** Number of retries without progress after which a transfer is abandoned. */
 const retriesMax = 10;
@@ -43,7 +48,7 @@ interface Transfer {
 
 /** Snapshot transfers of one node to its peers. */
 export class SnapshotSender {
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #transfers = new Map<NodeId, Transfer>();
   /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<EngineMessage>>();
@@ -51,7 +56,7 @@ export class SnapshotSender {
   /** Number of snapshots that became durable at a peer. */
   sent = 0;
 
-  constructor(loop: NodeLoop) {
+  constructor(loop: Loop) {
     this.#loop = loop;
   }
 

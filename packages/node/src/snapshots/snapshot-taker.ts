@@ -11,7 +11,12 @@ import {
 } from '@synod/core';
 import type { CheckedStateMachine } from '@synod/core/toolkit';
 import { OverloadedError } from '../errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
+import type { SnapshotStore } from './snapshot-store.js';
+
+interface Loop extends LoopCore {
+  readonly snapshots: SnapshotStore;
+}
 
 /**
  * Initial and maximum delay before a failed snapshot is retried, in milliseconds. The delay doubles with each failure.
@@ -56,7 +61,7 @@ export interface SnapshotInterval {
 
 /** Takes the snapshots of one node, and restores its state machine from snapshots. */
 export class SnapshotTaker {
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #machine: CheckedStateMachine<unknown>;
   readonly #interval: SnapshotInterval;
   #inProgress: Promise<void> | undefined;
@@ -77,7 +82,7 @@ export class SnapshotTaker {
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
-  constructor(loop: NodeLoop, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
+  constructor(loop: Loop, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
     this.#loop = loop;
     this.#machine = machine;
     this.#interval = interval;

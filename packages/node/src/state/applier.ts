@@ -15,7 +15,20 @@ import {
   type Term,
 } from '@synod/core';
 import { type CheckedStateMachine, type Deferred, deferred, invariant, nextStep } from '@synod/core/toolkit';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { Proposals } from '../calls/proposals.js';
+import type { LoopCore } from '../loop/loop-core.js';
+import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import type { Divergence } from './divergence.js';
+import type { SkipAgreement } from './skip-agreement.js';
+import type { StateCheck } from './state-check.js';
+
+interface Loop<Result> extends LoopCore {
+  readonly proposals: Proposals<Result>;
+  readonly stateCheck: StateCheck;
+  readonly skips: SkipAgreement;
+  readonly divergence: Divergence;
+  readonly taker: SnapshotTaker;
+}
 
 type ApplyItem =
   | { readonly type: 'entries'; readonly entries: readonly Entry[]; next: number }
@@ -29,12 +42,12 @@ interface LongCommand<Result> {
 
 /** Applies the log of one node. */
 export class Applier<Result> {
-  readonly #loop: NodeLoop<Result>;
+  readonly #loop: Loop<Result>;
   readonly #machine: CheckedStateMachine<Result>;
   /** Index of the last restored snapshot; 0 if the state machine started empty. */
   #restoredIndex: LogIndex = 0;
-  /** The next command to skip, and whether the other nodes agree. */
-  #skip: { readonly index: LogIndex; isAgreed: boolean } | undefined;
+  /** Index of the last listed command that was reached. */
+  #skipIndex: LogIndex = 0;
   readonly #queue: ApplyItem[] = [];
   /** Whether the state machine is being restored from a snapshot. */
   isRestoring = false;
@@ -54,7 +67,7 @@ export class Applier<Result> {
   /** Number of entries that were applied or skipped here, and the bytes of their data. */
   readonly total = { entries: 0, bytes: 0 };
 
-  constructor(loop: NodeLoop<Result>, machine: CheckedStateMachine<Result>, membership: Membership) {
+  constructor(loop: Loop<Result>, machine: CheckedStateMachine<Result>, membership: Membership) {
     this.#loop = loop;
     this.#machine = machine;
     this.#membership = membership;
@@ -83,12 +96,6 @@ export class Applier<Result> {
   /** Returns whether the entry at an index was applied here individually, and not as part of a restored snapshot. */
   hasApplied(index: LogIndex): boolean {
     return index > this.#restoredIndex && index <= this.#index;
-  }
-
-  /** Records that the other nodes agree to skip a command. */
-  skipAgreed(index: LogIndex): void {
-    if (this.#skip?.index === index) this.#skip.isAgreed = true;
-    this.#loop.schedule();
   }
 
   /**
@@ -181,7 +188,7 @@ export class Applier<Result> {
       this.#loop.proposals.coveredBySnapshot(entry);
       return true;
     }
-    if (this.#skip?.index === entry.index) {
+    if (this.#skipIndex === entry.index) {
       this.#skipCommand(entry);
     } else if (entry.kind === 'command') {
       if (!this.#applyCommand(entry, hasTime)) return false;
@@ -246,12 +253,11 @@ export class Applier<Result> {
 
   #skipCommand(entry: Entry): void {
     const { index, term, data } = entry;
-    const { proposals, events, stateCheck, divergence } = this.#loop;
-    this.#skip = undefined;
+    const { proposals, events, digest, divergence } = this.#loop;
     proposals.commandSkipped(entry);
     events.emit({ type: 'commandSkipped', at: { index, term }, bytes: data.length });
     // Without a digest, no comparison can confirm a state that diverged because this command was applied.
-    if (!stateCheck.hasDigest && divergence.error?.index === index) divergence.end();
+    if (digest === undefined && divergence.error?.index === index) divergence.end();
   }
 
   /** Returns whether a command is to be skipped but the other nodes have not agreed yet. */
@@ -264,11 +270,8 @@ export class Applier<Result> {
           `term ${term}: use the index and term from the error message about the command`,
       );
     }
-    if (this.#skip?.index !== index) {
-      this.#skip = { index, isAgreed: false };
-      this.#loop.skips.ask(index, this.#membership);
-    }
-    return !this.#skip.isAgreed;
+    this.#skipIndex = index;
+    return !this.#loop.skips.maySkip(index, this.#membership);
   }
 
   /** Moves a queued snapshot to the front, because it covers the command that waits. Returns whether there is one. */

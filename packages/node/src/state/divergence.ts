@@ -4,8 +4,19 @@
  * a comparison confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced it.
  */
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
+import type { Proposals } from '../calls/proposals.js';
+import type { Reads } from '../calls/reads.js';
+import type { Marks } from '../disk/marks.js';
 import { StateDivergedError } from '../errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
+import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+
+interface Loop extends LoopCore {
+  readonly marks: Marks;
+  readonly reads: Reads;
+  readonly proposals: Proposals<unknown>;
+  readonly taker: SnapshotTaker;
+}
 
 const markName = 'diverged';
 
@@ -16,13 +27,17 @@ const transferRetryTicks = 20;
 export class Divergence {
   /** The error of all calls; `undefined` unless the node counts as diverged. */
   error: StateDivergedError | undefined;
-  readonly #loop: NodeLoop;
+  /** Whether to ask for comparisons until one has either confirmed or rejected the state. */
+  needsComparison = false;
+  /** Members that counted as diverged after their last comparison. */
+  readonly divergedMembers = new Set<NodeId>();
+  readonly #loop: Loop;
   /** Index of the snapshot that was stored when the node was opened. A newer one to restore comes from a peer. */
   readonly #recoveredIndex: LogIndex;
   /** Number of ticks for which this node has been a diverged leader. */
   #leaderTicks = 0;
 
-  constructor(loop: NodeLoop, recoveredIndex: LogIndex) {
+  constructor(loop: Loop, recoveredIndex: LogIndex) {
     this.#loop = loop;
     this.#recoveredIndex = recoveredIndex;
   }
@@ -43,7 +58,7 @@ export class Divergence {
 
   /** Counts this node as diverged until a comparison, which it asks for now, has confirmed its state. */
   suspect(index: LogIndex): Promise<void> {
-    this.#loop.stateCheck.needsResult = true;
+    this.needsComparison = true;
     return this.#begin(index);
   }
 
@@ -55,9 +70,9 @@ export class Divergence {
   /** Lets the node answer again. */
   end(): void {
     if (this.error === undefined) return;
-    const { stateCheck, marks, events } = this.#loop;
+    const { marks, events } = this.#loop;
     this.error = undefined;
-    stateCheck.needsResult = false;
+    this.needsComparison = false;
     void marks.set(markName, undefined);
     events.emit({ type: 'stateRepaired' });
   }
@@ -76,15 +91,15 @@ export class Divergence {
     const { membership, peers } = loop.engine.status();
     const [target] = peers
       .filter(({ id }) => id !== loop.id && votersOf(membership).includes(id))
-      .filter(({ id }) => !loop.stateCheck.divergedMembers.has(id))
+      .filter(({ id }) => !this.divergedMembers.has(id))
       .sort((left, right) => left.silentTicks - right.silentTicks);
     if (target !== undefined) loop.step({ type: 'transferLeadership', to: target.id });
   }
 
   /** Resolves when the divergence is recorded. */
   #begin(index: LogIndex): Promise<void> {
-    const { id, engine, stateCheck, reads, proposals, taker, marks } = this.#loop;
-    const awaitsComparison = stateCheck.needsResult && stateCheck.hasDigest;
+    const { id, engine, digest, reads, proposals, taker, marks } = this.#loop;
+    const awaitsComparison = this.needsComparison && digest !== undefined;
     this.error = new StateDivergedError(id, this.error?.index ?? index, engine.kind, awaitsComparison);
     reads.endAll(this.error);
     // Their results would come from the wrong state.

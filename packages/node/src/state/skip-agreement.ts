@@ -34,9 +34,16 @@ import {
   type Term,
 } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
+import type { Marks } from '../disk/marks.js';
 import { SkipTooLateError } from '../errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import { payloadKinds } from '../loop/payloads.js';
+import type { Divergence } from './divergence.js';
+
+interface Loop extends LoopCore {
+  readonly marks: Marks;
+  readonly divergence: Divergence;
+}
 
 /** Number of ticks between two questions about a decided command to a node that has not answered. */
 const askTicks = 20;
@@ -63,6 +70,8 @@ interface Question {
   readonly agreeing: Set<NodeId>;
   /** Nodes whose snapshot covers the command. */
   readonly inSnapshot: Set<NodeId>;
+  /** Whether the command is decided, and the decision is stored. */
+  maySkip: boolean;
 }
 
 /**
@@ -87,7 +96,7 @@ export function resolveSkips(
 export class SkipAgreement {
   /** Resolves when the list of the commands is durable. No snapshot may be stored before that. */
   readonly recorded: Promise<void>;
-  readonly #loop: NodeLoop;
+  readonly #loop: Loop;
   readonly #skips: ReadonlyMap<LogIndex, LogPosition>;
   /** Commands that a majority of the voters at their index has agreed to skip, whether or not this node lists them. */
   readonly #decided: LogPosition[];
@@ -100,7 +109,7 @@ export class SkipAgreement {
   #stored = Promise.resolve();
   #ticks = 0;
 
-  constructor(loop: NodeLoop, skips: readonly LogPosition[]) {
+  constructor(loop: Loop, skips: readonly LogPosition[]) {
     this.#loop = loop;
     this.#skips = new Map(skips.map((skip) => [skip.index, skip]));
     this.#decided = readPositions(loop.marks.get('decided'));
@@ -125,15 +134,24 @@ export class SkipAgreement {
     return this.#skips.get(index)?.term;
   }
 
-  /** Asks the other nodes, because the state machine has reached a command to skip. */
-  ask(index: LogIndex, membership: Membership): void {
+  /** Returns whether a listed command that the state machine has reached may be skipped. The first call asks the others. */
+  maySkip(index: LogIndex, membership: Membership): boolean {
+    const asked = this.#questions.get(index);
+    if (asked !== undefined) return asked.maySkip;
     const at = this.#skips.get(index);
     invariant(at !== undefined, `the command at index ${index} must be listed`);
-    const question = { at, membership, agreeing: new Set([this.#loop.id]), inSnapshot: new Set<NodeId>() };
+    const question = {
+      at,
+      membership,
+      agreeing: new Set([this.#loop.id]),
+      inSnapshot: new Set<NodeId>(),
+      maySkip: false,
+    };
     this.#questions.set(index, question);
     this.#send(at);
     if (this.#isDecided(at)) this.#skipWhenStored(index);
     else this.#count(question);
+    return false;
   }
 
   /** Advances the time by one tick. */
@@ -179,7 +197,7 @@ export class SkipAgreement {
   }
 
   #asked(from: NodeId, at: LogPosition, isDecided: boolean): void {
-    const { applier, stateCheck, divergence } = this.#loop;
+    const { applier, digest, divergence } = this.#loop;
     const skip = this.#skips.get(at.index);
     if (skip?.term === at.term) {
       if (isDecided) this.#decide(skip);
@@ -188,7 +206,7 @@ export class SkipAgreement {
     if (applier.index < at.index) return;
     const hasApplied = applier.hasApplied(at.index);
     if (!isDecided) return this.#post(from, at, hasApplied ? 'applied' : 'inSnapshot');
-    if (this.#missed.has(at.index) || !(hasApplied || stateCheck.hasDigest)) return;
+    if (this.#missed.has(at.index) || !(hasApplied || digest !== undefined)) return;
     this.#missed.add(at.index);
     const recorded = divergence.suspect(at.index);
     if (!hasApplied) return;
@@ -246,7 +264,12 @@ export class SkipAgreement {
 
   /** The next command may stop this node, and those who could tell it the decision again may be gone by its restart. */
   #skipWhenStored(index: LogIndex): void {
-    void this.#stored.then(() => this.#loop.applier.skipAgreed(index));
+    const question = this.#questions.get(index);
+    if (question === undefined) return;
+    void this.#stored.then(() => {
+      question.maySkip = true;
+      this.#loop.schedule();
+    });
   }
 
   /** Asks the members at the command's index that have not agreed, and the current members until it is decided. */

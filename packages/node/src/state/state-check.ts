@@ -3,7 +3,7 @@
  * member computes the digest of its state at this index and sends it to all others. A node that differs from the
  * majority, or from the leader if there is no majority, must stop serving requests. A bug, damaged memory or a
  * nondeterministic state machine has changed that node's state, so neither its reads nor its snapshots can be
- * trusted.
+ * trusted. If the state machine has no digest, the applied commands are compared instead.
  *
  * Without a majority, one member must remain in service, or no state would be left to repair the others from. So a
  * leader that has diverged is not the reference: the first voter that has not diverged is. If all voters have diverged,
@@ -19,8 +19,13 @@ import {
 } from '@synod/core';
 import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
 import { shortened } from '../identity/stored-identity.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopCore } from '../loop/loop-core.js';
 import { payloadKinds } from '../loop/payloads.js';
+import type { Divergence } from './divergence.js';
+
+interface Loop extends LoopCore {
+  readonly divergence: Divergence;
+}
 
 /** Messages with which nodes compare their states. */
 export type StateMessage =
@@ -70,9 +75,7 @@ interface Round {
 
 /** State comparisons of one node. */
 export class StateCheck {
-  readonly #loop: NodeLoop;
-  /** Returns the digest of the state. If the state machine has none, the applied commands are compared instead. */
-  readonly #digest: (() => string | undefined) | undefined;
+  readonly #loop: Loop;
   readonly #everyTicks: number;
   #ticks = 0;
   #round: Round | undefined;
@@ -82,27 +85,17 @@ export class StateCheck {
   #window = 0;
   /** Digest of the commands since the start of the window; `undefined` if some of them were not applied here. */
   #log: number | undefined = 0;
-  /** Whether to ask for comparisons until one has either confirmed or rejected this node's state. */
-  needsResult = false;
-  /** Members that counted as diverged after their last comparison. */
-  readonly divergedMembers = new Set<NodeId>();
 
-  constructor(loop: NodeLoop, digest: (() => string | undefined) | undefined) {
+  constructor(loop: Loop) {
     this.#loop = loop;
-    this.#digest = digest;
     this.#everyTicks = Math.max(4, Math.ceil(compareEveryMs / loop.tickMs));
-  }
-
-  /** Whether a comparison can confirm the state. The digest of the commands covers only the current window. */
-  get hasDigest(): boolean {
-    return this.#digest !== undefined;
   }
 
   /** Must be called before a command is applied, while the state is still that of the previous entry. */
   beforeCommand(index: LogIndex, command: Uint8Array): void {
     const round = this.#round;
     if (round?.isTaken === false && index > round.index) this.#take(round);
-    if (this.#digest === undefined) this.#addToLog(index, command);
+    if (this.#loop.digest === undefined) this.#addToLog(index, command);
   }
 
   /** Records that all entries up to an index have been applied. */
@@ -134,7 +127,12 @@ export class StateCheck {
       if (isOver) this.#round = undefined;
     }
     if (++this.#ticks % this.#everyTicks === 0) this.#announce();
-    if (!this.needsResult || this.#ticks % verifyTicks !== 0 || this.#digest === undefined) return;
+    if (
+      !this.#loop.divergence.needsComparison ||
+      this.#ticks % verifyTicks !== 0 ||
+      this.#loop.digest === undefined
+    )
+      return;
     this.#broadcast({ type: 'verify' });
     if (this.#round?.isEvaluated !== false) this.#announce();
   }
@@ -219,7 +217,7 @@ export class StateCheck {
   #take(round: Round): void {
     round.isTaken = true;
     const { id, divergence } = this.#loop;
-    const digest = this.#digest === undefined ? this.#log : this.#digest();
+    const digest = this.#loop.digest === undefined ? this.#log : this.#loop.digest();
     if (digest === undefined) return;
     round.digests.set(id, String(digest));
     const isDiverged = divergence.error !== undefined;
@@ -243,11 +241,12 @@ export class StateCheck {
       .sort();
     for (const member of round.digests.keys()) {
       const staysDiverged = decided === undefined && round.diverged.has(member);
-      if (staysDiverged || differing.includes(member)) this.divergedMembers.add(member);
-      else this.divergedMembers.delete(member);
+      if (staysDiverged || differing.includes(member)) divergence.divergedMembers.add(member);
+      else divergence.divergedMembers.delete(member);
     }
-    if (own === decided && this.hasDigest) divergence.end();
-    if (own !== right) this.needsResult = false;
+    // Only a digest of the state itself can confirm the state. That of the commands covers just the current window.
+    if (own === decided && this.#loop.digest !== undefined) divergence.end();
+    if (own !== right) divergence.needsComparison = false;
     if (differing.length > 0) divergence.found(round.index, differing);
   }
 }

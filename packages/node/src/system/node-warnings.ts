@@ -1,8 +1,6 @@
 /**
  * Emits process warnings for problems that need an operator. Without a warning, the affected node would appear to work.
  */
-
-import { inspect } from 'node:util';
 import type { NodeId } from '@synod/core';
 import { parseObject, parseString } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
@@ -14,15 +12,6 @@ const againMs = 60_000;
 /** Emits a warning of the type `SynodWarning`, which Node.js prints. */
 export function warn(message: string): void {
   process.emitWarning(parseString(message, 'message'), { type: 'SynodWarning' });
-}
-
-/** Emits a warning about an event listener that has thrown. */
-export function warnOfListener(id: NodeId, error: unknown): void {
-  process.emitWarning(`an event listener of ${id} threw; its later errors are not reported`, {
-    type: 'SynodWarning',
-    code: 'LISTENER_FAILED',
-    detail: inspect(error),
-  });
 }
 
 /** Returns a listener for the events of a node, which emits the warnings. */
