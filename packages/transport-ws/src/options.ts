@@ -188,7 +188,10 @@ export interface WebSocketTransportOptions {
   readonly reconnect?: ReconnectOptions;
   /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */
   readonly onRequest?: HttpHandler;
-  /** Paces the HTTP input on the transport's own port. Default: it is parsed as it arrives. */
+  /**
+   * Paces the HTTP input on the transport's own port. Default: it is parsed as it arrives, and a connection that pipelines
+   * requests is closed.
+   */
   readonly pacing?: InputPacing;
   /** Called with each event, for logs and metrics. Must not call the transport. */
   readonly onEvent?: (event: TransportEvent) => void;

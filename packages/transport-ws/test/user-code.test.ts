@@ -2,6 +2,8 @@
  * User callbacks that throw, reject or return invalid values. The list of callbacks is derived from the public types,
  * so a new callback is a compile error here until it has a case.
  */
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { type Clock, Random, type TransportHandler } from '@synod/core';
 import { eventually } from '@synod/testing/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
@@ -292,4 +294,13 @@ it('paces incoming connections until their upgrade, and accepts them although th
   expect(pacing.paceInput.mock.calls.length).toBeGreaterThan(pacing.endPacing.mock.calls.length);
   expect(pacing.endPacing).toHaveBeenCalled();
   expect(pacing.runInOrder).toHaveBeenCalledOnce();
+});
+
+it('without pacing, closes a connection that pipelines requests before it runs their handlers', async () => {
+  const onRequest = vi.fn(() => new Promise<never>(() => undefined));
+  const { port } = new URL(urlOf(await startNode('b', { onRequest })));
+  const socket = connect(Number(port), '127.0.0.1').resume();
+  socket.write('GET / HTTP/1.1\r\nHost: b\r\n\r\n'.repeat(1000));
+  await once(socket, 'close').catch(() => undefined);
+  expect(onRequest).toHaveBeenCalledOnce();
 });

@@ -148,11 +148,11 @@ export class Listener implements TransportListener {
     const server = this.#tls === undefined ? createServer(httpOptions) : this.#secureServer(this.#tls);
     const { pacing, callbacks } = this.#settings;
     server.on('request', (request, response) => {
-      if (pacing === undefined) this.#respond(request, response);
-      else
-        callbacks.guard.run('pacing', () =>
-          pacing.runInOrder(response, () => this.#respond(request, response)),
-        );
+      const respond = () => this.#respond(request, response);
+      if (pacing !== undefined) callbacks.guard.run('pacing', () => pacing.runInOrder(response, respond));
+      // A response has no socket while an earlier one is open. Unpaced, a flood of such requests would block the process.
+      else if (response.socket === null) request.socket.destroy();
+      else respond();
     });
     server.on('connection', (socket) => {
       if (socket.remoteAddress === undefined) socket.destroy();
