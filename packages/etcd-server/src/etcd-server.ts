@@ -26,7 +26,6 @@ import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
 import { maintenanceService } from './services/maintenance-service.js';
 import { MemoryAlarm } from './services/memory-alarm.js';
-import { healthProblemOf } from './services/probes.js';
 import { WatchService } from './services/watch-service.js';
 import { quotaBytesDefault } from './settings.js';
 
@@ -53,9 +52,8 @@ const tickMs = 100;
 const retryMs = 20;
 
 /**
- * Implements etcd's v3 API on a node. Every node of the cluster must run an instance. The server opens no port: pass
- * its `services` to {@link ClientProtocols}. Alternatively, {@link startEtcd} creates the servers and opens their
- * ports.
+ * Implements etcd's v3 API on a node, for simulations and tests that call its `services` directly. Every node of the
+ * cluster must run an instance. It opens no port: {@link embed} and {@link startEtcd} do.
  */
 export class EtcdServer {
   /** The handlers of all methods. */
@@ -166,11 +164,6 @@ export class EtcdServer {
       await this.members.publish(name, clientURLs);
       return !this.members.awaitsVote(this.backend.kv.node.id);
     });
-  }
-
-  /** Returns whether no alarm is active and a linearizable read succeeds within one second. */
-  async health(): Promise<boolean> {
-    return (await healthProblemOf(this.backend)) === undefined;
   }
 
   /** Makes the whole cluster refuse all changes and renewals of leases, so that its data can move; or ends that state. */

@@ -25,7 +25,6 @@ export {
   transportAddressOf,
 } from './members/member-addresses.js';
 export type { GuardedStore, StoreCaller } from './services/guarded-store.js';
-export { type SizeLimits, sizeLimits } from './settings.js';
 export {
   createEtcdSnapshot,
   type EtcdSnapshot,
@@ -40,5 +39,3 @@ export {
 } from './snapshot/restored-directory.js';
 export { copyFromEtcd, copyToEtcd, type EtcdEndpoint, prepareEtcd } from './snapshot/running-etcd.js';
 export { type Etcd, type EtcdNode, type StartEtcdOptions, startEtcd } from './start-etcd.js';
-export { ClientProtocols, type ClientProtocolsOptions } from './wire/client-protocols.js';
-export type { CallFigures } from './wire/server-call.js';

@@ -3,8 +3,8 @@ import { memoryLimit } from '@synod/node/internal';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
 /** Size limits under which every accepted request can be replicated. */
-export interface SizeLimits {
-  /** Maximum size of a request message, for {@link ClientProtocols}. */
+interface SizeLimits {
+  /** Maximum size of a request message, for the client port. */
   readonly messageBytesMax: number;
   /** Maximum size of a command, for the replica. */
   readonly commandBytesMax: number;

@@ -66,9 +66,9 @@ async function probe(
 }
 
 /** Returns why the member is unhealthy. The parameters of `/health` are `exclude=ALARM` and `serializable=true`. */
-export async function healthProblemOf(
+async function healthProblemOf(
   backend: Backend,
-  query = new URLSearchParams(),
+  query: URLSearchParams,
 ): Promise<string | undefined> {
   const isSerializable = query.get('serializable') === 'true';
   const failure = await (isSerializable ? checks.serializable_read : checks.linearizable_read)(backend);

@@ -5,7 +5,6 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
-import { parseKnown } from '@synod/core/toolkit';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/wire';
 import { memoryLimit } from '@synod/node/internal';
 import { paceInput, systemScheduler } from '@synod/node/system';
@@ -51,22 +50,7 @@ export class ClientProtocols {
   readonly #undecided = new Set<Socket>();
   readonly #started: Promise<void> | undefined;
 
-  /** @param options - Handlers and limits. */
   constructor(options: ClientProtocolsOptions) {
-    parseKnown(options, 'options', [
-      'services',
-      'isServing',
-      'started',
-      'messageBytesMax',
-      'requestsBytesMax',
-      'responsesBytesMax',
-      'onCall',
-      'onStreamed',
-      'streamsMax',
-      'streamsBytesMax',
-      'authorize',
-      'onActivity',
-    ]);
     this.#host = {
       messageBytesMax: options.messageBytesMax ?? 2 * mebibyte,
       requests: new BufferBudget(options.requestsBytesMax ?? Math.min(128 * mebibyte, memoryLimit() / 16)),
