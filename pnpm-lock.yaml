@@ -136,9 +136,6 @@ importers:
       '@synod/dashboard':
         specifier: workspace:*
         version: link:../dashboard
-      '@synod/integrity':
-        specifier: workspace:^
-        version: link:../../packages/integrity
       '@synod/testing':
         specifier: workspace:^
         version: link:../../packages/testing
