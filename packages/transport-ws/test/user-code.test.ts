@@ -297,7 +297,7 @@ it('paces incoming connections until their upgrade, and accepts them although th
 });
 
 it('without pacing, closes a connection that pipelines requests before it runs their handlers', async () => {
-  const onRequest = vi.fn(() => new Promise<never>(() => undefined));
+  const onRequest = vi.fn();
   const { port } = new URL(urlOf(await startNode('b', { onRequest })));
   const socket = connect(Number(port), '127.0.0.1').resume();
   socket.write('GET / HTTP/1.1\r\nHost: b\r\n\r\n'.repeat(1000));
