@@ -224,7 +224,7 @@ async function disturb(cluster: RuntimeCluster, random: Random): Promise<void> {
   const node = random.chance(0.7) ? leader : follower;
   const { running } = node;
   running?.ended.addEventListener('abort', () => {
-    if (running.isLeader)
+    if (running.status().engine.role === 'leader')
       world.fail('smooth failover', `${node.id} closed without transferring its leadership`);
   });
   // A write is in flight.
