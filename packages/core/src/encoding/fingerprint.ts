@@ -1,5 +1,5 @@
 /**
- * Digests of states, for trace hashes, model checkers and the detection of diverged replicas: FNV-1a (two lanes of 32
+ * Digests of states, for trace hashes, recordings and the detection of diverged replicas: FNV-1a (two lanes of 32
  * bits) over numbers, strings and bytes.
  */
 import { isBytes } from '../checks/arguments.js';

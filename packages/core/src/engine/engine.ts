@@ -1,6 +1,6 @@
 /**
  * The contract of a consensus engine: one method for input, one for output. Inputs are plain values, so they can be
- * recorded, replayed, enumerated by a model checker and sent over a network. Effects are plain values too, and their
+ * recorded, replayed and sent over a network. Effects are plain values too, and their
  * fields state the order in which to execute them. An engine never waits, and uses no clock, socket, file or random
  * source other than what it is given.
  *

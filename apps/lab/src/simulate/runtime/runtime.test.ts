@@ -143,11 +143,11 @@ describe('bugs planted into the runtime', () => {
   // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
   it.each([
     ['read-without-barrier', 'history', 2],
-    ['close-called-definite', 'history', 8],
-    ['segment-not-named', 'hosts keep running', 5],
-    ['tail-cut-too-far', 'nodes start', 61],
-    ['tail-cut-at-damage', 'damage detected', 13],
-    ['held-write-overtaken', 'saves in order', 34],
+    ['close-called-definite', 'history', 15],
+    ['segment-not-named', 'nodes start', 4],
+    ['tail-cut-too-far', 'nodes start', 35],
+    ['tail-cut-at-damage', 'damage detected', 5],
+    ['held-write-overtaken', 'saves in order', 14],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {
