@@ -15,7 +15,7 @@ import type { FaultHistory, FoundKey, WriteOutcome } from './fault-history.js';
 import type { AttemptResult, OutgoingRequest, RequestRouter } from './fault-requests.js';
 
 /** Counter that clients increment. */
-export const counterKey = 'counter';
+export const counterKey = 'counter/plain';
 
 /** State of one client. */
 export interface ClientParts {
