@@ -442,9 +442,6 @@ importers:
         specifier: workspace:^
         version: link:../transport-ws
     devDependencies:
-      '@synod/linearizability':
-        specifier: workspace:*
-        version: link:../linearizability
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing

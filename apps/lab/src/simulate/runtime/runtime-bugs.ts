@@ -233,6 +233,7 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'restored-after-close': ['restart'],
   'skipped-alone': ['throwingCommand'],
   'frame-too-long': ['kill', 'isolate', 'pause', 'slowDisk'],
+  'payload-too-long': ['members'],
   'snapshot-taken-late': ['slowDisk', 'slowDisk', 'slowDisk', 'slowDisk', 'kill', 'kill', 'isolate'],
   'free-space-not-checked': ['fullDisk', 'fullDisks'],
   'failed-sync-ignored': ['diskError', 'powerLosses'],
