@@ -43,9 +43,7 @@ async function onServer(code: string): Promise<string> {
 function connecting(code: string): Promise<string> {
   const [line = ''] = /^const client = connect.*$/m.exec(read('guide/leader-election.md')) ?? [];
   return onServer(
-    code
-      .replace("{ embed } from 'synod'", "{ connect } from 'synod'")
-      .replace(/^.*await embed.*$/m, line),
+    code.replace("{ embed } from 'synod'", "{ connect } from 'synod'").replace(/^.*await embed.*$/m, line),
   );
 }
 

@@ -6,7 +6,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Bytes, DurableWrite, Entry } from '@synod/core';
-import { encodePut } from '@synod/etcd-server/kv';
+import { encodeTransaction } from '@synod/etcd-server/internal';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
@@ -38,7 +38,7 @@ async function createNode(): Promise<void> {
     writeOf(noop, encodeHardState({ term: 1, votedFor: 'n1', commitIndex: 0, startNumber: 1 })),
   );
   for (const [at, color] of ['red', 'green', 'blue'].entries()) {
-    const data = encodePut({ key: 'color', value: color });
+    const data = encodeTransaction({ success: [{ type: 'put', key: 'color', value: color }] });
     const hardState = encodeHardState({ term: 1, votedFor: 'n1', commitIndex: at + 1, startNumber: 1 });
     await storage.save(writeOf({ index: at + 2, term: 1, kind: 'command', data }, hardState));
   }

@@ -1,12 +1,3 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({
-  entry: [
-    'src/index.ts',
-    'src/http/index.ts',
-    'src/internal.ts',
-    'src/kv/public.ts',
-    'src/kv/lmdb.ts',
-    'src/main.ts',
-  ],
-});
+export default library({ entry: ['src/index.ts', 'src/http/index.ts', 'src/internal.ts', 'src/main.ts'] });

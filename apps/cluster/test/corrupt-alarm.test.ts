@@ -1,7 +1,6 @@
 /** The alarm `CORRUPT` of `synod etcd`, from the divergence of the leader to the documented recovery. */
 
-import { numericIdOf } from '@synod/etcd-server';
-import { KvStateMachine } from '@synod/etcd-server/kv';
+import { KvStateMachine, numericIdOf } from '@synod/etcd-server/internal';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readFlags } from '../src/config/flags.js';

@@ -1,6 +1,6 @@
 /** What clients and operators see of a node whose state differs from the others. */
 import * as path from 'node:path';
-import { KvStateMachine } from '@synod/etcd-server/kv';
+import { KvStateMachine } from '@synod/etcd-server/internal';
 import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFlags } from '../src/config/flags.js';

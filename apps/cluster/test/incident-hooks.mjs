@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KvStateMachine } from '@synod/etcd-server/kv';
+import { KvStateMachine } from '@synod/etcd-server/internal';
 
 const isOn = (fault) => existsSync(`${process.env.SYNOD_FAULTS}.${fault}`);
 

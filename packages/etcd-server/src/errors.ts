@@ -1,7 +1,6 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
 import { isSynodError, type SynodError } from '@synod/core';
-import { parseString } from '@synod/core/toolkit';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
 const errors = {
@@ -17,7 +16,6 @@ const errors = {
   leaseNotFound: [status.notFound, 'requested lease not found'],
   leaseExist: [status.failedPrecondition, 'lease already exists'],
   leaseTTLTooLarge: [status.outOfRange, 'too large lease TTL'],
-  memberExist: [status.failedPrecondition, 'member ID already exist'],
   peerURLExist: [status.failedPrecondition, 'Peer URLs already exists'],
   memberNotEnoughStarted: [
     status.failedPrecondition,
@@ -93,7 +91,6 @@ const equivalents: Readonly<Record<string, EtcdErrorName>> = {
 
 /** Returns an error with etcd's status code and text. */
 export function etcdError(name: EtcdErrorName): RpcError {
-  parseString(name, 'name');
   const [code, text] = errors[name];
   return new RpcError(code, `etcdserver: ${text}`);
 }

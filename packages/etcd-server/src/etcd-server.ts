@@ -1,7 +1,7 @@
 /** Composes etcd's services on one node, and runs their periodic work. */
 
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
-import { parseKnown, parseObject, sleep } from '@synod/core/toolkit';
+import { sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
 import {
   type ClusterNode,
@@ -11,7 +11,7 @@ import {
   type StoreSettings,
 } from '@synod/node';
 import { etcdError } from './errors.js';
-import { encodeCompact, encodeSetHistoryLimit, type KvResult, type KvStateMachine } from './kv/index.js';
+import { encodeControl, type KvResult, type KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';
 import { answerInitialChecks, runInitialCheck } from './replication/initial-check.js';
 import { LeaseExpiry } from './replication/lease-expiry.js';
@@ -20,7 +20,6 @@ import { authService } from './services/auth-service.js';
 import { Backend } from './services/backend.js';
 import { CallGate } from './services/call-gate.js';
 import { clusterService } from './services/cluster-service.js';
-import { GuardedStore } from './services/guarded-store.js';
 import { kvService } from './services/kv-service.js';
 import { leaseService } from './services/lease-service.js';
 import { electionService, lockService } from './services/lock-services.js';
@@ -51,15 +50,10 @@ export interface OpenStore {
 const tickMs = 100;
 const retryMs = 20;
 
-/**
- * Implements etcd's v3 API on a node, for simulations and tests that call its `services` directly. Every node of the
- * cluster must run an instance. It opens no port: {@link embed} and {@link startEtcd} do.
- */
+/** Implements etcd's v3 API on a node. Every node of the cluster must run an instance. It opens no port. */
 export class EtcdServer {
   /** The handlers of all methods. */
   readonly services: EtcdServices;
-  /** The store, for other APIs on this node. */
-  readonly store: GuardedStore;
   /** The members, as etcd's clients see them. */
   readonly members: ClusterMembers;
   /**
@@ -67,9 +61,7 @@ export class EtcdServer {
    * with `STATE_DIVERGED`, the server refuses all reads and writes.
    */
   readonly checked: Promise<void>;
-  /** @internal */
   readonly watchService: WatchService;
-  /** @internal */
   readonly backend: Backend;
   readonly #stopAnswering: () => void;
   readonly #expiry: LeaseExpiry;
@@ -85,11 +77,10 @@ export class EtcdServer {
 
   /** @throws InvalidArgumentError when a setting is unknown or out of range. */
   constructor(options: EtcdServerOptions) {
-    parseKnown(options, 'options', ['node', 'machine', 'settings', 'initialMembers']);
     const { node, machine, initialMembers = [] } = options;
     const given = parseSettings(options.settings ?? {}, 'store');
     const settings = { ...given, quotaBytes: given.quotaBytes || quotaBytesDefault };
-    this.#clock = parseObject(node, 'node').platform.clock;
+    this.#clock = node.platform.clock;
     this.#leaderSeenMs = this.#clock.now();
     const kv = new ReplicatedKv(node, machine, 5000 + 2 * settings.failoverMs);
     this.#stopAnswering = answerInitialChecks(kv);
@@ -102,7 +93,6 @@ export class EtcdServer {
     this.members = new ClusterMembers(kv, initialMembers, settings.strictReconfigCheck, settings.learnersMax);
     const backend = new Backend(kv, this.members, settings);
     this.backend = backend;
-    this.store = new GuardedStore(backend);
     this.#expiry = new LeaseExpiry(kv, settings);
     this.watchService = new WatchService(backend);
     this.#compactor =
@@ -130,16 +120,6 @@ export class EtcdServer {
     this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
   }
 
-  /** The settings, with all defaults filled in. */
-  get settings(): StoreSettings {
-    return this.backend.settings;
-  }
-
-  /** Number of open watches on this node. */
-  get watches(): number {
-    return this.watchService.watches;
-  }
-
   /**
    * Waits, without a time limit, until there is a leader and this node has caught up. Also applies the setting
    * `keepsHistory`. Rejects when the server is closed or the replica fails.
@@ -149,7 +129,9 @@ export class EtcdServer {
     await this.#repeat(async () => {
       await kv.barrier();
       if (settings.keepsHistory && Number.isFinite(machine.historyLimit))
-        await kv.write(() => encodeSetHistoryLimit(Number.POSITIVE_INFINITY), { freesSpace: true });
+        await kv.write(() => encodeControl({ type: 'setHistoryLimit', bytes: Number.POSITIVE_INFINITY }), {
+          freesSpace: true,
+        });
       return true;
     });
   }
@@ -164,16 +146,6 @@ export class EtcdServer {
       await this.members.publish(name, clientURLs);
       return !this.members.awaitsVote(this.backend.kv.node.id);
     });
-  }
-
-  /** Makes the whole cluster refuse all changes and renewals of leases, so that its data can move; or ends that state. */
-  setFrozen(isFrozen: boolean): Promise<void> {
-    return this.backend.kv.setFrozen(isFrozen);
-  }
-
-  /** Whether clients must authenticate as a user. */
-  get isAuthEnabled(): boolean {
-    return this.backend.access.accounts.isEnabled;
   }
 
   /** Ends all streams and pending writes. The node stays open. */
@@ -281,6 +253,6 @@ class AutoCompactor {
     const revision = (due?.revision ?? 0) - revisions;
     if (!node.isLeader || revision <= machine.compactRevision) return;
     // If the compaction fails, it is retried in the next interval.
-    this.#kv.write(() => encodeCompact(revision), { freesSpace: true }).catch(() => {});
+    this.#kv.write(() => encodeControl({ type: 'compact', revision }), { freesSpace: true }).catch(() => {});
   }
 }

@@ -1,13 +1,25 @@
 /**
- * The host of the store and its observer, for the program `synod`. Not a public interface: it can change in any release.
+ * The store, its server and its host, for the program `synod` and the simulations. Not a public interface: it can change
+ * in any release.
  *
  * @packageDocumentation
  */
-export type { OpenStore } from './etcd-server.js';
+export type { EtcdServices } from '@synod/etcd-client/wire';
+export { etcdError } from './errors.js';
+export { EtcdServer, type OpenStore } from './etcd-server.js';
 export { describeCommand, preview } from './host/command-summary.js';
-export { credentialsOf, throwAsRestError } from './host/root-login.js';
+export { callOf, throwAsRestError } from './host/root-login.js';
 export { StoreHost } from './host/store-host.js';
 export { StoreObserver } from './host/store-observer.js';
+export * from './kv/index.js';
+export type { NamedMember } from './members/cluster-members.js';
+export * from './members/member-addresses.js';
 export { MemberNames, namesNote } from './members/member-names.js';
+export type { Backend } from './services/backend.js';
 export type { CallInterceptor } from './services/call-gate.js';
+export { transact } from './services/kv-service.js';
+export { oneStep } from './slices.js';
+export { createEtcdSnapshot, isEtcdSnapshot, readEtcdSnapshot } from './snapshot/etcd-snapshot.js';
+export { readRestoredEtcdDirectory } from './snapshot/restored-directory.js';
+export * from './snapshot/running-etcd.js';
 export { storeOf } from './start-etcd.js';

@@ -19,6 +19,7 @@ import type { OpenStore } from './etcd-server.js';
 import { directChannel } from './host/direct-channel.js';
 import { StoreHost } from './host/store-host.js';
 import type { NamedMember } from './members/cluster-members.js';
+import { nodeIdOf } from './members/member-addresses.js';
 
 /** Options of {@link startEtcd}. */
 export interface StartEtcdOptions extends SettingOptions<StoreSettings> {
@@ -264,10 +265,6 @@ class Node implements EtcdNode {
       },
     });
   }
-}
-
-function nodeIdOf(memberId: bigint): NodeId {
-  return memberId.toString(16).padStart(16, '0');
 }
 
 /** Returns a URL for the member list. Nothing listens there, because the nodes are connected in memory. */

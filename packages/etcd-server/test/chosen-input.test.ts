@@ -4,7 +4,7 @@ import { eventually } from '@synod/testing/processes';
 import { expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
 import { storeOf } from '../src/internal.js';
-import { encodeSetMetadata } from '../src/kv/index.js';
+import { encodeSetMetadata } from './kv/support/encoders.js';
 import { jsonClient, started } from './support/clients.js';
 import { recordKeys } from './support/hashed-keys.js';
 

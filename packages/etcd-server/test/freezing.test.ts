@@ -31,11 +31,11 @@ it('refuses a write that was admitted before the store was frozen, until it is t
   await server.ready();
   await expect.poll(() => machine.metadata.has('leader')).toBe(true);
 
-  const frozen = server.setFrozen(true);
+  const frozen = server.backend.kv.setFrozen(true);
   await expect(put()).rejects.toThrow('the store is frozen');
   await frozen;
   expect(machine.stats().keys).toBe(0);
-  await server.setFrozen(false);
+  await server.backend.kv.setFrozen(false);
   await put();
   expect(machine.stats().keys).toBe(1);
 });

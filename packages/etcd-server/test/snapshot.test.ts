@@ -13,18 +13,18 @@ import {
   createEtcdSnapshot,
   readEtcdSnapshot,
   readRestoredEtcdDirectory,
-} from '../src/index.js';
+} from '../src/internal.js';
+import { KvStateMachine } from '../src/kv/index.js';
+import { snapshotHandler } from '../src/services/maintenance-service.js';
+import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
+import { bucketsOf, loadDatabase } from '../src/snapshot/etcd-snapshot.js';
 import {
   encodeCompact,
   encodeDeleteRange,
   encodeGrantLease,
   encodePut,
   encodeSetMetadata,
-  KvStateMachine,
-} from '../src/kv/index.js';
-import { snapshotHandler } from '../src/services/maintenance-service.js';
-import { type Buckets, bboltFile, branch, header, pageTypes } from '../src/snapshot/bbolt.js';
-import { bucketsOf, loadDatabase } from '../src/snapshot/etcd-snapshot.js';
+} from './kv/support/encoders.js';
 import { framed, rawClient, serve } from './wire/stub-server.js';
 
 const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-snapshot-'));
@@ -54,7 +54,7 @@ function storeWith(puts: number): KvStateMachine {
 
 function summaryOf(machine: KvStateMachine) {
   return {
-    hash: machine.hashAt(),
+    hash: [machine.hashAt(), machine.revision, machine.compactRevision],
     versions: [...machine.versions()].map(
       ({ key, value, ...rest }) => `${key} ${value.length} ${Object.values(rest)}`,
     ),

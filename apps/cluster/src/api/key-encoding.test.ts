@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { base64Of, bytesOfBase64, decodeKey, encodeKey, textOf } from './key-encoding.js';
+import { base64Of, bytesOfBase64, decodeKey, textOf } from './key-encoding.js';
 
 describe('keys in a URL', () => {
   it('any bytes can be encoded and decoded', () => {
@@ -57,3 +57,15 @@ describe('bytes in JSON', () => {
     expect(textOf(Uint8Array.of(0xef, 0xbb, 0xbf, 0x61))).toBe('\ufeffa');
   });
 });
+
+/** Encodes bytes as one path segment, as a client does. */
+function encodeKey(bytes: Uint8Array): string {
+  let text = '';
+  for (const byte of bytes) {
+    const character = String.fromCharCode(byte);
+    text += /[A-Za-z0-9\-._~]/.test(character)
+      ? character
+      : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+  }
+  return text;
+}

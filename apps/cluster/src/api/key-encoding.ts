@@ -1,10 +1,9 @@
 /**
- * Encodes keys in URLs and values in JSON. Keys and values are bytes, not text: percent-decoding (RFC 3986 §2.1) yields
+ * Decodes keys in URLs, and encodes values in JSON. Keys and values are bytes, not text: percent-decoding (RFC 3986 §2.1) yields
  * bytes, so `%FF` is a valid key, and JSON documents contain base64 in addition to text.
  */
+import { isUtf8 } from 'node:buffer';
 import { InvalidArgumentError } from '@synod/core';
-
-const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Decodes a key from the raw path of a request.
@@ -39,28 +38,9 @@ export function percentDecode(text: string, subject: string): Uint8Array {
   return new Uint8Array(Buffer.from(decoded, 'latin1'));
 }
 
-/**
- * Encodes bytes as one path segment. Letters, digits and `-._~` are not escaped. The keys `.` and `..` do not work with
- * every client, because URL parsers remove these segments even when they are escaped.
- */
-export function encodeKey(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) {
-    const character = String.fromCharCode(byte);
-    text += /[A-Za-z0-9\-._~]/.test(character)
-      ? character
-      : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
-  }
-  return text;
-}
-
 /** Decodes UTF-8. Returns `undefined` when the bytes are not well-formed. */
 export function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return strictUtf8.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString() : undefined;
 }
 
 /** Encodes bytes as base64. */

@@ -7,7 +7,7 @@ import { RestClient } from './rest-client.js';
 type Answer = (response: http.ServerResponse) => void;
 
 const unreachable = 'http://127.0.0.1:1';
-const key = Buffer.from('a');
+const value = Buffer.from('a');
 const succeeds: Answer = (response) => response.end(JSON.stringify({ revision: 2, valueBase64: '' }));
 const disconnects: Answer = (response) => response.destroy();
 
@@ -37,8 +37,8 @@ async function clientOf(...answers: readonly Answer[]) {
 describe('a client of several endpoints', () => {
   it('passes over those that are unreachable or not ready, and stays with the one that has answered', async () => {
     const { client, urls, requests } = await clientOf(refuses(503, 'STARTING'), succeeds, succeeds);
-    await client.put(key, key);
-    await client.put(key, key);
+    await client.put('a', value);
+    await client.put('a', value);
     expect([client.url, requests]).toEqual([urls[1], [1, 2, 0]]);
   });
 
@@ -48,15 +48,15 @@ describe('a client of several endpoints', () => {
     ['the error page of a proxy', (response) => response.writeHead(502).end('Bad Gateway')],
   ] satisfies [string, Answer][])('repeats a read after %s, but never a write', async (_, answer) => {
     const { client, requests } = await clientOf(answer, succeeds);
-    await expect(client.put(key, key)).rejects.toMatchObject({ effect: 'unknown' });
+    await expect(client.put('a', value)).rejects.toMatchObject({ effect: 'unknown' });
     expect(requests).toEqual([1, 0]);
-    await client.get(key, 'linearizable');
+    await client.get('a', 'linearizable');
     expect(requests).toEqual([2, 1]);
   });
 
   it('accepts a final answer', async () => {
     const { client, requests } = await clientOf(refuses(404, 'KEY_NOT_FOUND'), succeeds);
-    await expect(client.get(key, 'stale')).rejects.toMatchObject({ code: 'KEY_NOT_FOUND' });
+    await expect(client.get('a', 'stale')).rejects.toMatchObject({ code: 'KEY_NOT_FOUND' });
     expect(requests).toEqual([1, 0]);
   });
 
@@ -67,7 +67,7 @@ describe('a client of several endpoints', () => {
 
   it('names each with its reason if all fail', async () => {
     const { client, urls } = await clientOf(refuses(503, 'NO_LEADER'), refuses(503, 'STARTING'));
-    await expect(client.put(key, key)).rejects.toMatchObject({
+    await expect(client.put('a', value)).rejects.toMatchObject({
       code: 'NO_LEADER',
       effect: 'none',
       message: [

@@ -6,7 +6,6 @@ import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/etcd-se
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import type { ClientSecurity } from '../security/security-options.js';
-import { encodeKey } from './key-encoding.js';
 import {
   bodyOf,
   NodeClient,
@@ -88,17 +87,14 @@ export class RestClient {
   }
 
   /** Sets a key. */
-  put(key: Uint8Array, value: Uint8Array): Promise<RestResult<PutDocument>> {
-    return this.request<PutDocument>('PUT', `/v1/kv/${encodeKey(key)}`, 'revision', value);
+  put(key: string, value: Uint8Array): Promise<RestResult<PutDocument>> {
+    return this.request<PutDocument>('PUT', `/v1/kv/${encodeURIComponent(key)}`, 'revision', value);
   }
 
   /** Reads a key. */
-  get(key: Uint8Array, consistency: 'linearizable' | 'stale'): Promise<RestResult<ReadDocument>> {
-    return this.request<ReadDocument>(
-      'GET',
-      `/v1/kv/${encodeKey(key)}?consistency=${consistency}`,
-      'valueBase64',
-    );
+  get(key: string, consistency: 'linearizable' | 'stale'): Promise<RestResult<ReadDocument>> {
+    const target = `/v1/kv/${encodeURIComponent(key)}?consistency=${consistency}`;
+    return this.request<ReadDocument>('GET', target, 'valueBase64');
   }
 
   /**
@@ -108,15 +104,10 @@ export class RestClient {
    */
   async members(request: MemberRequest, ids = false): Promise<MembersDocument> {
     const query = new URLSearchParams(ids ? { ids: 'true' } : {});
-    const send = async (method: string, path: string, body?: object) =>
-      (
-        await this.request<MembersDocument>(
-          method,
-          query.size === 0 ? path : `${path}?${query}`,
-          'members',
-          body,
-        )
-      ).document;
+    const send = async (method: string, path: string, body?: object) => {
+      const target = query.size === 0 ? path : `${path}?${query}`;
+      return (await this.request<MembersDocument>(method, target, 'members', body)).document;
+    };
     if (request.type === 'list') return await send('GET', '/v1/members');
     if (request.type === 'transfer') {
       if (request.to !== undefined) query.set('to', request.to);

@@ -3,9 +3,11 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
 import * as path from 'node:path';
-import { parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { parseInteger } from '@synod/core/toolkit';
 import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import type { Command } from 'commander';
+import { parseIds } from '../addresses.js';
+import { itemsOf } from '../config/flag-values.js';
 import { readSecurityFile } from '../security/security-files.js';
 import { printLine } from './terminal.js';
 
@@ -50,11 +52,8 @@ Keep ca.key secret, because it can be used to create a certificate for any node.
 
 async function createCertificates(flags: CertificateFlags): Promise<void> {
   const days = parseInteger(Number(flags.days), '--days', 1, authorityDays);
-  const ids = flags.nodes.split(',').map((id) => parseNodeId(id.trim(), 'the node in --nodes'));
-  const hosts = flags.hosts
-    .split(',')
-    .map((host) => host.trim())
-    .filter((host) => host !== '');
+  const ids = parseIds(flags.nodes, 'the node in --nodes');
+  const hosts = itemsOf(flags.hosts);
   fs.mkdirSync(flags.dir, { recursive: true });
   const authority = await openAuthority(flags.dir);
   const { issueCertificate } = await loadCertificates();

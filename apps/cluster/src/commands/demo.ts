@@ -165,13 +165,12 @@ async function showStore({ identity, gateway, clientSecurity }: LocalCluster): P
   const paint = paintFor(process.stdout);
   const client = new RestClient(gateway.url, 15_000, clientSecurity);
   try {
-    const key = Buffer.from('greeting');
     const value = Buffer.from(`hello from ${identity.cluster}`);
-    const put = await client.put(key, value);
+    const put = await client.put('greeting', value);
     printLine(
       `${paint.green('wrote')}    greeting = ${JSON.stringify(value.toString())}  (revision ${put.document.revision}, committed by ${put.node})`,
     );
-    const read = await client.get(key, 'linearizable');
+    const read = await client.get('greeting', 'linearizable');
     const { valueBase64, modRevision } = read.document;
     const back = Buffer.from(valueBase64, 'base64');
     if (!back.equals(value) || modRevision !== put.document.revision) {

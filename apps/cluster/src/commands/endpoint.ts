@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
-import type { EtcdEndpoint } from '@synod/etcd-server';
+import type { EtcdEndpoint } from '@synod/etcd-server/internal';
 import { type Command, Option } from 'commander';
 import { parseUrl } from '../addresses.js';
 import { RestClient } from '../api/rest-client.js';

@@ -3,8 +3,13 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { copyToEtcd, createEtcdSnapshot, type EtcdEndpoint, prepareEtcd } from '@synod/etcd-server';
-import type { KvStateMachine } from '@synod/etcd-server/kv';
+import {
+  copyToEtcd,
+  createEtcdSnapshot,
+  type EtcdEndpoint,
+  type KvStateMachine,
+  prepareEtcd,
+} from '@synod/etcd-server/internal';
 import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { type Command, Option } from 'commander';

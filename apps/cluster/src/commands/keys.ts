@@ -2,7 +2,6 @@
 
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { encodeKey } from '../api/key-encoding.js';
 import type { DeleteDocument } from '../api/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { paintFor, printLine, writeOutput } from './terminal.js';
@@ -35,13 +34,13 @@ export function addKeyCommands(program: Command): void {
 
 async function put(key: string, value: string, flags: EndpointFlags): Promise<void> {
   const bytes = value === '-' ? await buffer(process.stdin) : Buffer.from(value);
-  const { document, node } = await withClient(flags, (client) => client.put(Buffer.from(key), bytes));
+  const { document, node } = await withClient(flags, (client) => client.put(key, bytes));
   printLine(`ok ${note(`revision ${document.revision}, committed by ${node}`)}`);
 }
 
 async function get(key: string, flags: GetFlags): Promise<void> {
   const consistency = flags.stale === true ? 'stale' : 'linearizable';
-  const { document, node } = await withClient(flags, (client) => client.get(Buffer.from(key), consistency));
+  const { document, node } = await withClient(flags, (client) => client.get(key, consistency));
   if (flags.json === true) {
     printLine(JSON.stringify({ ...document, node }));
     return;
@@ -54,7 +53,7 @@ async function get(key: string, flags: GetFlags): Promise<void> {
 
 async function remove(key: string, flags: EndpointFlags): Promise<void> {
   const { document, node } = await withClient(flags, (client) =>
-    client.request<DeleteDocument>('DELETE', `/v1/kv/${encodeKey(Buffer.from(key))}`, 'deleted'),
+    client.request<DeleteDocument>('DELETE', `/v1/kv/${encodeURIComponent(key)}`, 'deleted'),
   );
   const what = document.deleted === 0 ? 'the key did not exist' : 'deleted';
   printLine(`${what} ${note(`revision ${document.revision}, committed by ${node}`)}`);

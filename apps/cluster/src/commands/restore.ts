@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
-import { copyFromEtcd, isEtcdSnapshot, readEtcdSnapshot } from '@synod/etcd-server';
+import { copyFromEtcd, isEtcdSnapshot, readEtcdSnapshot } from '@synod/etcd-server/internal';
 import { applicationKind, type NewCluster, readBackupFile, readBackupHeader } from '@synod/node/internal';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';

@@ -12,7 +12,7 @@ import {
   parseEtcdUrl,
   readRestoredEtcdDirectory,
   transportAddressOf,
-} from '@synod/etcd-server';
+} from '@synod/etcd-server/internal';
 import type { SavedMembers } from '@synod/node';
 import { seedNode } from '@synod/node/internal';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
@@ -57,12 +57,7 @@ async function readMemberRecord(flags: Flags, data: string, security: PeerSecuri
   if (saved !== undefined) return withNames(saved, flags);
   const restored = await readRestoredEtcdDirectory(data);
   if (restored !== undefined) {
-    const founders = restored.members.map(({ id, name, peerURLs }) => ({
-      id: id.toString(16).padStart(16, '0'),
-      name,
-      peerURLs,
-    }));
-    const record = foundingRecord(flags, founders, security);
+    const record = foundingRecord(flags, restored.members, security);
     await seedNode(data, record.founders, record.engine, restored.machine);
     // The flags do not give these ids, so they are saved before the node is admitted.
     const { names: _, ...members } = record;

@@ -1,7 +1,7 @@
 /** Turns the settings of the program into the options of a node: its ports, their protection, and its cluster. */
 import { InvalidArgumentError } from '@synod/core';
-import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server';
 import type { ListenAddress } from '@synod/etcd-server/http';
+import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server/internal';
 import { pickSettings, type SettingName } from '@synod/node';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';

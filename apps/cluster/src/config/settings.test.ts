@@ -5,8 +5,8 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { EtcdServer, embed, startEtcd } from '@synod/etcd-server';
-import { storeOf } from '@synod/etcd-server/internal';
+import { embed, startEtcd } from '@synod/etcd-server';
+import { EtcdServer, storeOf } from '@synod/etcd-server/internal';
 import {
   type ClusterNode,
   type Program,
@@ -86,7 +86,7 @@ async function expectToReach(
   vi.restoreAllMocks();
   const ofNode = Object.fromEntries(namesOf('node').map((name) => [name, settings[name]]));
   expect(node.settings).toEqual(ofNode);
-  expect(server?.settings ?? ofNode).toMatchObject(settings);
+  expect(server?.backend.settings ?? ofNode).toMatchObject(settings);
 }
 
 describe.each([

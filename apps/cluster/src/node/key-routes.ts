@@ -4,7 +4,6 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/toolkit';
-import type { GuardedStore, StoreCaller } from '@synod/etcd-server';
 import {
   fieldOf,
   type HttpAnswer,
@@ -16,15 +15,22 @@ import {
   readTimeoutMs,
   route,
 } from '@synod/etcd-server/http';
-import { credentialsOf, preview, type StoreObserver, throwAsRestError } from '@synod/etcd-server/internal';
 import {
+  type Backend,
   type Compare,
+  callOf,
+  encodeTransaction,
   type KeyRange,
   type KvStateMachine,
-  readCompareAndSet,
-  readDeleteRange,
-  readPut,
-} from '@synod/etcd-server/kv';
+  oneStep,
+  preview,
+  readResponse,
+  readTransaction,
+  type StoreObserver,
+  type Transaction,
+  throwAsRestError,
+  transact,
+} from '@synod/etcd-server/internal';
 import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,
@@ -34,14 +40,14 @@ import type {
 } from '../api/rest-documents.js';
 import { changesOf, historyOf, keysWith, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 
-type KeyHandler = (store: GuardedStore, request: HttpRequest) => Promise<HttpAnswer>;
+type KeyHandler = (store: Backend, request: HttpRequest) => Promise<HttpAnswer>;
 
 /**
  * Returns the routes. The store checks their permissions key by key.
  *
  * @param open - Returns the node's store, or throws while the node is starting.
  */
-export function keyRoutes(open: () => GuardedStore, observer: StoreObserver): readonly HttpRoute[] {
+export function keyRoutes(open: () => Backend, observer: StoreObserver): readonly HttpRoute[] {
   const serve =
     (handle: KeyHandler): HttpHandler =>
     async (request) => {
@@ -61,22 +67,22 @@ export function keyRoutes(open: () => GuardedStore, observer: StoreObserver): re
   ];
 }
 
-async function put(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+async function put(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const key = decodeKey(request.rest);
   const success = [
     { type: 'put', key, prevKv: request.flag('previous'), value: await request.body() },
   ] as const;
-  const { revision, prevKv } = readPut(await store.transact(callerOf(request), { success }));
+  const { revision, prevKv } = readResponse(await write(store, request, { success }), 'put');
   return json({ revision, ...(prevKv && { previous: keyValueDocument(prevKv) }) } satisfies PutDocument);
 }
 
-async function remove(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+async function remove(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const success = [{ type: 'deleteRange', key: decodeKey(request.rest) }] as const;
-  const { revision, deleted } = readDeleteRange(await store.transact(callerOf(request), { success }));
+  const { revision, deleted } = readResponse(await write(store, request, { success }), 'deleteRange');
   return json({ revision, deleted } satisfies DeleteDocument);
 }
 
-async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+async function compareAndSet(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const key = decodeKey(request.rest);
   const document = await request.json('{"expectedModRevision": 2, "value": "…"}');
   const value = bytesField(document, 'value');
@@ -87,8 +93,9 @@ async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise
     success: [{ type: 'put', key, value }],
     failure: [{ type: 'range', key }],
   } as const;
-  const result = await store.transact(callerOf(request), transaction);
-  const { succeeded, revision, current } = readCompareAndSet(result);
+  const result = await write(store, request, transaction);
+  const { succeeded, revision } = readTransaction(result);
+  const current = succeeded ? undefined : readResponse(result, 'range').kvs[0];
   return json({
     succeeded,
     revision,
@@ -96,7 +103,7 @@ async function compareAndSet(store: GuardedStore, request: HttpRequest): Promise
   } satisfies CompareAndSetDocument);
 }
 
-function get(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+function get(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const key = decodeKey(request.rest);
   return read(store, request, { key }, (machine) => {
     const { revision } = machine;
@@ -118,13 +125,13 @@ function get(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
   });
 }
 
-function range(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+function range(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const prefix = bytesParameter(request, 'prefix');
   const query = { prefix, limit: readLimit(request), keysOnly: request.flag('keysOnly') };
   return read(store, request, keysWith(prefix), (machine) => json(rangeOf(machine, query)));
 }
 
-function history(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+function history(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const key = bytesParameter(request, 'key');
   if (key.length === 0)
     throw new InvalidArgumentError('the key is missing: add it as in /v1/history?key=color');
@@ -132,31 +139,39 @@ function history(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer>
   return read(store, request, { key }, (machine) => json(historyOf(machine, key, limit)));
 }
 
-function changes(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+function changes(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const prefix = bytesParameter(request, 'prefix');
   const since = parseInteger(Number(request.query.get('since') ?? 0), 'since', 0);
   const query = { prefix, since, limit: readLimit(request) };
   return read(store, request, keysWith(prefix), (machine) => json(changesOf(machine, query)));
 }
 
-function leases(store: GuardedStore, request: HttpRequest): Promise<HttpAnswer> {
+function leases(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const limit = readLimit(request);
   return read(store, request, keysWith(new Uint8Array()), (machine) => json(leasesOf(machine, limit)));
 }
 
-function read(
-  store: GuardedStore,
+function write(store: Backend, request: HttpRequest, transaction: Transaction<Uint8Array>) {
+  const command = encodeTransaction(transaction);
+  return transact(store, callOf(request, readTimeoutMs(request), command.length), transaction, command);
+}
+
+/**
+ * Runs a query if the caller may read `keys`, which are all keys about which its result can reveal something. A stale
+ * read applies the permissions that this node knows; the client port delays it until they are known after a start.
+ */
+async function read(
+  store: Backend,
   request: HttpRequest,
   keys: KeyRange<Uint8Array>,
   query: (machine: KvStateMachine) => HttpAnswer,
 ): Promise<HttpAnswer> {
   const requested = request.query.get('consistency') ?? 'linearizable';
   const consistency = parseChoice(requested, 'consistency', ['linearizable', 'stale']);
-  return store.read(callerOf(request), keys, consistency, query);
-}
-
-function callerOf(request: HttpRequest): StoreCaller {
-  return { token: credentialsOf(request), timeoutMs: readTimeoutMs(request) };
+  const call = callOf(request, readTimeoutMs(request));
+  await (consistency === 'stale' ? store.kv.checkState() : store.kv.barrier(call.timeoutMs));
+  const steps = () => oneStep(() => query(store.machine));
+  return await store.query(call, (rights) => rights.canRead(keys), steps);
 }
 
 function readLimit(request: HttpRequest): number {

@@ -51,7 +51,7 @@ export async function startNode(
       metrics: additional.metrics,
       security: options.clientSecurity,
       routes: [
-        ...keyRoutes(() => host.opened().server.store, observer).map(traced),
+        ...keyRoutes(() => host.opened().server.backend, observer).map(traced),
         ...logLevelRoutes(threshold),
       ],
       wrapCalls: traces && ((inner) => traces.traceCalls(inner)),

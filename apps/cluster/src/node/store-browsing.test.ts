@@ -1,10 +1,4 @@
-import {
-  encodeCompact,
-  encodeDeleteRange,
-  encodeGrantLease,
-  encodePut,
-  KvStateMachine,
-} from '@synod/etcd-server/kv';
+import { encodeControl, encodeTransaction, KvStateMachine } from '@synod/etcd-server/internal';
 import { expect, it } from 'vitest';
 import { changesOf, historyOf, leasesOf } from './store-browsing.js';
 
@@ -15,8 +9,14 @@ function machineAfter(...commands: readonly Uint8Array[]): KvStateMachine {
 }
 
 it('changes come in whole revisions, unless one revision alone exceeds the limit', () => {
-  const puts = ['a1', 'b', 'a2', 'a3'].map((key) => encodePut({ key, value: '' }));
-  const machine = machineAfter(...puts, encodeDeleteRange({ key: 'a', rangeEnd: 'z' }), encodeCompact(2));
+  const puts = ['a1', 'b', 'a2', 'a3'].map((key) =>
+    encodeTransaction({ success: [{ type: 'put', key, value: '' }] }),
+  );
+  const machine = machineAfter(
+    ...puts,
+    encodeTransaction({ success: [{ type: 'deleteRange', key: 'a', rangeEnd: 'z' }] }),
+    encodeControl({ type: 'compact', revision: 2 }),
+  );
   const pageAt = (since: number) => {
     const { changes, next, truncated } = changesOf(machine, { prefix: Buffer.from('a'), since, limit: 2 });
     return [changes.map(({ type, key }) => `${type} ${key}`).join(', '), next, truncated];
@@ -32,8 +32,15 @@ it('changes come in whole revisions, unless one revision alone exceeds the limit
 });
 
 it('the history of a key ends at 4 MiB', () => {
-  const put = encodePut({ key: 'a', value: 'x'.repeat(1_000_000) });
-  const machine = machineAfter(put, put, put, put, put, encodeDeleteRange({ key: 'a' }));
+  const put = encodeTransaction({ success: [{ type: 'put', key: 'a', value: 'x'.repeat(1_000_000) }] });
+  const machine = machineAfter(
+    put,
+    put,
+    put,
+    put,
+    put,
+    encodeTransaction({ success: [{ type: 'deleteRange', key: 'a' }] }),
+  );
   const { changes, more } = historyOf(machine, Buffer.from('a'), 100);
   expect([changes.map((change) => change.modRevision), changes[0]?.type, more]).toEqual([
     [7, 6, 5, 4, 3],
@@ -44,9 +51,11 @@ it('the history of a key ends at 4 MiB', () => {
 
 it('a lock names its holder, even if the limit excludes the lease of the holder', () => {
   const machine = machineAfter(
-    ...[10n, 11n].map((id) => encodeGrantLease({ id, ttlSeconds: 5 })),
-    encodePut({ key: 'job/b', value: '', lease: 11n }),
-    ...['job/a', 'plain'].map((key) => encodePut({ key, value: '', lease: 10n })),
+    ...[10n, 11n].map((id) => encodeControl({ type: 'grantLease', lease: { id, ttlSeconds: 5 } })),
+    encodeTransaction({ success: [{ type: 'put', key: 'job/b', value: '', lease: 11n }] }),
+    ...['job/a', 'plain'].map((key) =>
+      encodeTransaction({ success: [{ type: 'put', key, value: '', lease: 10n }] }),
+    ),
   );
   expect(leasesOf(machine, 1)).toMatchObject({
     leases: [{ id: 'a', ttlSeconds: 5, keys: [{ key: 'job/a' }, { key: 'plain' }], moreKeys: false }],

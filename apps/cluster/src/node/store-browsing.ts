@@ -8,7 +8,7 @@ import {
   type KvStateMachine,
   keyText,
   prefixRangeEnd,
-} from '@synod/etcd-server/kv';
+} from '@synod/etcd-server/internal';
 import { base64Of, textOf } from '../api/key-encoding.js';
 import type {
   ChangeDocument,

@@ -10,8 +10,7 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { MemberNames } from '@synod/etcd-server/internal';
-import { KvStateMachine } from '@synod/etcd-server/kv';
+import { KvStateMachine, MemberNames } from '@synod/etcd-server/internal';
 import { withEngine } from '@synod/node';
 import {
   type BackupHeader,

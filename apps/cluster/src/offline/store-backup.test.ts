@@ -3,7 +3,7 @@ import * as http from 'node:http';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
-import { encodePut, KvStateMachine } from '@synod/etcd-server/kv';
+import { encodeTransaction, KvStateMachine } from '@synod/etcd-server/internal';
 import { type BackupHeader, backupBytes, readBackupFile, writeBackupFile } from '@synod/node/internal';
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -14,9 +14,14 @@ import { loadBackup, restoreCluster, verifyBackupFile } from './store-backup.js'
 /** A store with three keys, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {
   const machine = new KvStateMachine();
-  machine.apply(2, encodePut({ key: 'color', value: 'green' }));
-  machine.apply(4, encodePut({ key: 'size', value: 'large' }));
-  machine.apply(5, encodePut({ key: Uint8Array.of(0xff, 0), value: Uint8Array.of(1, 2, 3) }));
+  machine.apply(2, encodeTransaction({ success: [{ type: 'put', key: 'color', value: 'green' }] }));
+  machine.apply(4, encodeTransaction({ success: [{ type: 'put', key: 'size', value: 'large' }] }));
+  machine.apply(
+    5,
+    encodeTransaction({
+      success: [{ type: 'put', key: Uint8Array.of(0xff, 0), value: Uint8Array.of(1, 2, 3) }],
+    }),
+  );
   const { revision, keys } = machine.stats();
   const membership = createMembership(['n1', 'n2', 'n3']);
   const source = { cluster: 'synod-0a1b2c3d', node: 'n2', engine: 'raft' } as const;
@@ -160,7 +165,7 @@ describe('a restored cluster', () => {
     const { machine } = await loadBackup(readBackupFile(again));
     expect(machine.get('color')).toEqual(smallState().machine.get('color'));
     expect(() => [...machine.changesSince(10)]).toThrow(expect.objectContaining({ code: 'COMPACTED' }));
-    machine.apply(9, encodePut({ key: 'lock', value: '' }));
+    machine.apply(9, encodeTransaction({ success: [{ type: 'put', key: 'lock', value: '' }] }));
     expect(machine.get('lock')?.createRevision).toBe(1005);
   });
 

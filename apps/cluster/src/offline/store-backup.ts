@@ -1,6 +1,6 @@
 /** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod demo`. */
 
-import { KvStateMachine } from '@synod/etcd-server/kv';
+import { KvStateMachine } from '@synod/etcd-server/internal';
 import {
   BackupDamagedError,
   type BackupSummary,

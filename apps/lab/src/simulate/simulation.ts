@@ -1,6 +1,5 @@
 /** What the seed runner and the search for planted bugs need from a simulation: of the engine, the runtime or nodes. */
-import type { EtcdServer } from '@synod/etcd-server';
-import type { KvStateMachine } from '@synod/etcd-server/kv';
+import type { EtcdServer, KvStateMachine } from '@synod/etcd-server/internal';
 import type { openNode } from '@synod/node';
 import type { createMultiPaxosEngine } from '@synod/paxos';
 import type { createRaftEngine } from '@synod/raft';

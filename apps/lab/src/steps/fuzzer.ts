@@ -11,8 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
 import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
-import { storeOf } from '@synod/etcd-server/internal';
-import { encodeGrantLease } from '@synod/etcd-server/kv';
+import { encodeControl, storeOf } from '@synod/etcd-server/internal';
 import { type Chooser, keyAt, kinds, putsFrom, type Request, revocation, sharedLease } from './requests.js';
 
 /** Options of {@link fuzzSteps}. */
@@ -114,7 +113,8 @@ async function grant(etcd: Etcd, count: number, ttlSeconds: number): Promise<voi
   const store = storeOf(await etcd.leader());
   // Multiplying by an odd number spreads the ids, as clients' random ids are.
   const idAt = (at: number) => BigInt.asIntN(64, BigInt(at * 2 ** 20 + ttlSeconds) * 0x9e3779b97f4a7c15n);
-  const submit = (at: number) => store?.node.submit(encodeGrantLease({ id: idAt(at), ttlSeconds }));
+  const submit = (at: number) =>
+    store?.node.submit(encodeControl({ type: 'grantLease', lease: { id: idAt(at), ttlSeconds } }));
   for (let first = 0; first < count; first += 1000)
     await Promise.all(Array.from({ length: Math.min(1000, count - first) }, (_, at) => submit(first + at)));
   await store?.node.barrier();

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
-import { describeThrown } from '@synod/core/toolkit';
+import { deferred, describeThrown } from '@synod/core/toolkit';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import type { StoreSettings } from '@synod/node';
 import type { OpenStore } from '../etcd-server.js';
@@ -60,11 +60,8 @@ export class ClientPort {
   readonly #id: NodeId;
   readonly #options: ClientPortOptions;
   #store: OpenStore | undefined;
-  #markStarted: () => void = () => undefined;
   /** Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not. */
-  readonly #started = new Promise<void>((resolve) => {
-    this.#markStarted = resolve;
-  });
+  readonly #started = deferred();
 
   constructor(id: NodeId, settings: StoreSettings, options: ClientPortOptions, observer?: StoreObserver) {
     const { http = [], metrics = [], security, peers = 0, wrapCalls = (inner) => inner } = options;
@@ -105,7 +102,7 @@ export class ClientPort {
     };
     this.protocols = new ClientProtocols({
       services: deferredServices(() => this.#store?.server, observer && wrapCalls(observer.calls.intercept)),
-      started: this.#started,
+      started: this.#started.promise,
       isServing: () => this.#store !== undefined,
       messageBytesMax,
       streamsMax: settings.streamsMax,
@@ -157,10 +154,8 @@ export class ClientPort {
     node.platform.certificates?.follow('port for clients', this.#options.security.tls, (tls) => {
       for (const server of this.#servers) server.renew(tls);
     });
-    void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(
-      this.#markStarted,
-      this.#markStarted,
-    );
+    const start = () => this.#started.resolve();
+    void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(start, start);
   }
 
   /** Drops all connections, and resets new ones until the next call of {@link ClientPort.serve}. */
@@ -176,7 +171,7 @@ export class ClientPort {
 
   /** Closes all connections. */
   async close(): Promise<void> {
-    this.#markStarted();
+    this.#started.resolve();
     this.protocols.close();
     await Promise.all(this.#servers.map((server) => server.close()));
   }
@@ -206,7 +201,7 @@ export class ClientPort {
       return this.login.require(access.root, handler);
     if (access !== 'client') return handler;
     return async (request, outgoing) => {
-      if (this.#store === undefined) await this.#started;
+      if (this.#store === undefined) await this.#started.promise;
       if (request.query.get('consistency') === 'stale') await this.login.learnUsers(request);
       return await handler(request, outgoing);
     };

@@ -4,8 +4,8 @@ import {
   encodeDeleteRange,
   encodePut,
   encodeRevokeLease,
-  encodeTransaction,
-} from '../kv/index.js';
+} from '../../test/kv/support/encoders.js';
+import { encodeTransaction } from '../kv/index.js';
 import { describeCommand } from './command-summary.js';
 
 it.each([

@@ -3,8 +3,9 @@ import { createMembership } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
 import { BackupReader } from '@synod/node/internal';
 import { afterEach, describe, expect, it } from 'vitest';
+import { encodePut } from '../../test/kv/support/encoders.js';
 import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/index.js';
-import { encodePut, KvStateMachine } from '../kv/index.js';
+import { KvStateMachine } from '../kv/index.js';
 import { type LiveStore, liveBackup } from './store-observer.js';
 
 const servers: HttpServer[] = [];

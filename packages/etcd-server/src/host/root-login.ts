@@ -1,8 +1,10 @@
 /** Requires etcd's role root for the routes of operators, while authentication is enabled. */
 import type { ServerResponse } from 'node:http';
 import type { NodeId, RecoveredState } from '@synod/core';
-import { RpcError, status } from '@synod/etcd-client/wire';
-import { mayEnableAuth } from '../auth/accounts.js';
+import { type Call, RpcError, status } from '@synod/etcd-client/wire';
+import { rootOnly } from '../auth/access-control.js';
+import { mayEnableAuth, root } from '../auth/accounts.js';
+import { etcdError } from '../errors.js';
 import type { OpenStore } from '../etcd-server.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { RestError, startingError } from '../http/rest-errors.js';
@@ -43,7 +45,7 @@ export class RootLogin {
   require(check: RootCheck, handler: HttpHandler): HttpHandler {
     const isLocal = check === 'local' || check === 'forHash';
     return async (request, outgoing) => {
-      if (check === 'diagnosis') await this.#authorizeDiagnosis(request, outgoing);
+      if (check === 'diagnosis') await this.#authorizeDiagnosis(request, outgoing).catch(throwAsRestError);
       if (check === 'diagnosis' || (check === 'forHash' && !request.query.has('hash')))
         return await handler(request, outgoing);
       const startMs = performance.now();
@@ -63,9 +65,8 @@ export class RootLogin {
 
   /** Resolves if authentication is disabled, or if the request is that of a user with the role root. */
   async authorize(request: HttpRequest): Promise<void> {
-    await this.#opened()
-      .server.store.authorizeRoot({ token: credentialsOf(request) })
-      .catch(throwAsRestError);
+    const { access } = this.#opened().server.backend;
+    if (access.accounts.isEnabled) await access.authorize(callOf(request), rootOnly).catch(throwAsRestError);
   }
 
   /** Waits until this node knows whether authentication is enabled. A stale read needs this, because it asks no leader. */
@@ -97,11 +98,25 @@ export class RootLogin {
     );
   }
 
+  /**
+   * Like {@link RootLogin.authorize}, but needs no leader. Because a login does need one, the token may also be `Basic`
+   * and `name:password` in base64. The users that this node knows may be out of date, so use this method only for
+   * requests that reveal no keys or values.
+   */
   async #authorizeDiagnosis(request: HttpRequest, response: ServerResponse): Promise<void> {
+    if (!this.#store?.server.backend.access.accounts.isEnabled) return;
+    const { access, kv } = this.#store.server.backend;
+    const call = callOf(request);
+    const [, basic] = /^Basic +(\S+)$/i.exec(call.metadata('token') ?? '') ?? [];
+    if (basic === undefined && kv.node.leader !== undefined) return await access.authorize(call, rootOnly);
+    if (basic === undefined) return await access.authorizeLocally(call, rootOnly);
+    const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
+    const user = access.accounts.users.get(name);
+    // Cancels a check of the password that has not started yet.
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    const caller = { token: credentialsOf(request) };
-    await this.#store?.server.store.authorizeDiagnosis(caller, closed.signal).catch(throwAsRestError);
+    await access.passwords.check(user, password.join(':'), closed.signal);
+    if (!user?.roles.includes(root)) throw etcdError('permissionDenied');
   }
 
   /** Authorizes a stream again whenever users or roles may have changed, and disconnects it if that fails. */
@@ -127,9 +142,12 @@ export class RootLogin {
   }
 }
 
-/** Returns the token for etcd's authentication that a REST request carries. */
-export function credentialsOf(request: HttpRequest): string | undefined {
-  return request.header('grpc-metadata-token') ?? request.header('authorization');
+const neverAborted = new AbortController().signal;
+
+/** Returns a REST request as a call of etcd's API, with the token for etcd's authentication that it carries. */
+export function callOf(request: HttpRequest, timeoutMs?: number, requestBytes = 0): Call {
+  const token = request.header('grpc-metadata-token') ?? request.header('authorization');
+  return { metadata: () => token, commonName: undefined, timeoutMs, requestBytes, signal: neverAborted };
 }
 
 /** Rethrows an error of etcd's access control as `UNAUTHORIZED`, and any other error unchanged. */

@@ -129,7 +129,7 @@ export class StoreObserver extends NodeObserver {
 
   /** While etcd's authentication is enabled, the program omits the addresses of clients, because the status needs no login. */
   override status({
-    withClients = !this.isProgram || this.#store?.server.isAuthEnabled === false,
+    withClients = !this.isProgram || this.#store?.server.backend.access.accounts.isEnabled === false,
   }: StatusDetail = {}): NodeStatusDocument {
     const base = super.status({ withClients });
     const status = {
@@ -143,7 +143,7 @@ export class StoreObserver extends NodeObserver {
     const problems = [
       ...(status.problems ?? []).map((each) =>
         each.code === 'MEMORY_LOW'
-          ? { ...each, message: `${each.message}; ${describeUse(machine, server)}` }
+          ? { ...each, message: `${each.message}; ${describeUse(server.backend)}` }
           : each,
       ),
       ...(isCorrupt ? [{ code: 'ALARM_CORRUPT', message: alarmMessages.CORRUPT }] : []),
@@ -177,7 +177,7 @@ export class StoreObserver extends NodeObserver {
     if (this.#store === undefined) return super.metricValues();
     const { machine, server } = this.#store;
     const { keys, totalBytes, revision } = machine.stats();
-    const { quotaBytes, reportedVersion } = server.settings;
+    const { quotaBytes, reportedVersion } = server.backend.settings;
     return {
       ...super.metricValues(),
       ...this.calls.values(),
@@ -187,7 +187,7 @@ export class StoreObserver extends NodeObserver {
       synod_kv_alarm: Object.keys(alarmMessages).map((name) => [name, hasAlarm(machine, name)]),
       synod_kv_revision: revision,
       synod_kv_compact_revision: machine.compactRevision,
-      synod_client_watches: server.watches,
+      synod_client_watches: server.watchService.watches,
       synod_client_watch_streams_behind: server.watchService.slowClients.length,
       etcd_server_version: [[reportedVersion, 1]],
       etcd_cluster_version: [[reportedVersion.replace(/\.\d+$/, ''), 1]],
@@ -203,7 +203,7 @@ export class StoreObserver extends NodeObserver {
   }
 
   override async setFrozen(frozen: boolean): Promise<void> {
-    await this.#opened().server.setFrozen(frozen);
+    await this.#opened().server.backend.kv.setFrozen(frozen);
   }
 
   /** An application waits for a leader. The program fails at once, so that its client can try another node. */
@@ -256,7 +256,7 @@ export class StoreObserver extends NodeObserver {
         id,
         clientUrl: server?.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
       })),
-      needsLogin: server?.isAuthEnabled,
+      needsLogin: server?.backend.access.accounts.isEnabled,
     };
   }
 
@@ -283,14 +283,14 @@ function hasAlarm(machine: KvStateMachine, name: string): boolean {
 }
 
 function spaceProblems({ machine, server }: OpenStore): readonly ProblemDocument[] {
-  const isNear = machine.stats().totalBytes >= nearQuota * server.settings.quotaBytes;
-  const use = describeUse(machine, server);
+  const isNear = machine.stats().totalBytes >= nearQuota * server.backend.settings.quotaBytes;
+  const use = describeUse(server.backend);
   if (!hasAlarm(machine, 'NOSPACE')) return isNear ? [{ code: 'STORE_NEAR_QUOTA', message: use }] : [];
   const cause = isNear ? '' : '. A member has been short of memory, or the store was at its quota earlier';
   return [{ code: 'ALARM_NOSPACE', message: `${alarmMessages.NOSPACE}: ${use}${cause}` }];
 }
 
-function describeUse(machine: KvStateMachine, { settings }: EtcdServer): string {
+function describeUse({ machine, settings }: EtcdServer['backend']): string {
   const { totalBytes, bytes, keys } = machine.stats();
   return `the store uses ${formatBytes(totalBytes)} of its quota of ${formatBytes(settings.quotaBytes)}; ${formatBytes(bytes)} are current keys and values (${formatAmount(keys, 'key')}), and the rest is history and overhead`;
 }

@@ -1,13 +1,30 @@
-/** The store as the rest of the server uses it: the entry point `@synod/etcd-server/kv`, and the commands of a server. */
-export { encodeTagged, nestingDepthMax } from './commands/command-format.js';
-export { type Command, decodeCommand } from './commands/command-reader.js';
+/**
+ * The state machine of the store. Keys and values are binary, keys are sorted byte-wise, and every change gets a revision.
+ * Uses no clock and no I/O; `lmdb.ts` can keep the values in a file.
+ */
+export { encodeTransaction } from './commands/command.js';
 export {
-  type ControlCommand,
-  encodeCheckpointLeases,
-  encodeRevokeLease,
-  encodeSetAlarm,
-  encodeSetHistoryLimit,
-  encodeSetMetadata,
-} from './commands/control-command.js';
-export { intervalOf, type KeyInterval } from './key-range.js';
-export * from './public.js';
+  compareResults,
+  compareTargets,
+  encodeTagged,
+  nestingDepthMax,
+  sortTargets,
+} from './commands/command-format.js';
+export { type Command, decodeCommand } from './commands/command-reader.js';
+export { type Alarm, type ControlCommand, encodeControl, type Lease } from './commands/control-command.js';
+export type { RefusalCode } from './commands/refusal.js';
+export * from './commands/result.js';
+export type * from './commands/transaction.js';
+export {
+  intervalOf,
+  type KeyInterval,
+  type KeyText,
+  prefixRangeEnd,
+  textOf as keyText,
+} from './key-range.js';
+export type { ByteSource, Change, KeyValue, RevisionChanges } from './key-value.js';
+export { type KvListener, type KvOptions, KvStateMachine } from './kv-state-machine.js';
+export { kvLimits } from './limits.js';
+export type { KvContents } from './store/store-builder.js';
+export { hasOperation } from './store/transaction-plan.js';
+export type { BlockStore } from './versions/segment.js';

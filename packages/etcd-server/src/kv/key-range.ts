@@ -1,7 +1,6 @@
 /** Keys and key ranges, with etcd's range_end rules (rpc.proto, RangeRequest), and checks of keys given by callers. */
 
 import { type Bytes, encodeUtf8, InvalidArgumentError } from '@synod/core';
-import { isBytes, parseBytes, parseObject } from '@synod/core/toolkit';
 import type { KeyRange } from './commands/transaction.js';
 import type { ByteSource } from './key-value.js';
 
@@ -18,7 +17,6 @@ const pieceBytes = 4096;
 
 /** Converts a key to a string with one character per byte. Such strings have the same order as their keys. */
 export function textOf(key: Uint8Array): KeyText {
-  parseBytes(key, 'key');
   if (key.length <= pieceBytes) return textOfPiece(key);
   let text = '';
   for (let start = 0; start < key.length; start += pieceBytes) {
@@ -81,7 +79,6 @@ export function isOneKey(range: KeyRange<Uint8Array>): boolean {
 
 /** Returns the interval of a range. A single key becomes the interval up to its direct successor. */
 export function intervalOf(range: KeyRange<Uint8Array>): KeyInterval {
-  parseObject(range, 'range');
   const first = textOf(range.key);
   if (range.rangeEnd === undefined || range.rangeEnd.length === 0) return { first, end: successorOf(first) };
   const end = textOf(range.rangeEnd);
@@ -100,20 +97,11 @@ export function keyOf(source: ByteSource): Bytes {
 
 /** Returns a caller's byte string as bytes; not copied if it is a `Uint8Array`. */
 export function bytesOf(source: ByteSource): Bytes {
-  const checked = checkSource(source);
-  return typeof checked === 'string' ? encodeUtf8(checked) : (checked as Bytes);
+  return typeof source === 'string' ? encodeUtf8(source) : (source as Bytes);
 }
 
-/** Throws if a value is not a valid key. */
+/** Throws if a key is empty. */
 export function checkKey(source: ByteSource): ByteSource {
-  if (checkSource(source).length > 0) return source;
+  if (source.length > 0) return source;
   throw new InvalidArgumentError('a key is empty: it must have at least 1 byte');
-}
-
-/** Throws if a value is neither bytes nor a string, which is possible for callers without TypeScript. */
-export function checkSource(source: ByteSource): ByteSource {
-  if (typeof source === 'string' || isBytes(source)) return source;
-  throw new InvalidArgumentError(
-    `${String(source)} is neither bytes nor a string: pass a Uint8Array or a string`,
-  );
 }

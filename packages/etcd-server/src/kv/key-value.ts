@@ -33,7 +33,6 @@ export type Change = PutChange | DeleteChange;
 
 /** A key was created or updated. */
 export interface PutChange {
-  /** Discriminant. */
   readonly type: 'put';
   /** The key after the change; its `modRevision` is the revision of the change. */
   readonly kv: KeyValue;
@@ -43,7 +42,6 @@ export interface PutChange {
 
 /** A key was deleted. */
 export interface DeleteChange {
-  /** Discriminant. */
   readonly type: 'delete';
   /** The key. */
   readonly key: Bytes;

@@ -9,20 +9,10 @@ import type { RangeRequest, Transaction } from './commands/transaction.js';
 import { bytesOf, isOneKey, type KeyText, keyOf, keyOfText, textOf } from './key-range.js';
 import { type ByteSource, type KeyValue, type RevisionChanges, readKeyValue } from './key-value.js';
 import type { KeyValueStore } from './store/key-value-store.js';
-import { executeRange, readOneKey, resolveSort } from './store/range-query.js';
+import { executeRange, readOneKey } from './store/range-query.js';
 import { hasOperation } from './store/transaction-plan.js';
 import { versionsOf } from './versions/segment.js';
 import { isLarge } from './versions/versioned-keys.js';
-
-/** Result of {@link KvQueries.hashAt}. */
-export interface RevisionHash {
-  /** Unsigned 32-bit hash of the keys that existed at the requested revision. */
-  readonly hash: number;
-  /** Current revision of the store. */
-  readonly revision: number;
-  /** Revision of the last compaction; 0 if there was none. */
-  readonly compactRevision: number;
-}
 
 const rangeNumbers = [
   'limit',
@@ -40,7 +30,6 @@ const rangeNumbers = [
  * that it is read.
  */
 export abstract class KvQueries {
-  /** @hidden */
   protected abstract store: KeyValueStore;
 
   /**
@@ -159,7 +148,7 @@ export abstract class KvQueries {
     return this.store.leases.granted.get(id)?.ttlSeconds;
   }
 
-  /** Returns the last checkpoint of a lease (see `encodeCheckpointLeases`), or 0 if it has none. */
+  /** Returns the last checkpoint of a lease (see the command `checkpointLeases`), or 0 if it has none. */
   leaseUsedMs(id: bigint): number {
     return this.store.leases.granted.get(id)?.usedMs ?? 0;
   }
@@ -186,22 +175,20 @@ export abstract class KvQueries {
   }
 
   /**
-   * Returns a hash of all keys, values and their revisions as they were at one revision. It is equal on all nodes, does
-   * not change with a compaction, and takes O(log n).
+   * Returns an unsigned 32-bit hash of all keys, values and their revisions as they were at one revision. It is equal on
+   * all nodes, does not change with a compaction, and takes O(log n).
    *
    * @param revision - The revision; 0 for the current one.
    * @throws {@link CommandRefusedError} `COMPACTED` or `FUTURE_REVISION` when the store does not have the revision.
    */
-  hashAt(revision = 0): RevisionHash {
-    const hash = this.store.keys.hashAt(this.#readable(revision) || this.store.revision);
-    return { hash, revision: this.store.revision, compactRevision: this.store.keys.log.compactRevision };
+  hashAt(revision = 0): number {
+    return this.store.keys.hashAt(this.#readable(revision) || this.store.revision);
   }
 
   #checkedRange(request: RangeRequest): RangeRequest<Uint8Array> {
     const { key, rangeEnd } = request;
     this.#readable(request.revision ?? 0);
     for (const name of rangeNumbers) parseInteger(request[name] ?? 0, name, 0);
-    if (request.sort !== undefined) resolveSort(request.sort);
     const [first, end] = [keyOf(key), rangeEnd === undefined ? undefined : bytesOf(rangeEnd)];
     if (first === key && end === rangeEnd) return request as RangeRequest<Uint8Array>;
     return { ...request, key: first, rangeEnd: end ?? new Uint8Array(0) };

@@ -9,7 +9,7 @@ import {
   type StateMachineRestore,
   type Steps,
 } from '@synod/core';
-import { CallbackGuard, finishSteps, invariant, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { CallbackGuard, finishSteps, invariant, parseInteger } from '@synod/core/toolkit';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
@@ -30,7 +30,7 @@ import { type BlockStore, memoryBlocks } from './versions/segment.js';
 export interface KvOptions {
   /** Where the versions are kept. Nodes of one cluster may use different kinds of block stores. Default: in memory. */
   readonly blocks?: BlockStore | undefined;
-  /** @hidden Lets tests reach `kvLimits.scannedKeysMax` with few keys. */
+  /** Lets tests reach `kvLimits.scannedKeysMax` with few keys. */
   readonly scannedKeysMax?: number;
 }
 
@@ -87,7 +87,7 @@ const shortMax = { bytes: 8192, operations: 4 };
  * ```ts
  * const machine = new KvStateMachine();
  * machine.subscribe({ onChange: (revision, changes) => console.log(revision, changes.length) });
- * const result = await node.propose(encodePut({ key: 'colour', value: 'green' }));
+ * const result = await node.propose(encodeTransaction({ success: [{ type: 'put', key: 'colour', value: 'green' }] }));
  * await node.read(() => machine.get('colour'));
  * ```
  */
@@ -96,7 +96,6 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   readonly readsCommandsInPlace = true;
   /** Versions are immutable, so a snapshot can be read while commands are applied. */
   readonly hasLazySnapshots = true;
-  /** @hidden */
   protected store: KeyValueStore;
   readonly #options: KvOptions;
   readonly #guard = new CallbackGuard(() => {});
@@ -111,7 +110,6 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   /** Creates an empty store. */
   constructor(options: KvOptions = {}) {
     super();
-    parseKnown(options, 'options', ['blocks', 'scannedKeysMax']);
     this.#options = options;
     this.store = this.#emptyStore();
   }
@@ -126,7 +124,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     return this.store.keys.log.compactRevision;
   }
 
-  /** Maximum size of the history in bytes: see `encodeSetHistoryLimit`. */
+  /** Maximum size of the history in bytes: see the command `setHistoryLimit`. */
   get historyLimit(): number {
     return this.store.historyLimit;
   }
@@ -136,7 +134,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     return this.store.metadata.entries;
   }
 
-  /** Grows by 1 with each command from `encodeSetMetadata`. */
+  /** Grows by 1 with each command `setMetadata`. */
   get metadataVersion(): number {
     return this.store.metadata.version;
   }

@@ -4,9 +4,10 @@
  * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
+import type { Decoded, Wire } from '@synod/etcd-client/wire';
 import type { ClusterNode, MemberRequest } from '@synod/node';
 import { etcdError } from '../errors.js';
-import { encodeSetMetadata } from '../kv/index.js';
+import { encodeControl } from '../kv/index.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import { numericIdOf, transportAddressOf } from './member-addresses.js';
 
@@ -18,20 +19,6 @@ export interface NamedMember {
   readonly name: string;
   /** Addresses for other members, in etcd's form. */
   readonly peerURLs: readonly string[];
-}
-
-/** A member as etcd's API describes it. */
-export interface EtcdMember {
-  /** An unsigned 64-bit id, not 0. */
-  readonly ID: bigint;
-  /** Empty until the member has started. */
-  readonly name: string;
-  /** Addresses for other members. */
-  readonly peerURLs: readonly string[];
-  /** Addresses for clients. */
-  readonly clientURLs: readonly string[];
-  /** Whether it receives the log without voting. */
-  readonly isLearner: boolean;
 }
 
 /**
@@ -59,7 +46,6 @@ export class ClusterMembers {
   readonly #learnersMax: number;
   #isPromoting = false;
 
-  /** @internal */
   constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean, learnersMax: number) {
     this.#kv = kv;
     this.#node = kv.node;
@@ -69,8 +55,8 @@ export class ClusterMembers {
     this.clusterId = numericIdOf(kv.node.cluster);
   }
 
-  /** Returns the members that this node knows. */
-  list(): readonly EtcdMember[] {
+  /** Returns the members that this node knows, as etcd's API describes them. */
+  list(): readonly Decoded<Wire<'Member'>>[] {
     const members = this.#members.map(({ id, role }) => {
       const { name, peerURLs } = this.describe(id);
       const isLearner = role === 'learner' && !this.awaitsVote(id);
@@ -165,11 +151,7 @@ export class ClusterMembers {
       });
   }
 
-  /**
-   * On the leader, promotes the connected learners that were added as voters. Called periodically.
-   *
-   * @internal
-   */
+  /** On the leader, promotes the connected learners that were added as voters. Called periodically. */
   tick(): void {
     if (!this.#node.isLeader || this.#isPromoting) return;
     this.#isPromoting = true;
@@ -242,6 +224,6 @@ export class ClusterMembers {
 
   async #write(id: NodeId, values: { readonly [Name in Field]?: string | undefined }): Promise<void> {
     const entries = Object.entries(values).map(([field, value]) => [`member/${id}/${field}`, value] as const);
-    await this.#kv.write(() => encodeSetMetadata(entries), { freesSpace: true });
+    await this.#kv.write(() => encodeControl({ type: 'setMetadata', entries }), { freesSpace: true });
   }
 }

@@ -1,7 +1,6 @@
 /** URLs and ids of members in etcd's form, and their conversion to the addresses and ids of nodes. */
 import { createHash } from 'node:crypto';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseArray, parseString } from '@synod/core/toolkit';
 
 /** A URL in the form that etcd's flags and membership API accept. */
 export interface EtcdUrl {
@@ -39,7 +38,7 @@ export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
  * @throws InvalidArgumentError when there is no URL, or one is malformed.
  */
 export function transportAddressOf(peerURLs: readonly string[], isSecure: boolean): string {
-  const [first] = parseArray(peerURLs, 'peerURLs').map((url) => parseEtcdUrl(url));
+  const [first] = peerURLs.map((url) => parseEtcdUrl(url));
   if (first === undefined) throw new InvalidArgumentError('a member needs a peer URL');
   const host = first.host.includes(':') ? `[${first.host}]` : first.host;
   return `${isSecure ? 'wss' : 'ws'}://${host}:${first.port}`;
@@ -51,7 +50,7 @@ export function transportAddressOf(peerURLs: readonly string[], isSecure: boolea
  * @param token - Value of `--initial-cluster-token`.
  */
 export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId {
-  return shortHash([...parseArray(peerURLs, 'peerURLs')].sort().join('') + token);
+  return shortHash([...peerURLs].sort().join('') + token);
 }
 
 /**
@@ -60,7 +59,7 @@ export function deriveNodeId(peerURLs: readonly string[], token: string): NodeId
  * @param founders - Ids from {@link deriveNodeId}.
  */
 export function deriveClusterName(founders: readonly NodeId[]): string {
-  return shortHash(Buffer.from([...parseArray(founders, 'founders')].sort().join(''), 'hex'));
+  return shortHash(Buffer.from([...founders].sort().join(''), 'hex'));
 }
 
 /**
@@ -70,7 +69,12 @@ export function deriveClusterName(founders: readonly NodeId[]): string {
  * other names are hashed.
  */
 export function numericIdOf(name: string): bigint {
-  return BigInt(`0x${/^[0-9a-f]{16}$/.test(parseString(name, 'name')) ? name : shortHash(name)}`);
+  return BigInt(`0x${/^[0-9a-f]{16}$/.test(name) ? name : shortHash(name)}`);
+}
+
+/** Returns the node whose member id etcd's clients see as `memberId`. */
+export function nodeIdOf(memberId: bigint): NodeId {
+  return memberId.toString(16).padStart(16, '0');
 }
 
 function shortHash(data: string | Uint8Array): string {

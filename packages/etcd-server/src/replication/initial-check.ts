@@ -11,7 +11,7 @@ export function answerInitialChecks({ node, machine }: ReplicatedKv): () => void
     const revision = new ByteReader(request).varint();
     await node.barrier({ timeoutMs });
     // This member has caught up after the other one, so a later revision means a different history.
-    return encodeNumber(revision > machine.revision ? 0 : machine.hashAt(revision).hash);
+    return encodeNumber(revision > machine.revision ? 0 : machine.hashAt(revision));
   });
 }
 
@@ -22,7 +22,7 @@ export function answerInitialChecks({ node, machine }: ReplicatedKv): () => void
  */
 export async function runInitialCheck({ node, machine }: ReplicatedKv): Promise<void> {
   await node.ready();
-  const { hash, revision } = machine.hashAt();
+  const [hash, revision] = [machine.hashAt(), machine.revision];
   const decode = (answer: Uint8Array) => new ByteReader(answer).varint();
   const peers = node.platform.transport.connected();
   const hashes = await Promise.all(

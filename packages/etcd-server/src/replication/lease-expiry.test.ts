@@ -1,6 +1,7 @@
 import { parseSettings } from '@synod/node';
 import { expect, it, vi } from 'vitest';
-import { encodeGrantLease, KvStateMachine } from '../kv/index.js';
+import { encodeGrantLease } from '../../test/kv/support/encoders.js';
+import { KvStateMachine } from '../kv/index.js';
 import { LeaseExpiry } from './lease-expiry.js';
 import type { ReplicatedKv } from './replicated-kv.js';
 

@@ -21,7 +21,7 @@ import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
 import { LargeMap, sleep } from '@synod/core/toolkit';
 import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
-import { encodeCheckpointLeases, encodeRevokeLease, encodeSetMetadata } from '../kv/index.js';
+import { encodeControl } from '../kv/index.js';
 import { checkNotFrozen, isFrozen, type ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
@@ -203,7 +203,7 @@ export class LeaseExpiry {
     this.#isTakingOver = true;
     const create = () => {
       if (!node.isLeader) throw new ConflictError('this node is no longer the leader');
-      return encodeSetMetadata([[tokenName, token], this.#kv.fence(undefined)]);
+      return encodeControl({ type: 'setMetadata', entries: [[tokenName, token], this.#kv.fence(undefined)] });
     };
     try {
       await this.#kv.write(create, { freesSpace: true });
@@ -307,9 +307,10 @@ export class LeaseExpiry {
     const create = () => {
       if (!this.#isActive || token !== this.#token || !node.isLeader)
         throw new ConflictError('the leader has changed');
-      return encodeCheckpointLeases(
-        ids.map((id) => ({ id, index: machine.leaseIndex(id) ?? 0, usedMs: usedMsOf(id) })),
-      );
+      return encodeControl({
+        type: 'checkpointLeases',
+        checkpoints: ids.map((id) => ({ id, index: machine.leaseIndex(id) ?? 0, usedMs: usedMsOf(id) })),
+      });
     };
     return this.#kv.write(create, { freesSpace: true, timeoutMs: this.#graceMs });
   }
@@ -320,7 +321,7 @@ export class LeaseExpiry {
         throw new ConflictError('the deadline was discarded');
       // The command names the log index at which the lease was granted, so that a delayed command cannot revoke a newer
       // lease with the same id.
-      return encodeRevokeLease(id, this.#kv.machine.leaseIndex(id));
+      return encodeControl({ type: 'revokeLease', id, ifIndex: this.#kv.machine.leaseIndex(id) });
     };
     timer.isRevoking = true;
     this.#revocations++;

@@ -1,6 +1,7 @@
 import type { ClusterNode } from '@synod/node';
 import { expect, it, onTestFinished } from 'vitest';
-import { encodePut, type KvResult, KvStateMachine } from '../kv/index.js';
+import { encodePut } from '../../test/kv/support/encoders.js';
+import { type KvResult, KvStateMachine } from '../kv/index.js';
 import { ReplicatedKv } from './replicated-kv.js';
 
 it('ends a write that a snapshot contains long before its deadline, and keeps one that follows the snapshot', async () => {

@@ -19,7 +19,7 @@ import { frozenMessage } from '@synod/etcd-client/wire';
 import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import {
   CommandRefusedError,
-  encodeSetMetadata,
+  encodeControl,
   encodeTagged,
   type KvResult,
   type KvStateMachine,
@@ -140,7 +140,11 @@ export class ReplicatedKv {
    */
   async setFrozen(frozen: boolean): Promise<void> {
     // The fence refuses the commands that were checked before this change and are applied after it.
-    const create = () => encodeSetMetadata([['frozen', frozen ? 'true' : undefined], this.fence(undefined)]);
+    const create = () =>
+      encodeControl({
+        type: 'setMetadata',
+        entries: [['frozen', frozen ? 'true' : undefined], this.fence(undefined)],
+      });
     await this.write(create, { freesSpace: true });
   }
 

@@ -14,7 +14,7 @@ import {
   type User,
 } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
-import { encodeSetMetadata } from '../kv/index.js';
+import { encodeControl } from '../kv/index.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
 
@@ -183,7 +183,7 @@ class AuthStore {
         const { accounts } = backend.access;
         const changes = plan(accounts);
         for (const each of changes) accounts.checkLimits(each);
-        return encodeSetMetadata(changes);
+        return encodeControl({ type: 'setMetadata', entries: changes });
       });
     });
     this.#lastChange = change.catch(() => {});
@@ -215,7 +215,10 @@ class AuthStore {
     if (access.accounts.isEnabled && access.accounts.secret === undefined) {
       const secret = () => access.accounts.secret ?? randomBytes(32).toString('base64');
       // An operator must be able to log in while the disk is full.
-      await kv.write(() => encodeSetMetadata([accountChanges.secret(secret())]), { freesSpace: true });
+      await kv.write(
+        () => encodeControl({ type: 'setMetadata', entries: [accountChanges.secret(secret())] }),
+        { freesSpace: true },
+      );
     }
     // The token is issued for this version of the accounts. If the password changes while bcrypt is verifying it, the
     // token is therefore invalid.

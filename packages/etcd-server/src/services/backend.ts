@@ -9,7 +9,7 @@ import { etcdError } from '../errors.js';
 import {
   type Alarm,
   CommandRefusedError,
-  encodeSetAlarm,
+  encodeControl,
   type KvResult,
   type KvStateMachine,
 } from '../kv/index.js';
@@ -160,7 +160,10 @@ export class Backend {
   /** Activates or deactivates an alarm for a member, by default for the local member. */
   async setAlarm(type: Alarm['type'], isActive: boolean, member = this.#memberId): Promise<void> {
     if (this.hasAlarm(type, member) === isActive) return;
-    await this.kv.write(() => encodeSetAlarm({ member, type }, isActive), { freesSpace: true });
+    await this.kv.write(
+      () => encodeControl({ type: 'setAlarm', alarm: { member, type }, active: isActive }),
+      { freesSpace: true },
+    );
   }
 }
 

@@ -5,7 +5,7 @@
 import type { Call, Wire } from '@synod/etcd-client/wire';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
-import { encodeSetMetadata } from '../kv/index.js';
+import { encodeControl } from '../kv/index.js';
 import type { Backend } from './backend.js';
 
 /** Name of the metadata that holds the target version. */
@@ -38,14 +38,14 @@ export async function downgrade(
     const isRunning = downgradeTargetOf(backend) !== undefined;
     if (action === 'cancel') {
       if (!isRunning) throw etcdError('noInflightDowngrade');
-      return encodeSetMetadata([[targetName, undefined]]);
+      return encodeControl({ type: 'setMetadata', entries: [[targetName, undefined]] });
     }
     const [, minor] = /^(\d+\.\d+)(\.\d+)?$/.exec(request.version) ?? [];
     if (minor === undefined) throw etcdError('wrongDowngradeVersionFormat');
     if (`${minor}.0` !== previousMinor(backend.settings.reportedVersion))
       throw etcdError('invalidDowngradeTarget');
     if (isRunning) throw etcdError('downgradeInProcess');
-    return encodeSetMetadata([[targetName, `${minor}.0`]]);
+    return encodeControl({ type: 'setMetadata', entries: [[targetName, `${minor}.0`]] });
   };
   if (action === 'validate') create();
   else await backend.write(call, rootOnly, create, 'frees');

@@ -7,8 +7,11 @@ import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
 import type * as kv from '../kv/index.js';
 import {
-  encodeCompact,
+  compareResults,
+  compareTargets,
+  encodeControl,
   encodeTransaction,
+  hasOperation,
   type KeyInterval,
   type KeyText,
   type KvResult,
@@ -17,9 +20,9 @@ import {
   nestingDepthMax,
   type Operation,
   type OperationResponse,
-  readDeleteRange,
-  readPut,
+  readResponse,
   readTransaction,
+  sortTargets,
   type Transaction,
 } from '../kv/index.js';
 import type { Backend, Query } from './backend.js';
@@ -37,13 +40,14 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
     },
     Put(request, call) {
       return transact(backend, call, { success: [putOf(request)] }).then((result) => {
-        const { revision, prevKv } = readPut(result);
+        const { revision, prevKv } = readResponse(result, 'put');
         return { header: backend.header(revision), prevKv };
       });
     },
     async DeleteRange(request, call) {
-      const { revision, deleted, prevKvs } = readDeleteRange(
+      const { revision, deleted, prevKvs } = readResponse(
         await transact(backend, call, { success: [deleteRangeOf(request)] }),
+        'deleteRange',
       );
       return { header: backend.header(revision), deleted, prevKvs };
     },
@@ -55,14 +59,14 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
       const isSerializable =
         operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable);
       const { revision, succeeded, responses } =
-        contains(transaction, 'put') || contains(transaction, 'deleteRange')
+        hasOperation(transaction, 'put') || hasOperation(transaction, 'deleteRange')
           ? readTransaction(await transact(backend, call, transaction))
           : await read(backend, call, transaction, isSerializable, () => machine.queryInSteps(transaction));
       return { header: backend.header(revision), succeeded, responses: responses.map(responseOf) };
     },
     async Compact({ revision }, call) {
       if (revision < 0) throw etcdError('compacted');
-      await backend.write(call, rootOnly, () => encodeCompact(revision), 'frees');
+      await backend.write(call, rootOnly, () => encodeControl({ type: 'compact', revision }), 'frees');
       return { header: backend.header() };
     },
   };
@@ -76,7 +80,7 @@ export function transact(
   command = encodeTransaction(transaction),
 ): Promise<KvResult> {
   const rule: Rule = (rights) => allows(rights, { type: 'transaction', ...transaction }, backend.machine);
-  if (contains(transaction, 'put')) return backend.write(call, rule, () => command, 'quota');
+  if (hasOperation(transaction, 'put')) return backend.write(call, rule, () => command, 'quota');
   const { kv, machine } = backend;
   return backend
     .write(call, rule, () => command, 'frees')
@@ -84,7 +88,9 @@ export function transact(
       // The history still contains the deleted values, so on a full disk it is discarded, unless the store must keep it.
       // If this compaction fails, the next deletion repeats it.
       if (backend.isDiskFull && Number.isFinite(machine.historyLimit))
-        kv.write(() => encodeCompact(machine.revision), { freesSpace: true }).catch(() => {});
+        kv.write(() => encodeControl({ type: 'compact', revision: machine.revision }), {
+          freesSpace: true,
+        }).catch(() => {});
       return result;
     });
 }
@@ -153,19 +159,10 @@ function allowsKeys(
   return rights.canWrite(operation) && (operation.prevKv !== true || rights.canRead(operation));
 }
 
-function contains({ success = [], failure = [] }: Transaction<Uint8Array>, type: Operation['type']): boolean {
-  const matches = (each: Operation<Uint8Array>) =>
-    each.type === type || (each.type === 'transaction' && contains(each, type));
-  return success.some(matches) || failure.some(matches);
-}
+// Converts between the messages of etcd's KV service and the types of the store, and validates requests.
 
-// Converts between the messages of etcd's KV service and the types of `@synod/etcd-server/kv`, and validates requests.
-
-// Indexed by the numeric values of etcd's enums.
-const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;
+// Indexed by the numeric values of etcd's enum. The store's other lists have etcd's order too.
 const sortOrders = ['ascending', 'ascending', 'descending'] as const;
-const compareTargets = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
-const compareResults = ['equal', 'greater', 'less', 'not-equal'] as const;
 
 /** Converts a range request. Negative numbers have the effect that they have in etcd. */
 function rangeOf(request: Wire<'RangeRequest'>): kv.RangeOperation<Uint8Array> {

@@ -5,7 +5,7 @@ import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
 import { anyUser } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
-import { encodeGrantLease, encodeRevokeLease } from '../kv/index.js';
+import { encodeControl } from '../kv/index.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
@@ -31,7 +31,7 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
       const result = await backend.write(
         call,
         (rights) => canWriteLease(rights, ID, machine),
-        () => encodeRevokeLease(ID),
+        () => encodeControl({ type: 'revokeLease', id: ID }),
         'frees',
       );
       return { header: backend.header(result.type === 'done' ? result.revision : undefined) };
@@ -75,7 +75,12 @@ export async function grantLease(
   const { random } = backend.kv.node.platform;
   const id = ID === 0n ? (BigInt(random.integer(2 ** 28, 2 ** 31)) << 32n) | BigInt(random.uint32()) : ID;
   const ttlSeconds = Math.max(TTL, Math.ceil((1.5 * backend.settings.failoverMs) / 1000));
-  await backend.write(call, anyUser, () => encodeGrantLease({ id, ttlSeconds }), 'quota');
+  await backend.write(
+    call,
+    anyUser,
+    () => encodeControl({ type: 'grantLease', lease: { id, ttlSeconds } }),
+    'quota',
+  );
   return { ID: id, TTL: ttlSeconds };
 }
 

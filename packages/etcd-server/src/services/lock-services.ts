@@ -15,7 +15,7 @@ import {
   type Operation,
   prefixRangeEnd,
   type RangeResponse,
-  readPut,
+  readResponse,
   readTransaction,
   type Transaction,
 } from '../kv/index.js';
@@ -92,8 +92,9 @@ async function acquire(
   await backend.access.authorize(call, (rights) => rights.canRead(range));
   const lease = request.lease || (await grantLease(backend, call, { ID: 0n, TTL: defaultTtlSeconds })).ID;
   const key = Buffer.concat([range.key, Buffer.from(lease.toString(16))]);
-  const { prevKv, revision } = readPut(
+  const { prevKv, revision } = readResponse(
     await transact(backend, call, { success: [{ type: 'put', key, value, lease, prevKv: true }] }),
+    'put',
   );
   const rev = prevKv?.createRevision ?? revision;
   const exists = () => machine.get(key)?.createRevision === rev;

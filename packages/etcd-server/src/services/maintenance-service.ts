@@ -2,7 +2,7 @@
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
-import { encodeSetAlarm, type KvStateMachine } from '../kv/index.js';
+import { encodeControl, type KvStateMachine } from '../kv/index.js';
 import { isAtLeast } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
 import type { Backend } from './backend.js';
@@ -34,15 +34,14 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
     },
     async Hash(_, call) {
       await access.authorize(call, rootOnly);
-      return { header: backend.header(), hash: machine.hashAt().hash };
+      return { header: backend.header(), hash: machine.hashAt() };
     },
     async HashKV({ revision }, call) {
       await access.authorize(call, rootOnly);
-      const { hash, compactRevision } = machine.hashAt(Math.max(0, revision));
       return {
         header: backend.header(),
-        hash,
-        compactRevision: compactRevision === 0 ? -1 : compactRevision,
+        hash: machine.hashAt(Math.max(0, revision)),
+        compactRevision: machine.compactRevision || -1,
         hashRevision: revision > 0 ? revision : machine.revision,
       };
     },
@@ -103,7 +102,11 @@ async function alarm(
   if (action === 'deactivate' && !active.some(({ member }) => member === memberID)) return [];
   if (action === 'activate' && backend.machine.alarms.length + changes.inFlight >= alarmsMax)
     throw etcdError('requestTooManyRequests');
-  const command = encodeSetAlarm({ member: memberID, type }, action === 'activate');
+  const command = encodeControl({
+    type: 'setAlarm',
+    alarm: { member: memberID, type },
+    active: action === 'activate',
+  });
   changes.inFlight++;
   await backend.write(call, rootOnly, () => command, 'frees').finally(() => changes.inFlight--);
   return [{ memberID, alarm: request.alarm }];

@@ -3,6 +3,7 @@ import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { type MemoryGauge, memoryPlatform, parseSettings } from '@synod/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { StoreHost } from '../host/store-host.js';
+import { transact } from './kv-service.js';
 
 const patience = { timeout: 20_000 };
 
@@ -21,9 +22,16 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
     settings: parseSettings({}, 'store'),
   }).open({ platform });
   onTestFinished(() => node.stop());
-  const caller = { token: undefined };
+  const { signal } = new AbortController();
+  const call = {
+    metadata: () => undefined,
+    commonName: undefined,
+    timeoutMs: undefined,
+    requestBytes: 12,
+    signal,
+  };
   const put = () =>
-    server.store.transact(caller, {
+    transact(server.backend, call, {
       success: [{ type: 'put', key: Uint8Array.of(1), value: Uint8Array.of(2) }],
     });
   await expect.poll(() => held, patience).toBe('nothing');

@@ -66,10 +66,7 @@ async function probe(
 }
 
 /** Returns why the member is unhealthy. The parameters of `/health` are `exclude=ALARM` and `serializable=true`. */
-async function healthProblemOf(
-  backend: Backend,
-  query: URLSearchParams,
-): Promise<string | undefined> {
+async function healthProblemOf(backend: Backend, query: URLSearchParams): Promise<string | undefined> {
   const isSerializable = query.get('serializable') === 'true';
   const failure = await (isSerializable ? checks.serializable_read : checks.linearizable_read)(backend);
   const alarm = backend.machine.alarms.find(({ type }) => !query.getAll('exclude').includes(type));

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, type Steps, SynodError } from '@synod/core';
-import { isStepFull, parseObject, sortInSteps } from '@synod/core/toolkit';
+import { isStepFull, sortInSteps } from '@synod/core/toolkit';
 import { decode, encode } from '@synod/etcd-client/wire';
 import { systemScheduler } from '@synod/node/system';
 import {
@@ -55,7 +55,6 @@ export async function createEtcdSnapshot(
   machine: KvStateMachine,
   signal?: AbortSignal,
 ): Promise<EtcdSnapshot> {
-  parseObject(machine, 'machine');
   const { bytes, chunks } = await bboltFile(await bucketsOf(machine, signal), signal);
   return { bytes, chunks: withChecksum(chunks) };
 }

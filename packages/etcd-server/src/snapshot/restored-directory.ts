@@ -8,28 +8,19 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { DecodeError } from '@synod/core';
-import { parseString } from '@synod/core/toolkit';
 import { decode } from '@synod/etcd-client/wire';
 import type { KvStateMachine } from '../kv/index.js';
+import type { NamedMember } from '../members/cluster-members.js';
+import { nodeIdOf } from '../members/member-addresses.js';
 import type { ByteFile } from './bbolt.js';
 import { EtcdSnapshotError, loadDatabase, withFile } from './etcd-snapshot.js';
-
-/** A member that was listed in the `--initial-cluster` option of `etcdctl snapshot restore`. */
-export interface RestoredMember {
-  /** The id that etcd would use. */
-  readonly id: bigint;
-  /** The name. */
-  readonly name: string;
-  /** The URLs at which other members reach this member. */
-  readonly peerURLs: readonly string[];
-}
 
 /** The content of a restored directory. */
 export interface RestoredEtcdDirectory {
   /** A store with the data. */
   readonly machine: KvStateMachine;
-  /** The members of the new cluster. */
-  readonly members: readonly RestoredMember[];
+  /** The members in the option `--initial-cluster` of that command, with the ids that etcd would use. */
+  readonly members: readonly NamedMember[];
 }
 
 const firstSegment = '0000000000000000-0000000000000000.wal';
@@ -50,7 +41,6 @@ const wordBytes = 8;
 export async function readRestoredEtcdDirectory(
   directory: string,
 ): Promise<RestoredEtcdDirectory | undefined> {
-  parseString(directory, 'directory');
   const member = path.join(directory, 'member');
   if ((await namesIn(member)).length === 0) return undefined;
   const segments = (await namesIn(path.join(member, 'wal'))).filter((name) => name.endsWith('.wal'));
@@ -75,8 +65,8 @@ function namesIn(directory: string): Promise<string[]> {
 }
 
 /** Returns the members added by the log's entries. Returns an empty array if the log shows that etcd has run. */
-function membersOfUnusedLog(log: ByteFile): RestoredMember[] {
-  const members: RestoredMember[] = [];
+function membersOfUnusedLog(log: ByteFile): NamedMember[] {
+  const members: NamedMember[] = [];
   let term = 0;
   for (const { type, data } of recordsOf(log)) {
     if (type === recordTypes.state) term = decode('WalState', data).term;
@@ -98,10 +88,10 @@ function* recordsOf(log: ByteFile): Generator<{ type: number; data: Uint8Array }
   }
 }
 
-function memberOf(change: Uint8Array): RestoredMember {
+function memberOf(change: Uint8Array): NamedMember {
   const { memberId, context } = decode('WalMemberChange', change);
   const { name, peerURLs }: Record<string, unknown> = JSON.parse(context);
   if (typeof name !== 'string' || !Array.isArray(peerURLs))
     throw new DecodeError('a member has no name or no peer URLs');
-  return { id: memberId, name, peerURLs: peerURLs.map(String) };
+  return { id: nodeIdOf(memberId), name, peerURLs: peerURLs.map(String) };
 }

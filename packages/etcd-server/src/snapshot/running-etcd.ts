@@ -4,7 +4,6 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseInteger, parseObject } from '@synod/core/toolkit';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
 import type { KeyValue, KvStateMachine } from '../kv/index.js';
@@ -25,7 +24,6 @@ const compactionRevisions = 100_000;
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
 export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachine> {
-  parseObject(endpoint, 'endpoint');
   const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-import-'));
   try {
     const file = path.join(directory, 'snapshot.db');
@@ -52,8 +50,6 @@ async function* download(etcd: Connection): AsyncGenerator<Uint8Array> {
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
 export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Promise<void> {
-  parseObject(machine, 'machine');
-  parseObject(endpoint, 'endpoint');
   return withEtcd(endpoint, async (etcd) => {
     await prepare(etcd, endpoint.url, machine.revision);
     for (const batch of batchesWithoutLease(machine)) await put(etcd, batch);
@@ -70,8 +66,7 @@ export function copyToEtcd(machine: KvStateMachine, endpoint: EtcdEndpoint): Pro
  * @throws The errors of {@link copyToEtcd}.
  */
 export function prepareEtcd(endpoint: EtcdEndpoint, revision: number): Promise<void> {
-  parseInteger(revision, 'revision', 0);
-  return withEtcd(parseObject(endpoint, 'endpoint'), (etcd) => prepare(etcd, endpoint.url, revision));
+  return withEtcd(endpoint, (etcd) => prepare(etcd, endpoint.url, revision));
 }
 
 async function prepare(etcd: Connection, url: string, target: number): Promise<void> {

@@ -4,15 +4,8 @@ import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Wire } from '@synod/etcd-client/wire';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import {
-  encodeCompact,
-  encodeDeleteRange,
-  encodePut,
-  encodeTransaction,
-  intervalOf,
-  KvStateMachine,
-  keyText,
-} from '../kv/index.js';
+import { encodeCompact, encodeDeleteRange, encodePut } from '../../test/kv/support/encoders.js';
+import { encodeTransaction, intervalOf, KvStateMachine, keyText } from '../kv/index.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import { ChangeFeed } from './change-feed.js';
 import { type WatchContext, WatchStream } from './watch-stream.js';

@@ -1,15 +1,8 @@
 /** Unusual arguments and listeners. */
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import {
-  encodeCompact,
-  encodeDeleteRange,
-  encodePut,
-  encodeTransaction,
-  KvStateMachine,
-  prefixRangeEnd,
-  readPut,
-} from '../../src/kv/index.js';
+import { encodeTransaction, KvStateMachine, prefixRangeEnd, readResponse } from '../../src/kv/index.js';
+import { encodeCompact, encodePut } from './support/encoders.js';
 
 it('keys and values can be arrays of another realm', () => {
   const bytes: Uint8Array = runInNewContext('Uint8Array.of(97)');
@@ -37,18 +30,12 @@ it('a Buffer is neither modified nor kept', () => {
   expect(machine.get('a')).toMatchObject({ key: Uint8Array.of(97), value: Uint8Array.of(98) });
 });
 
-it('a request can be an operation of another type', () => {
-  const request = { key: 'a', value: 'b' };
-  const operation = { type: 'range', ...request };
-  for (const encode of [encodePut, encodeDeleteRange]) expect(encode(operation)).toEqual(encode(request));
-});
-
 it('decoding the result of another kind of command fails', () => {
-  const asPut = (command: Uint8Array) => () => readPut(new KvStateMachine().apply(1, command));
+  const asPut = (command: Uint8Array) => () => readResponse(new KvStateMachine().apply(1, command), 'put');
   const read = { type: 'range', key: 'a' } as const;
-  expect(asPut(encodeCompact(1))).toThrow(/belongs to a done, but a transaction/);
-  expect(asPut(encodeTransaction({ success: [read, read] }))).toThrow(/2 responses/);
-  expect(asPut(encodeTransaction({ success: [read] }))).toThrow(/belongs to a range, but a put/);
+  expect(asPut(encodeCompact(1))).toThrow(/must be that of a transaction/);
+  expect(asPut(encodeTransaction({ success: [read, read] }))).toThrow(/one response of this type/);
+  expect(asPut(encodeTransaction({ success: [read] }))).toThrow(/one response of this type/);
   expect(asPut(encodeCompact(9))).toThrow(
     expect.objectContaining({ code: 'FUTURE_REVISION', effect: 'none' }),
   );

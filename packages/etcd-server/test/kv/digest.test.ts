@@ -1,11 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  encodeDeleteRange,
-  encodeGrantLease,
-  encodePut,
-  encodeSetMetadata,
-  KvStateMachine,
-} from '../../src/kv/index.js';
+import { KvStateMachine } from '../../src/kv/index.js';
+import { encodeDeleteRange, encodeGrantLease, encodePut, encodeSetMetadata } from './support/encoders.js';
 
 function machineAfter(commands: readonly Uint8Array[]): KvStateMachine {
   const machine = new KvStateMachine();

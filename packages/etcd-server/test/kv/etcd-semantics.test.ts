@@ -3,17 +3,14 @@ import { describe, expect, it } from 'vitest';
 import {
   type Change,
   type Compare,
-  encodeDeleteRange,
-  encodePut,
   encodeTransaction,
   type KeyValue,
   type Operation,
   prefixRangeEnd,
   type RangeRequest,
-  readCompareAndSet,
-  readDeleteRange,
-  readPut,
+  readResponse,
 } from '../../src/kv/index.js';
+import { encodeDeleteRange, encodePut } from './support/encoders.js';
 import { keysOf } from './support/entries.js';
 import { TestStore } from './support/machine.js';
 
@@ -164,9 +161,11 @@ describe('puts and deletions', () => {
 
   it('a put returns prevKv only if requested and if the key existed', () => {
     const store = new TestStore();
-    expect(readPut(store.apply(encodePut({ key: 'a', value: '1', prevKv: true }))).prevKv).toBeUndefined();
-    expect(readPut(store.apply(encodePut({ key: 'a', value: '2' }))).prevKv).toBeUndefined();
-    const { prevKv } = readPut(store.apply(encodePut({ key: 'a', value: '3', prevKv: true })));
+    expect(
+      readResponse(store.apply(encodePut({ key: 'a', value: '1', prevKv: true })), 'put').prevKv,
+    ).toBeUndefined();
+    expect(readResponse(store.apply(encodePut({ key: 'a', value: '2' })), 'put').prevKv).toBeUndefined();
+    const { prevKv } = readResponse(store.apply(encodePut({ key: 'a', value: '3', prevKv: true })), 'put');
     expect(prevKv).toMatchObject({ createRevision: 2, modRevision: 3, version: 2 });
     expect(decodeUtf8(prevKv?.value ?? new Uint8Array(0))).toBe('2');
   });
@@ -174,7 +173,7 @@ describe('puts and deletions', () => {
   it('a put with ignoreValue keeps the value, and is refused if the key does not exist', () => {
     const store = filled('a');
     const result = store.apply(encodePut({ key: 'a', ignoreValue: true }));
-    expect(readPut(result).revision).toBe(3);
+    expect(readResponse(result, 'put').revision).toBe(3);
     expect(store.show('a')).toEqual(['value of a', 2, 3, 2]);
     expect(isRefused(store, [{ type: 'put', key: 'b', ignoreValue: true }])).toBe('KEY_NOT_FOUND');
     expect(isRefused(store, [{ type: 'put', key: 'b', value: '', ignoreLease: true }])).toBe('KEY_NOT_FOUND');
@@ -188,11 +187,15 @@ describe('puts and deletions', () => {
 
   it('a deletion returns the number of keys, and the keys if requested', () => {
     const store = filled('a', 'b', 'c');
-    const withKeys = readDeleteRange(
+    const withKeys = readResponse(
       store.apply(encodeDeleteRange({ key: 'a', rangeEnd: 'c', prevKv: true })),
+      'deleteRange',
     );
     expect([withKeys.deleted, keysOf(withKeys.prevKvs), withKeys.revision]).toEqual([2, ['a', 'b'], 5]);
-    const withoutKeys = readDeleteRange(store.apply(encodeDeleteRange({ key: fromKey, rangeEnd: fromKey })));
+    const withoutKeys = readResponse(
+      store.apply(encodeDeleteRange({ key: fromKey, rangeEnd: fromKey })),
+      'deleteRange',
+    );
     expect([withoutKeys.deleted, withoutKeys.prevKvs]).toEqual([1, []]);
     expect(store.machine.stats()).toMatchObject({ keys: 0, bytes: 0, revision: 6 });
   });
@@ -405,13 +408,13 @@ describe('transactions', () => {
     const store = new TestStore();
     const set = (value: string, compare: Compare) => {
       const { key } = compare;
-      return readCompareAndSet(
-        store.transact({
-          compares: [compare],
-          success: [{ type: 'put', key, value }],
-          failure: [{ type: 'range', key }],
-        }),
-      );
+      const result = store.transact({
+        compares: [compare],
+        success: [{ type: 'put', key, value }],
+        failure: [{ type: 'range', key }],
+      });
+      const { succeeded, revision } = result;
+      return { succeeded, revision, current: succeeded ? undefined : readResponse(result, 'range').kvs[0] };
     };
     const absent = { key: 'a', target: 'modRevision', result: 'equal', value: 0 } as const;
     expect(set('1', absent)).toEqual({

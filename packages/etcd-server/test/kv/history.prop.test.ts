@@ -82,7 +82,7 @@ class Run {
     deepStrictEqual(plain(result), this.#model.apply(this.#index, command));
     // The model knows no sizes, so it follows the automatic compactions.
     if (this.#model.hasHistoryLimit) this.#model.compactRevision = machine.compactRevision;
-    if (!this.#hashes.has(machine.revision)) this.#hashes.set(machine.revision, machine.hashAt().hash);
+    if (!this.#hashes.has(machine.revision)) this.#hashes.set(machine.revision, machine.hashAt());
     return bytes;
   }
 
@@ -104,7 +104,7 @@ class Run {
       const expected = [...state.keys()].sort().map((key) => ({ key, ...state.get(key) }));
       const { kvs, count } = machine.range({ ...everything, revision: at });
       deepStrictEqual([kvs.map(plainKey), count], [expected, state.size]);
-      deepStrictEqual(machine.hashAt(at).hash, this.#hashes.get(at));
+      deepStrictEqual(machine.hashAt(at), this.#hashes.get(at));
       const [first] = machine.changesSince(at);
       deepStrictEqual(first?.revision, kept.find(([each]) => each >= at)?.[0]);
     }

@@ -3,18 +3,16 @@ import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
 import { describe, expect, it } from 'vitest';
+import { type BlockStore, type KvContents, KvStateMachine } from '../../src/kv/index.js';
+import { LmdbBlocks } from '../../src/kv/lmdb.js';
+import { blockStores, temporaryFile } from './support/block-stores.js';
 import {
-  type BlockStore,
   encodeCompact,
   encodeDeleteRange,
   encodeGrantLease,
   encodePut,
   encodeSetHistoryLimit,
-  type KvContents,
-  KvStateMachine,
-} from '../../src/kv/index.js';
-import { LmdbBlocks } from '../../src/kv/lmdb.js';
-import { blockStores, temporaryFile } from './support/block-stores.js';
+} from './support/encoders.js';
 import { TestStore } from './support/machine.js';
 
 const value = new Uint8Array(4000);

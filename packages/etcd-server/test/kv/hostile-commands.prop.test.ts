@@ -1,15 +1,9 @@
 import { ByteWriter } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  encodeDeleteRange,
-  encodePut,
-  encodeTagged,
-  encodeTransaction,
-  KvStateMachine,
-  kvLimits,
-} from '../../src/kv/index.js';
+import { encodeTagged, encodeTransaction, KvStateMachine, kvLimits } from '../../src/kv/index.js';
 import { anyControl, anyTransaction, encodeControl } from './support/commands.js';
+import { encodeDeleteRange, encodePut } from './support/encoders.js';
 import { joined, restoreFrom } from './support/machine.js';
 
 function codeOf(command: Uint8Array): string | undefined {
@@ -115,9 +109,5 @@ describe('queries', () => {
     expect(() => machine.range({ key: '' })).toThrow(/key is empty/);
     expect(() => machine.range({ key: 'a', limit: -1 })).toThrow(/limit is -1/);
     expect(() => machine.range({ key: 'a', minModRevision: Number.NaN })).toThrow(/minModRevision/);
-    expect(() => machine.get(JSON.parse('null'))).toThrow(/neither bytes nor a string/);
-    expect(() => machine.range({ key: 'a', sort: JSON.parse('{"target":"size"}') })).toThrow(
-      /sort target is size/,
-    );
   });
 });

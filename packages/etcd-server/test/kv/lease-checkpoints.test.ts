@@ -1,10 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  encodeCheckpointLeases,
-  encodeGrantLease,
-  encodeRevokeLease,
-  KvStateMachine,
-} from '../../src/kv/index.js';
+import { KvStateMachine } from '../../src/kv/index.js';
+import { encodeCheckpointLeases, encodeGrantLease, encodeRevokeLease } from './support/encoders.js';
 
 test('a checkpoint belongs to one grant of a lease, and is part of snapshots and digests', () => {
   const machine = new KvStateMachine();

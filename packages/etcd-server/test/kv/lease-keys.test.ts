@@ -1,6 +1,7 @@
 import { finishSteps, nextStep } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
-import { encodeGrantLease, encodeRevokeLease, keyText } from '../../src/kv/index.js';
+import { keyText } from '../../src/kv/index.js';
+import { encodeGrantLease, encodeRevokeLease } from './support/encoders.js';
 import { TestStore } from './support/machine.js';
 
 const count = 6000;

@@ -1,13 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  type Command,
-  encodePut,
-  encodeTransaction,
-  KvStateMachine,
-  type Transaction,
-} from '../../src/kv/index.js';
+import { type Command, encodeTransaction, KvStateMachine, type Transaction } from '../../src/kv/index.js';
 import { anyTransaction } from './support/commands.js';
+import { encodePut } from './support/encoders.js';
 import { joined, restoreFrom } from './support/machine.js';
 import { Model } from './support/model.js';
 import { plain, plainKey } from './support/plain-results.js';

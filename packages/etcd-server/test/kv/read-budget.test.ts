@@ -1,6 +1,7 @@
 /** Small transactions that would make every node read far more than the store contains. */
 import { expect, it } from 'vitest';
-import { encodeCompact, encodeTransaction, type Operation } from '../../src/kv/index.js';
+import { encodeTransaction, type Operation } from '../../src/kv/index.js';
+import { encodeCompact } from './support/encoders.js';
 import { TestStore } from './support/machine.js';
 
 const all = { type: 'range', key: 'a', rangeEnd: 'z' } as const;

@@ -1,6 +1,7 @@
 /** What servers need besides keys: tags, listeners and queries. */
 import { finishSteps } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
+import { encodeTagged, type Transaction } from '../../src/kv/index.js';
 import {
   encodeCompact,
   encodeGrantLease,
@@ -9,9 +10,7 @@ import {
   encodeSetAlarm,
   encodeSetHistoryLimit,
   encodeSetMetadata,
-  encodeTagged,
-  type Transaction,
-} from '../../src/kv/index.js';
+} from './support/encoders.js';
 import { TestStore } from './support/machine.js';
 
 it('control commands and tags have a stable encoding, because they are stored in logs', () => {

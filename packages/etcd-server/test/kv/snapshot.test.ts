@@ -1,13 +1,13 @@
 import { DecodeError, encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
+import { KvStateMachine } from '../../src/kv/index.js';
 import {
   encodeCompact,
   encodeGrantLease,
   encodePut,
   encodeSetAlarm,
   encodeSetMetadata,
-  KvStateMachine,
-} from '../../src/kv/index.js';
+} from './support/encoders.js';
 import { joined, restoreFrom, TestStore } from './support/machine.js';
 
 function hex(bytes: Uint8Array): string {

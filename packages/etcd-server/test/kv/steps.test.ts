@@ -4,6 +4,16 @@ import { finishSteps, nextStep } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
 import {
   type Change,
+  encodeTagged,
+  encodeTransaction,
+  type KeyValue,
+  keyText,
+  type Operation,
+  type RangeRequest,
+  readResponse,
+  type Transaction,
+} from '../../src/kv/index.js';
+import {
   encodeCompact,
   encodeDeleteRange,
   encodeGrantLease,
@@ -11,15 +21,7 @@ import {
   encodeRevokeLease,
   encodeSetHistoryLimit,
   encodeSetMetadata,
-  encodeTagged,
-  encodeTransaction,
-  type KeyValue,
-  keyText,
-  type Operation,
-  type RangeRequest,
-  readDeleteRange,
-  type Transaction,
-} from '../../src/kv/index.js';
+} from './support/encoders.js';
 import { joined, restoreFrom, TestStore } from './support/machine.js';
 
 const count = 4200;
@@ -127,7 +129,7 @@ it.each([
     machine.range({ ...all, countOnly: true }).count,
     [...machine.changesSince(3)].length,
     [...machine.history(nameOf(0))].length,
-    machine.hashAt().hash,
+    machine.hashAt(),
     machine.digest(),
   ];
   const before = read();
@@ -139,7 +141,7 @@ it.each([
   control.apply(command);
   expect([reported, machine.isApplying, machine.hash()]).toEqual([[count], false, control.machine.hash()]);
   if (result.type === 'transaction')
-    expect(shown(readDeleteRange(result).prevKvs)).toBe(shown(filled().machine.range(all).kvs));
+    expect(shown(readResponse(result, 'deleteRange').prevKvs)).toBe(shown(filled().machine.range(all).kvs));
 });
 
 it('a compaction takes effect at its last step, and space that is reclaimed meanwhile does not change its result', () => {

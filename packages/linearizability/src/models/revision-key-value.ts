@@ -1,5 +1,5 @@
 /**
- * Model of a key-value store with revisions, like etcd and `@synod/etcd-server/kv`: every change creates the next revision, and
+ * Model of a key-value store with revisions, like etcd and `@synod/etcd-server`: every change creates the next revision, and
  * every answer contains a revision. All keys share one revision counter, so there is only one partition. But revisions
  * also reveal the order of the changes, so long histories are checked quickly.
  */

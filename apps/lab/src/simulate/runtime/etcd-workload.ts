@@ -1,7 +1,13 @@
 /** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
 import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
-import { EtcdServer, type EtcdServices, etcdError } from '@synod/etcd-server';
-import { encodePut, type KvResult, KvStateMachine } from '@synod/etcd-server/kv';
+import {
+  EtcdServer,
+  type EtcdServices,
+  encodeTransaction,
+  etcdError,
+  type KvResult,
+  KvStateMachine,
+} from '@synod/etcd-server/internal';
 import { checkHistory, History, type RevisionKeyValueOutput, revisionKeyValue } from '@synod/linearizability';
 import type { ClusterNode } from '@synod/node';
 import type { ReportFailure, RuntimeClient, RuntimeWorkload } from '@synod/simulator';
@@ -114,7 +120,7 @@ class EtcdClients {
     const entry = this.#history.invoke(client.number, input, nowMs());
     const outcome = await this.#call(client, async ({ KV }, call, node): Promise<RevisionKeyValueOutput> => {
       if (type === 'submit') {
-        await node.retry(() => node.submit(encodePut({ key, value })), {
+        await node.retry(() => node.submit(encodeTransaction({ success: [{ type: 'put', key, value }] })), {
           timeoutMs: call.timeoutMs ?? 5000,
         });
         return {};

@@ -5,15 +5,12 @@
  */
 import { isSynodError, type NodeId, type ReadMode, type SynodError } from '@synod/core';
 import {
-  encodeDeleteRange,
-  encodePut,
   encodeTransaction,
   type KvResult,
   KvStateMachine,
-  readCompareAndSet,
-  readDeleteRange,
-  readPut,
-} from '@synod/etcd-server/kv';
+  readResponse,
+  readTransaction,
+} from '@synod/etcd-server/internal';
 import {
   checkHistory,
   History,
@@ -246,8 +243,9 @@ function outputOf(machine: KvStateMachine, key: string): RevisionKeyValueOutput 
 
 function encoded(change: Change): Uint8Array {
   const { key } = change;
-  if (change.type === 'put') return encodePut({ key, value: change.value });
-  if (change.type === 'delete') return encodeDeleteRange({ key });
+  if (change.type === 'put')
+    return encodeTransaction({ success: [{ type: 'put', key, value: change.value }] });
+  if (change.type === 'delete') return encodeTransaction({ success: [{ type: 'deleteRange', key }] });
   const { expectedModRevision, value } = change;
   return encodeTransaction({
     compares: [{ key, target: 'modRevision', result: 'equal', value: expectedModRevision }],
@@ -257,11 +255,11 @@ function encoded(change: Change): Uint8Array {
 }
 
 function changeOutput(change: Change, result: KvResult): RevisionKeyValueOutput {
-  if (change.type === 'put') return { revision: readPut(result).revision };
+  if (change.type === 'put') return { revision: readResponse(result, 'put').revision };
   if (change.type === 'delete') {
-    const { revision, deleted } = readDeleteRange(result);
+    const { revision, deleted } = readResponse(result, 'deleteRange');
     return { revision, done: deleted > 0 };
   }
-  const { revision, succeeded } = readCompareAndSet(result);
+  const { revision, succeeded } = readTransaction(result);
   return { revision, done: succeeded };
 }

@@ -1,7 +1,7 @@
 /** Planted bugs in the node and in etcd's replication. The simulation with etcd's workload must find every one of them. */
 import { bugsIn, inNode, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
 
-const inEtcd = bugsIn<typeof import('@synod/etcd-server')>(
+const inEtcd = bugsIn<typeof import('@synod/etcd-server/internal')>(
   '@synod/etcd-server',
   'etcd-server.ts',
   ({ EtcdServer }) => ({ EtcdServer }),

@@ -15,9 +15,9 @@ const inTransport = bugsIn<typeof import('@synod/transport-ws/portable')>(
   { transport: true },
 );
 
-const inStore = bugsIn<typeof import('@synod/etcd-server/kv')>(
+const inStore = bugsIn<typeof import('@synod/etcd-server/internal')>(
   '@synod/etcd-server',
-  'kv/public.ts',
+  'kv/index.ts',
   (changed) => ({
     createStore: () => new changed.KvStateMachine(),
   }),

@@ -4,7 +4,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import type { EngineMessage } from '@synod/core';
-import type { KvResult, KvStateMachine } from '@synod/etcd-server/kv';
+import type { KvResult, KvStateMachine } from '@synod/etcd-server/internal';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import {

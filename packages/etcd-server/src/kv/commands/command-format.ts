@@ -4,7 +4,7 @@
  */
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError } from '@synod/core';
-import { parseBytes, parseInteger, parseObject } from '@synod/core/toolkit';
+import { parseInteger } from '@synod/core/toolkit';
 import type { CompareResult, CompareTarget, SortTarget } from './transaction.js';
 
 /** First byte of every command. */
@@ -121,8 +121,6 @@ let lastFences = { encoded: Uint8Array.of(0), names: [] as readonly string[] };
  * @throws InvalidArgumentError when a number is out of range.
  */
 export function encodeTagged(command: Uint8Array, tag: CommandTag): Bytes {
-  parseBytes(command, 'command');
-  parseObject(tag, 'tag');
   const { origin, request, ifMetadataVersion, quotaBytes, fences } = tag;
   shared.clear();
   shared.u8(commandFormat);

@@ -1,6 +1,7 @@
 import { DecodeError, InvalidArgumentError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { encodeDeleteRange, encodePut, encodeTransaction } from './command.js';
+import { encodeDeleteRange, encodePut } from '../../../test/kv/support/encoders.js';
+import { encodeTransaction } from './command.js';
 import { nestingDepthMax } from './command-format.js';
 import { decodeCommand } from './command-reader.js';
 import type { Operation } from './transaction.js';
@@ -92,16 +93,6 @@ describe('commands', () => {
         encodeTransaction({ success: [{ type: 'range', key: 'k', maxModRevision: 3, minModRevision: -3 }] }),
       () => encodeTransaction({ success: nested(nestingDepthMax) }),
       () => encodeTransaction({ compares: [{ key: 'k', target: 'version', result: 'equal', value: 0.5 }] }),
-      // Values that TypeScript rejects but JavaScript callers can pass.
-      () =>
-        encodeTransaction({
-          compares: [JSON.parse('{"key":"k","target":"size","result":"equal","value":0}')],
-        }),
-      () => encodeTransaction({ success: [JSON.parse('{"type":"drop","key":"k"}')] }),
-      () => encodePut(JSON.parse('{"key":7,"value":"v"}')),
-      () => encodePut(JSON.parse('{"key":"k","value":null}')),
-      () => encodeDeleteRange(JSON.parse('{"key":"k","rangeEnd":[0]}')),
-      () => encodePut(JSON.parse('{}')),
     ];
     for (const encode of invalid) expect(encode, String(encode)).toThrow(InvalidArgumentError);
   });

@@ -5,10 +5,9 @@
  */
 
 import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
-import { parseInteger, parseObject } from '@synod/core/toolkit';
-import { checkKey, checkSource } from '../key-range.js';
+import { parseInteger } from '@synod/core/toolkit';
+import { checkKey } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
-import { resolveSort } from '../store/range-query.js';
 import {
   commandFormat,
   commandKinds,
@@ -25,9 +24,9 @@ import {
 } from './command-format.js';
 import type {
   Compare,
-  DeleteRangeRequest,
+  DeleteRangeOperation,
   Operation,
-  PutRequest,
+  PutOperation,
   RangeRequest,
   RangeSort,
   Transaction,
@@ -38,27 +37,9 @@ import type {
 const shared = new ByteWriter(1024);
 
 /**
- * Encodes a command that sets a key. Decode its result with {@link readPut}.
- *
- * @throws InvalidArgumentError when the key is empty, the value is missing, or a number is out of range.
- */
-export function encodePut(request: PutRequest): Bytes {
-  return encodeTransaction({ success: [operationOf('put', request)] });
-}
-
-/**
- * Encodes a command that deletes a key or a range of keys. Decode its result with {@link readDeleteRange}.
- *
- * @throws InvalidArgumentError when the key is empty.
- */
-export function encodeDeleteRange(request: DeleteRangeRequest): Bytes {
-  return encodeTransaction({ success: [operationOf('deleteRange', request)] });
-}
-
-/**
  * Encodes a command that runs a transaction. Decode its result with {@link readTransaction}.
  *
- * @throws InvalidArgumentError when a key is empty, a name is unknown or a number is out of range. Does not check the
+ * @throws InvalidArgumentError when a key is empty or a number is out of range. Does not check the
  * limits of the store.
  * @example Create a key only if it does not exist.
  * ```ts
@@ -70,18 +51,11 @@ export function encodeDeleteRange(request: DeleteRangeRequest): Bytes {
  * ```
  */
 export function encodeTransaction(transaction: Transaction): Bytes {
-  parseObject(transaction, 'transaction');
   shared.clear();
   shared.u8(commandFormat);
   shared.u8(commandKinds.transaction);
   writeTransaction(shared, transaction, 1);
   return shared.copy();
-}
-
-// `type` is assigned last, because the request may have a `type` field of its own. `{ ...request, type }` would be slow
-// on Node.js 20.
-function operationOf<Type extends string, Request extends object>(type: Type, request: Request) {
-  return Object.assign({ type }, request, { type });
 }
 
 function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: number): void {
@@ -101,9 +75,9 @@ function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: n
 
 function writeCompare(writer: ByteWriter, compare: Compare): void {
   const negative = compare.target !== 'value' && compare.target !== 'lease' && compare.value < 0;
-  writer.u8(numberOf(compareTargets, compare.target, 'compare target'));
+  writer.u8(compareTargets.indexOf(compare.target));
   writer.u8(
-    numberOf(compareResults, compare.result, 'compare result') |
+    compareResults.indexOf(compare.result) |
       flag(hasRangeEnd(compare.rangeEnd), compareFlags.rangeEnd) |
       flag(negative, compareFlags.negative),
   );
@@ -115,29 +89,14 @@ function writeCompare(writer: ByteWriter, compare: Compare): void {
 }
 
 function writeOperation(writer: ByteWriter, operation: Operation, depth: number): void {
-  // Keep the type for the error message in the default branch. There, TypeScript narrows the operation to `never`.
-  const type: string = operation.type;
-  switch (operation.type) {
-    case 'put':
-      writer.u8(operationTypes.put);
-      return writePut(writer, operation);
-    case 'deleteRange':
-      writer.u8(operationTypes.deleteRange);
-      return writeDeleteRange(writer, operation);
-    case 'range':
-      writer.u8(operationTypes.range);
-      return writeRange(writer, operation);
-    case 'transaction':
-      writer.u8(operationTypes.transaction);
-      return writeTransaction(writer, operation, depth + 1);
-    default:
-      throw new InvalidArgumentError(
-        `operation type is ${type}: it must be put, deleteRange, range or transaction`,
-      );
-  }
+  writer.u8(operationTypes[operation.type]);
+  if (operation.type === 'put') writePut(writer, operation);
+  else if (operation.type === 'deleteRange') writeDeleteRange(writer, operation);
+  else if (operation.type === 'range') writeRange(writer, operation);
+  else writeTransaction(writer, operation, depth + 1);
 }
 
-function writePut(writer: ByteWriter, request: PutRequest): void {
+function writePut(writer: ByteWriter, request: PutOperation): void {
   const { value, lease = 0n, ignoreValue = false, ignoreLease = false } = request;
   if (ignoreValue && value !== undefined) {
     throw new InvalidArgumentError('a put has both a value and ignoreValue: omit one of them');
@@ -157,7 +116,7 @@ function writePut(writer: ByteWriter, request: PutRequest): void {
   if (lease !== 0n) writeLease(writer, lease);
 }
 
-function writeDeleteRange(writer: ByteWriter, request: DeleteRangeRequest): void {
+function writeDeleteRange(writer: ByteWriter, request: DeleteRangeOperation): void {
   writer.u8(
     flag(hasRangeEnd(request.rangeEnd), deleteRangeFlags.rangeEnd) |
       flag(request.prevKv, deleteRangeFlags.prevKv),
@@ -189,8 +148,7 @@ function writeRange(writer: ByteWriter, request: RangeRequest): void {
   if (revision > 0) writer.varint(revision);
 }
 
-function writeSort(writer: ByteWriter, sort: RangeSort): void {
-  const { target, order } = resolveSort(sort);
+function writeSort(writer: ByteWriter, { target = 'key', order }: RangeSort): void {
   writer.u8(sortTargets.indexOf(target) | flag(order === 'descending', rangeSortFlags.descending));
 }
 
@@ -199,9 +157,8 @@ function writeKey(writer: ByteWriter, key: ByteSource): void {
 }
 
 function writeSource(writer: ByteWriter, source: ByteSource): void {
-  const checked = checkSource(source);
-  if (typeof checked === 'string') writer.string(checked);
-  else writer.bytes(checked);
+  if (typeof source === 'string') writer.string(source);
+  else writer.bytes(source);
 }
 
 function hasRangeEnd(rangeEnd: ByteSource | undefined): rangeEnd is ByteSource {
@@ -210,10 +167,4 @@ function hasRangeEnd(rangeEnd: ByteSource | undefined): rangeEnd is ByteSource {
 
 function flag(set: boolean | undefined, bit: number): number {
   return set === true ? bit : 0;
-}
-
-function numberOf<Name extends string>(names: readonly Name[], name: Name, subject: string): number {
-  const number = names.indexOf(name);
-  if (number >= 0) return number;
-  throw new InvalidArgumentError(`${subject} is ${String(name)}: it must be one of ${names.join(', ')}`);
 }

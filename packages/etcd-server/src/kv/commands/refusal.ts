@@ -2,43 +2,10 @@
 import { kvLimits } from '../limits.js';
 
 /** Reason for refusing a command. */
-export type RefusalCode =
-  /** The bytes are not a valid command of this format version. */
-  | 'MALFORMED_COMMAND'
-  /** The command is longer than `kvLimits.requestBytesMax`. */
-  | 'REQUEST_TOO_LARGE'
-  /** A key is empty. */
-  | 'KEY_EMPTY'
-  /** A key is longer than `kvLimits.keyBytesMax`. */
-  | 'KEY_TOO_LARGE'
-  /** There are more compares or operations than `kvLimits.operationsMax` permits. */
-  | 'TOO_MANY_OPERATIONS'
-  /**
-   * The ranges of a transaction contain more keys than `kvLimits.scannedKeysMax`, or their total size exceeds the
-   * size of the store by more than 256 MiB.
-   */
-  | 'TOO_MANY_KEYS'
-  /** A transaction puts a key twice, or puts and deletes it. */
-  | 'DUPLICATE_KEY'
-  /** A put uses `ignoreValue` or `ignoreLease` on a key that does not exist. */
-  | 'KEY_NOT_FOUND'
-  /** A put or a revocation names a lease that does not exist. */
-  | 'LEASE_NOT_FOUND'
-  /** The revision is no longer in the history. */
-  | 'COMPACTED'
-  /** The store has not reached the revision. */
-  | 'FUTURE_REVISION'
-  /** A lease with this id is already granted. */
-  | 'LEASE_EXISTS'
-  /** A `NOSPACE` alarm is active, or the store exceeds {@link CommandTag.quotaBytes}. */
-  | 'NO_SPACE'
-  /** A `CORRUPT` alarm is active. */
-  | 'CORRUPT'
-  /** The metadata does not have the version that the tag requires. */
-  | 'METADATA_CHANGED';
+export type RefusalCode = keyof typeof refusalReasons;
 
 /** The explanation of each code. */
-export const refusalReasons: Readonly<Record<RefusalCode, string>> = {
+export const refusalReasons = {
   MALFORMED_COMMAND: 'the command cannot be decoded: it is damaged, or was created by a later release',
   REQUEST_TOO_LARGE: `the command is too large: at most ${kvLimits.requestBytesMax} bytes are allowed`,
   KEY_EMPTY: 'a key is empty: it must have at least 1 byte',

@@ -22,7 +22,8 @@ export interface KeyRange<Bytes extends ByteSource = ByteSource> {
 }
 
 /** Sets a key. */
-export interface PutRequest<Bytes extends ByteSource = ByteSource> {
+export interface PutOperation<Bytes extends ByteSource = ByteSource> {
+  readonly type: 'put';
   /** The key: at least 1 byte. */
   readonly key: Bytes;
   /** The value; may be empty. Must be omitted if `ignoreValue` is set, and given otherwise. */
@@ -38,7 +39,8 @@ export interface PutRequest<Bytes extends ByteSource = ByteSource> {
 }
 
 /** Deletes all keys of a range. If there are none, this is not an error and creates no revision. */
-export interface DeleteRangeRequest<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
+export interface DeleteRangeOperation<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
+  readonly type: 'deleteRange';
   /** Whether to return the deleted keys with their last values. Default `false`. */
   readonly prevKv?: boolean;
 }
@@ -85,67 +87,27 @@ export type CompareResult = 'equal' | 'greater' | 'less' | 'not-equal';
 /** Field that a compare checks. */
 export type CompareTarget = 'version' | 'createRevision' | 'modRevision' | 'value' | 'lease';
 
-/** Compares the version or a revision of a key. For an absent key, these are all 0. */
-export interface NumberCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
-  /** Field to compare. */
-  readonly target: Exclude<CompareTarget, 'value' | 'lease'>;
-  /** Required relation of the key's number to `value`. */
-  readonly result: CompareResult;
-  /** A safe integer; may be negative. */
-  readonly value: number;
-}
-
-/** Compares the lease of a key, which is 0 for an absent key. */
-export interface LeaseCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
-  /** Discriminant. */
-  readonly target: 'lease';
-  /** Required relation of the key's lease to `value`. */
-  readonly result: CompareResult;
-  /** A signed 64-bit integer. */
-  readonly value: bigint;
-}
-
-/** Compares a key's value byte-wise. Always false for an absent key, whatever `result` is. */
-export interface ValueCompare<Bytes extends ByteSource = ByteSource> extends KeyRange<Bytes> {
-  /** Discriminant: distinguishes it from {@link NumberCompare}. */
-  readonly target: 'value';
-  /** Required relation of the key's value to `value`. */
-  readonly result: CompareResult;
-  /** The bytes to compare with. */
-  readonly value: Bytes;
-}
-
 /**
- * One condition of a transaction. With a `rangeEnd`, it must be true for every key in the range; an empty range is
- * treated as one absent key, as in etcd.
+ * One condition of a transaction: the relation `result` must hold between the field `target` of a key and `value`. With a
+ * `rangeEnd`, it must be true for every key in the range; an empty range is treated as one absent key, as in etcd.
  */
-export type Compare<Bytes extends ByteSource = ByteSource> =
-  | NumberCompare<Bytes>
-  | LeaseCompare<Bytes>
-  | ValueCompare<Bytes>;
-
-/** A {@link PutRequest} as an operation of a transaction. */
-export interface PutOperation<Bytes extends ByteSource = ByteSource> extends PutRequest<Bytes> {
-  /** Discriminant. */
-  readonly type: 'put';
-}
-
-/** A {@link DeleteRangeRequest} as an operation of a transaction. */
-export interface DeleteRangeOperation<Bytes extends ByteSource = ByteSource>
-  extends DeleteRangeRequest<Bytes> {
-  /** Discriminant. */
-  readonly type: 'deleteRange';
-}
+export type Compare<Bytes extends ByteSource = ByteSource> = KeyRange<Bytes> & {
+  readonly result: CompareResult;
+} /** The version and the revisions of an absent key are 0. `value` is a safe integer, and may be negative. */ & (
+    | { readonly target: Exclude<CompareTarget, 'value' | 'lease'>; readonly value: number }
+    /** The lease of an absent key is 0. `value` is a signed 64-bit integer. */
+    | { readonly target: 'lease'; readonly value: bigint }
+    /** Compares byte-wise. Always false for an absent key, whatever `result` is. */
+    | { readonly target: 'value'; readonly value: Bytes }
+  );
 
 /** A {@link RangeRequest} as an operation of a transaction. */
 export interface RangeOperation<Bytes extends ByteSource = ByteSource> extends RangeRequest<Bytes> {
-  /** Discriminant. */
   readonly type: 'range';
 }
 
 /** A {@link Transaction} as an operation of another transaction. */
 export interface TransactionOperation<Bytes extends ByteSource = ByteSource> extends Transaction<Bytes> {
-  /** Discriminant. */
   readonly type: 'transaction';
 }
 
@@ -174,7 +136,6 @@ export interface Transaction<Bytes extends ByteSource = ByteSource> {
 
 /** Runs a transaction. */
 export interface TransactionCommand {
-  /** Discriminant. */
   readonly type: 'transaction';
   /** The transaction; all lists are present. */
   readonly transaction: Required<Transaction<Uint8Array>>;

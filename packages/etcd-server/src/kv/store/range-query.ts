@@ -1,7 +1,6 @@
 /** Executes range requests like etcd (RangeRequest): selects the range, then filters, sorts and applies the limit. */
-import { compareBytes, InvalidArgumentError, type Steps } from '@synod/core';
+import { compareBytes, type Steps } from '@synod/core';
 import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/toolkit';
-import { sortTargets } from '../commands/command-format.js';
 import type { RangeResponse } from '../commands/result.js';
 import type { RangeRequest, RangeSort } from '../commands/transaction.js';
 import { intervalOf, isOneKey, successorOf, textOf } from '../key-range.js';
@@ -68,21 +67,6 @@ export function sortsOrFilters(request: RangeRequest<Uint8Array>): boolean {
   return !isKeyOrder(request.sort ?? {}) || isFiltered(request);
 }
 
-/**
- * Applies the defaults of a sort order. Throws for unknown names, which are possible for callers without TypeScript.
- */
-export function resolveSort({ target = 'key', order = 'ascending' }: RangeSort): Required<RangeSort> {
-  if (!sortTargets.includes(target)) {
-    throw new InvalidArgumentError(
-      `sort target is ${String(target)}: it must be one of ${sortTargets.join(', ')}`,
-    );
-  }
-  if (order !== 'ascending' && order !== 'descending') {
-    throw new InvalidArgumentError(`sort order is ${String(order)}: it must be ascending or descending`);
-  }
-  return { target, order };
-}
-
 // Returns at least the first `countMax` versions that match, in the requested order.
 function* collect(
   keys: VersionedKeys,
@@ -108,7 +92,7 @@ function* collectSorted(
   revision: number,
   countMax: number,
 ): Steps<Position[]> {
-  const { target, order } = resolveSort(request.sort ?? {});
+  const { target = 'key', order = 'ascending' } = request.sort ?? {};
   const sign = order === 'ascending' ? 1 : -1;
   const compare = (left: Ranked, right: Ranked) => sign * compareRanks(left.rank, right.rank);
   const { end, first: start } = intervalOf(request);

@@ -2,15 +2,7 @@
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
 import { decodeCommand } from '../commands/command-reader.js';
-import {
-  type Alarm,
-  encodeCheckpointLeases,
-  encodeGrantLease,
-  encodeSetAlarm,
-  encodeSetHistoryLimit,
-  encodeSetMetadata,
-  type Lease,
-} from '../commands/control-command.js';
+import { type Alarm, type ControlCommand, encodeControl, type Lease } from '../commands/control-command.js';
 import { type KeyText, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
 import { firstRevision, type KeyValueStore } from './key-value-store.js';
@@ -31,7 +23,7 @@ export interface KvContents {
   readonly metadata?: Iterable<readonly [name: string, value: string]>;
   /** The active alarms. Default: none. */
   readonly alarms?: Iterable<Alarm>;
-  /** See `encodeSetHistoryLimit`. Default 16 MiB. */
+  /** See the command `setHistoryLimit`. Default 16 MiB. */
   readonly historyLimit?: number;
 }
 
@@ -41,23 +33,24 @@ export interface KvContents {
  */
 export function* setupRecords(contents: Omit<KvContents, 'versions'>): Generator<Uint8Array> {
   const writer = new ByteWriter(64);
-  const record = (command: Uint8Array, index = 0) => {
+  const record = (command: ControlCommand, index = 0) => {
     writer.clear();
     writer.varint(index);
-    writer.raw(command);
+    writer.raw(encodeControl(command));
     return writer.view();
   };
   const leases: Iterable<Lease & { readonly index?: number; readonly usedMs?: number }> =
     contents.leases ?? [];
-  if (contents.historyLimit !== undefined) yield record(encodeSetHistoryLimit(contents.historyLimit));
+  if (contents.historyLimit !== undefined)
+    yield record({ type: 'setHistoryLimit', bytes: contents.historyLimit });
   for (const lease of leases) {
     const { id, index = 0, usedMs = 0 } = lease;
-    yield record(encodeGrantLease(lease), index);
-    if (usedMs > 0) yield record(encodeCheckpointLeases([{ id, index, usedMs }]));
+    yield record({ type: 'grantLease', lease }, index);
+    if (usedMs > 0) yield record({ type: 'checkpointLeases', checkpoints: [{ id, index, usedMs }] });
   }
-  for (const entry of contents.metadata ?? []) yield record(encodeSetMetadata([entry]));
+  for (const entry of contents.metadata ?? []) yield record({ type: 'setMetadata', entries: [entry] });
   // Alarms come last, because an active alarm would make the store refuse the lease grants.
-  for (const alarm of contents.alarms ?? []) yield record(encodeSetAlarm(alarm, true));
+  for (const alarm of contents.alarms ?? []) yield record({ type: 'setAlarm', alarm, active: true });
 }
 
 /** Fills an empty store. All methods throw DecodeError for inconsistent input. */

@@ -46,9 +46,9 @@ export function chosen(
 
 /** Returns whether a transaction contains an operation of the given type, in either branch and at any depth. */
 export function hasOperation(transaction: Transaction<Uint8Array>, type: 'put' | 'deleteRange'): boolean {
-  return [...chosen(transaction, true), ...chosen(transaction, false)].some((operation) =>
-    operation.type === 'transaction' ? hasOperation(operation, type) : operation.type === type,
-  );
+  const matches = (each: Operation<Uint8Array>) =>
+    each.type === 'transaction' ? hasOperation(each, type) : each.type === type;
+  return chosen(transaction, true).some(matches) || chosen(transaction, false).some(matches);
 }
 
 /** Plans one transaction on the keys of a revision. */

@@ -1,8 +1,7 @@
 /** Random commands for property tests. */
 import fc from 'fast-check';
+import type { Compare, ControlCommand, Operation, RangeSort, Transaction } from '../../../src/kv/index.js';
 import {
-  type Compare,
-  type ControlCommand,
   encodeCheckpointLeases,
   encodeCompact,
   encodeGrantLease,
@@ -10,10 +9,7 @@ import {
   encodeSetAlarm,
   encodeSetHistoryLimit,
   encodeSetMetadata,
-  type Operation,
-  type RangeSort,
-  type Transaction,
-} from '../../../src/kv/index.js';
+} from './encoders.js';
 
 const key = fc
   .constantFrom([0], [97], [97, 0], [97, 98], [98], [99], [255], [255, 255])

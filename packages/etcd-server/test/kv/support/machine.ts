@@ -2,18 +2,17 @@
 import { ByteWriter, decodeUtf8 } from '@synod/core';
 import {
   type ByteSource,
-  encodeDeleteRange,
-  encodePut,
   encodeTransaction,
   type KeyRange,
   type KvOptions,
   type KvResult,
   KvStateMachine,
-  type PutRequest,
+  type PutOperation,
   readTransaction,
   type Transaction,
   type TransactionResult,
 } from '../../../src/kv/index.js';
+import { encodeDeleteRange, encodePut } from './encoders.js';
 
 /** Applies commands at ascending indexes. */
 export class TestStore {
@@ -28,7 +27,7 @@ export class TestStore {
     return this.machine.apply(++this.#index, command);
   }
 
-  put(key: ByteSource, value: ByteSource, more: Partial<PutRequest> = {}): TransactionResult {
+  put(key: ByteSource, value: ByteSource, more: Partial<PutOperation> = {}): TransactionResult {
     return readTransaction(this.apply(encodePut({ key, value, ...more })));
   }
 
