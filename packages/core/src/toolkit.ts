@@ -8,19 +8,17 @@
 
 export * from './abort-listeners.js';
 export * from './checks/arguments.js';
-export { parseInteger } from './checks/arguments.js';
 export * from './checks/callback-guard.js';
 export { CheckedStateMachine } from './checks/checked-state-machine.js';
 export * from './checks/describe-value.js';
 export * from './checks/transport-checks.js';
 export { timerDelayMs, timerDelayMsMax } from './contracts/clock.js';
 export { BytePool } from './encoding/bytes.js';
-export { type EngineSizes, entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
+export { entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
 export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseNodeId } from './ids.js';
-export * from './large-map.js';
 export * from './promises.js';
 export { mixBits, naturalLogarithm } from './random.js';
 export * from './steps.js';

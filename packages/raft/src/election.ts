@@ -5,7 +5,7 @@
  * cluster available when links fail partially or in one direction.
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
-import { isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import { diskStalls, isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';
@@ -167,11 +167,6 @@ function reasonToRefuse(state: RaftState, message: RequestVote): string | undefi
     `its log ends at index ${message.lastLogIndex} of term ${message.lastLogTerm}, ` +
     `this node's log at index ${lastIndex} of term ${lastTerm}`
   );
-}
-
-/** Whether the oldest save has taken `saveTicksMax` ticks or more. */
-export function diskStalls(state: RaftState): boolean {
-  return state.stalledTicks >= state.settings.saveTicksMax;
 }
 
 /**

@@ -2,17 +2,8 @@
  * The leader's part of log replication: accepts proposals, replicates entries, and tracks what each follower has (Raft
  * §5.3).
  */
-import type {
-  Bytes,
-  Entry,
-  LogIndex,
-  NodeId,
-  ProposedCommand,
-  Refusal,
-  SnapshotMeta,
-  Term,
-} from '@synod/core';
-import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+import type { Bytes, Entry, LogIndex, NodeId, ProposedCommand, SnapshotMeta, Term } from '@synod/core';
+import { reasonToRefuseCommand, refuseProposal } from '@synod/core/engine-parts';
 import { entryBytes } from '@synod/core/toolkit';
 import { commitByCounting } from './commitment.js';
 import type { AppendAccepted, AppendRefused, HeartbeatAnswer } from './messages.js';
@@ -24,15 +15,9 @@ import { type RaftState, report } from './state.js';
 export function propose(state: RaftState, commands: readonly ProposedCommand[]): void {
   const from = state.log.lastIndex + 1;
   for (const command of commands) {
-    const bytes = entryBytes(command.data.length);
-    const refusal = reasonToRefuse(state, command, bytes);
+    const refusal = reasonToRefuseCommand(state, command.data.length);
     if (refusal !== undefined) {
-      state.outbox.refuse({
-        subject: { type: 'proposal', proposal: command.proposal },
-        effect: 'none',
-        ...leaderHint(state),
-        ...refusal,
-      });
+      refuseProposal(state, command.proposal, refusal);
       continue;
     }
     const entry = {
@@ -42,42 +27,12 @@ export function propose(state: RaftState, commands: readonly ProposedCommand[]):
       data: command.data as Bytes,
       proposal: command.proposal,
     } as const;
-    state.uncommittedBytes += bytes;
+    state.uncommittedBytes += entryBytes(command.data.length);
     state.log.append(entry);
   }
   if (state.log.lastIndex >= from) {
     report(state, { type: 'entriesAppended', from, to: state.log.lastIndex, term: state.term });
   }
-}
-
-function reasonToRefuse(
-  state: RaftState,
-  command: ProposedCommand,
-  bytes: number,
-): Pick<Refusal, 'code' | 'reason'> | undefined {
-  const { entryBytesMax, uncommittedBytesMax } = state.settings;
-  if (state.role !== 'leader') return reasonNotLeader(state);
-  if (state.transfer !== undefined) {
-    return {
-      code: 'NO_LEADER',
-      reason: `this node is transferring its leadership to ${state.transfer.to}`,
-    };
-  }
-  if (command.data.length > entryBytesMax) {
-    return {
-      code: 'TOO_LARGE',
-      reason: `the command has ${command.data.length} bytes: at most ${entryBytesMax} are allowed`,
-    };
-  }
-  // A command is always accepted if nothing is uncommitted. Otherwise a command larger than the limit could never be
-  // proposed.
-  if (state.uncommittedBytes > 0 && state.uncommittedBytes + bytes > uncommittedBytesMax) {
-    return {
-      code: 'OVERLOADED',
-      reason: `${state.uncommittedBytes} bytes of commands are uncommitted: at most ${uncommittedBytesMax} are allowed`,
-    };
-  }
-  return undefined;
 }
 
 /** Appends an entry without a command. */

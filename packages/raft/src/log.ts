@@ -198,24 +198,6 @@ export class RaftLog {
   }
 
   /**
-   * Returns the last index that may be discarded after a snapshot. The newest covered entries are kept, within the
-   * given limits.
-   *
-   * @param covered - Last index that the snapshot covers.
-   * @param entriesMax - Maximum number of covered entries to keep.
-   * @param bytesMax - Maximum bytes of these entries.
-   */
-  retainedAfter(covered: LogIndex, entriesMax: number, bytesMax: number): LogIndex {
-    const least = Math.max(covered - entriesMax, this.#discarded.index);
-    let bytes = 0;
-    for (let index = covered; index > least; index--) {
-      bytes += entryBytes(this.entryAt(index));
-      if (bytes > bytesMax) return index;
-    }
-    return least;
-  }
-
-  /**
    * Discards the entries up to an index that a snapshot covers. Returns the last discarded position, or `undefined` if
    * there was nothing to discard.
    */

@@ -1,7 +1,6 @@
 /** Engine options: the options shared by all engines, plus Raft's message limits. */
 import {
-  resolveLogAndLeadership,
-  resolveTiming,
+  resolveSharedLimits,
   type SharedLimits,
   type SharedSettings,
   type StartOptions,
@@ -36,8 +35,6 @@ export const ownOptionNames: readonly (keyof RaftLimits)[] = [
 export type RaftSettings = SharedSettings &
   Required<Pick<RaftLimits, 'preVote' | 'appendBytesMax' | 'appendsInFlightMax'>>;
 
-const mebibyte = 1024 * 1024;
-
 /**
  * Validates options and applies defaults. The order of the returned fields matters, because state fingerprints hash
  * them in that order.
@@ -45,27 +42,18 @@ const mebibyte = 1024 * 1024;
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: RaftOptions): RaftSettings {
-  const { electionSpreadTicks } = options;
-  const { electionTicks, heartbeatTicks } = resolveTiming(options);
+  const shared = resolveSharedLimits(options);
   const { batchBytesMax, ...sizes } = resolveSizes(
     { ...options, batchBytesMax: options.appendBytesMax },
     options.limits,
     'appendBytesMax',
   );
   return {
-    electionTicks,
-    heartbeatTicks,
+    ...shared,
     ...sizes,
     appendBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
-    electionSpreadTicks:
-      electionSpreadTicks === undefined
-        ? undefined
-        : parseInteger(electionSpreadTicks, 'electionSpreadTicks', 1, 100_000),
     preVote: parseChoice(options.preVote ?? true, 'preVote', [true, false]),
     appendsInFlightMax: parseInteger(options.appendsInFlightMax ?? 64, 'appendsInFlightMax', 1, 100_000),
-    bytesInFlightMax: parseInteger(options.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
-    pendingReadsMax: parseInteger(options.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
-    ...resolveLogAndLeadership(options, electionTicks),
   };
 }

@@ -159,6 +159,10 @@ export class Followers {
     return this.#all;
   }
 
+  entries(): readonly (readonly [NodeId, Progress])[] {
+    return this.#all.map((progress) => [progress.id, progress]);
+  }
+
   get(id: NodeId): Progress | undefined {
     return this.#byId.get(id);
   }

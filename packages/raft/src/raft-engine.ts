@@ -11,16 +11,18 @@ import {
   type EngineInput,
   type EngineStatus,
   type Fingerprint,
-  InvariantViolation,
   logStart,
   MajorityQuorum,
   type NodeId,
   type SaveReceipt,
-  type SnapshotMeta,
 } from '@synod/core';
 import {
   type CheckpointFormat,
   checkInput,
+  compactLog,
+  countTick,
+  diskStalls,
+  markApplied,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -28,11 +30,10 @@ import {
   withTiming,
   writeCheckpoint,
 } from '@synod/core/engine-parts';
-import { invariant, sameMembership, unreachable } from '@synod/core/toolkit';
+import { unreachable } from '@synod/core/toolkit';
 import { commitByCounting, emitCommitted } from './commitment.js';
 import {
   campaign,
-  diskStalls,
   forgetLeader,
   hasActiveLeader,
   receiveRequestVote,
@@ -65,7 +66,7 @@ import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
 import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
-import { adoptTerm, answerFollower, createState, ignore, type RaftState, report, takeSave } from './state.js';
+import { adoptTerm, answerFollower, createState, ignore, type RaftState, takeSave } from './state.js';
 import { fingerprintOf, statusOf } from './status.js';
 import {
   advanceTransfer,
@@ -151,9 +152,9 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
       case 'saved':
         return saved(state, input.receipt);
       case 'applied':
-        return applied(state, input.through);
+        return markApplied(state, input.through);
       case 'snapshotSaved':
-        return snapshotSaved(state, input.meta, input.retainsNothing);
+        return void compactLog(state, state.log, input.meta, input.retainsNothing);
       case 'snapshotSent':
         return receiveSnapshotSent(state, input.peer, input.delivered);
       case 'changeMembership':
@@ -210,9 +211,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
 }
 
 function tick(state: RaftState, missed: number): void {
-  state.ticks += 1 + missed;
-  if (state.ticksSinceLeader < state.settings.electionTicks) state.ticksSinceLeader++;
-  tickSaves(state);
+  countTick(state, state.log, missed);
   tickForwardedReads(state);
   if (state.dataLoss !== undefined) return;
   if (state.role !== 'leader') return tickElection(state);
@@ -227,49 +226,10 @@ function tick(state: RaftState, missed: number): void {
   if (state.progress.size > 0) tickHeartbeat(state);
 }
 
-/** Detects a stalled disk: counts the ticks during which the oldest pending save has not changed. */
-function tickSaves(state: RaftState): void {
-  const oldest = state.log.oldestSave;
-  state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;
-  state.stalledSave = oldest;
-}
-
 function saved(state: RaftState, receipt: SaveReceipt): void {
   state.log.saved(receipt);
   state.startNumberDurable = true;
   if (state.role === 'leader' && state.log.durableIndex > state.commitIndex) commitByCounting(state);
-}
-
-function applied(state: RaftState, through: number): void {
-  if (through > state.emittedIndex)
-    throw new InvariantViolation(
-      `applied index ${through} must not exceed the last index passed to the runtime`,
-    );
-  if (through > state.appliedIndex) state.appliedIndex = through;
-}
-
-/**
- * Discards log entries that this node's own snapshot covers, except some that are kept for slightly lagging followers.
- */
-function snapshotSaved(state: RaftState, meta: SnapshotMeta, retainsNothing = false): void {
-  invariant(
-    meta.index <= state.emittedIndex,
-    `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
-  );
-  const newest = state.snapshot?.index ?? -1;
-  if (meta.index < newest || (meta.index === newest && !retainsNothing)) return;
-  const effective = state.memberships.at(meta.index);
-  invariant(
-    effective === undefined || sameMembership(effective, meta.membership),
-    `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
-  );
-  state.snapshot = meta;
-  state.memberships.forgetBefore(meta.index);
-  const { retainedEntries, retainedBytes } = state.settings;
-  const through = state.log.discardThrough(
-    state.log.retainedAfter(meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
-  );
-  if (through !== undefined) report(state, { type: 'logDiscarded', through });
 }
 
 function receive(state: RaftState, message: RaftMessage): void {

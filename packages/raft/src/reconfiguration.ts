@@ -7,13 +7,13 @@
 import { type Membership, type MembershipChange, type NodeId, type ProposalId, votersOf } from '@synod/core';
 import {
   encodeMembership,
-  leaderHint,
   type Reason,
   reasonBehind,
   reasonConflict,
   reasonInvalid,
   reasonNotLeader,
   reasonTooLarge,
+  refuseProposal,
 } from '@synod/core/engine-parts';
 import { entryBytes } from './log.js';
 import { applyLatestMembership, type RaftState, report } from './state.js';
@@ -23,15 +23,7 @@ import { stepDownAndTransfer } from './transfer.js';
 export function changeMembership(state: RaftState, change: MembershipChange, proposal: ProposalId): void {
   stopReplicatingToRemoved(state);
   const refusal = reasonToRefuse(state, change);
-  if (refusal !== undefined) {
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal },
-      effect: 'none',
-      ...leaderHint(state),
-      ...refusal,
-    });
-    return;
-  }
+  if (refusal !== undefined) return refuseProposal(state, proposal, refusal);
   const { target } = change;
   const outgoingVoters = votersOf(state.membership);
   if (sameVoters(outgoingVoters, votersOf(target))) {

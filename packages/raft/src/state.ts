@@ -4,7 +4,6 @@
  */
 
 import {
-  checkMembership,
   type DurableWrite,
   type EngineEvent,
   type LogIndex,
@@ -12,22 +11,17 @@ import {
   type Membership,
   type NodeId,
   type ProposalId,
-  Random,
   type Role,
-  type SnapshotMeta,
   type Term,
 } from '@synod/core';
 import {
+  type EngineState,
   endTransfer,
   type FollowerReader,
-  type Lease,
-  Memberships,
-  Outbox,
-  ReadBarriers,
+  initialState,
   refuseRead,
   resetElectionClock,
   resolveStart,
-  type Transfer,
 } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
@@ -45,52 +39,14 @@ export interface DroppedProposal {
 }
 
 /** The complete state of a Raft node. */
-export interface RaftState {
-  readonly id: NodeId;
+export interface RaftState extends EngineState<RaftMessage> {
   settings: RaftSettings;
-  readonly random: Random;
-  readonly startNumber: number;
-  /** Why this node no longer takes part in the protocol: its log contradicts what it has acknowledged. */
-  dataLoss: string | undefined;
-  /** Whether `startNumber` is durable. Only then may messages contain it. */
-  startNumberDurable: boolean;
-  readonly memberships: Memberships;
-  membership: Membership;
   quorum: MajorityQuorum;
-  /** All other members: voters, outgoing voters and learners. */
-  peers: readonly NodeId[];
-  role: Role;
   term: Term;
   votedFor: NodeId | undefined;
-  leader: NodeId | undefined;
   readonly log: RaftLog;
-  commitIndex: LogIndex;
-  /** Last index up to which committed entries were passed to the runtime. */
-  emittedIndex: LogIndex;
-  appliedIndex: LogIndex;
-  snapshot: SnapshotMeta | undefined;
-  /** Whether the term, vote or start number changed since the last save. */
-  hardStateChanged: boolean;
   /** Commit index in the last saved hard state. */
   savedCommit: LogIndex;
-  /** Ticks since the election timer was last reset. */
-  electionElapsed: number;
-  heartbeatElapsed: number;
-  /**
-   * Current election timeout in ticks. It is drawn at random whenever the timer is reset, from `electionTicks` to twice
-   * that. Nodes with a lower priority wait longer.
-   */
-  electionTimeout: number;
-  /** Ticks since the engine was started, including missed ones. */
-  ticks: number;
-  /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
-  ticksSinceLeader: number;
-  /**
-   * Sequence number of the oldest pending save at the last tick; `stalledTicks` is the number of ticks for which that
-   * save has been the oldest.
-   */
-  stalledSave: number;
-  stalledTicks: number;
   /** Log index of a committed membership that excludes this node, as reported by a voter; 0 if none was reported. */
   notMemberAt: LogIndex;
   /** Votes of the current campaign. */
@@ -99,26 +55,20 @@ export interface RaftState {
   progress: Followers;
   /** Number of replication sessions that this leader has started for members added since its election. */
   sessions: number;
-  /** The leader's lease; `undefined` on other nodes and when leases are off. */
-  lease: Lease | undefined;
-  transfer: Transfer | undefined;
   /** The proposal to answer when the current joint membership change completes. */
   changeProposal: ProposalId | undefined;
-  /** Bytes of this leader's uncommitted commands. */
-  uncommittedBytes: number;
-  reads: ReadBarriers;
   /**
    * Whether the state machine is damaged and waits for a snapshot from the leader. Until then no entries are applied.
    */
   snapshotWanted: boolean;
   /** This node's proposals whose entries were truncated, by index. */
   dropped: Map<LogIndex, DroppedProposal>;
-  readonly outbox: Outbox<RaftMessage>;
 }
 
 /** Creates the state of a node from its options and its recovered storage. */
 export function createState(options: RaftOptions): RaftState {
-  const { id, seed, recovered, membership: founders } = resolveStart(options, ownOptionNames);
+  const start = resolveStart(options, ownOptionNames);
+  const { id, recovered } = start;
   const settings = resolveOptions(options);
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const snapshot = recovered.snapshot;
@@ -137,62 +87,34 @@ export function createState(options: RaftOptions): RaftState {
   const covered = snapshot?.index ?? 0;
   const commitIndex = Math.max(covered, hardState.commitIndex);
   invariant(commitIndex <= log.lastIndex, `recovered commit index ${commitIndex} must be within the log`);
-  const memberships = new Memberships({
-    index: covered,
-    membership: snapshot?.membership ?? checkMembership(founders),
-  });
+  const shared = initialState<RaftMessage>(start, settings, hardState.startNumber);
+  const { memberships } = shared;
   for (let index = covered + 1; index <= log.lastIndex; index++) {
     const entry = log.entryAt(index);
     if (entry?.kind === 'membership') memberships.append(entry);
   }
   const { membership } = memberships.latest;
   const state: RaftState = {
-    id,
+    ...shared,
     settings,
-    random: new Random(seed),
-    startNumber: hardState.startNumber + 1,
-    dataLoss: undefined,
-    startNumberDurable: false,
-    memberships,
     membership,
     quorum: new MajorityQuorum(membership),
     peers: peersIn(membership, id),
-    role: 'follower',
     term: Math.max(hardState.term, log.lastTerm),
     votedFor: hardState.term >= log.lastTerm ? hardState.votedFor : undefined,
-    leader: undefined,
     log,
     commitIndex,
-    emittedIndex: covered,
-    appliedIndex: 0,
-    snapshot,
-    hardStateChanged: true,
     savedCommit: hardState.commitIndex,
-    electionElapsed: 0,
-    heartbeatElapsed: 0,
-    electionTimeout: settings.electionTicks,
-    ticks: 0,
-    // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
-    // whose lease depends on that answer.
-    ticksSinceLeader: hardState.startNumber === 0 ? settings.electionTicks : 0,
-    stalledSave: 0,
-    stalledTicks: 0,
     notMemberAt: 0,
     votes: new Map(),
     progress: new Followers(),
     sessions: 0,
-    lease: undefined,
-    transfer: undefined,
     changeProposal: undefined,
-    uncommittedBytes: 0,
-    reads: new ReadBarriers(),
     snapshotWanted: false,
     dropped: new Map(),
-    outbox: new Outbox(),
   };
   state.role = passiveRole(state);
   resetElectionClock(state);
-  if (snapshot !== undefined) state.outbox.addSnapshotWork({ type: 'install', meta: snapshot });
   return state;
 }
 

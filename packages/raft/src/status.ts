@@ -1,51 +1,17 @@
 /** Status of the engine for operators, and its fingerprint for recordings and trace hashes. */
 
-import {
-  type EngineStatus,
-  type Fingerprint,
-  FingerprintBuilder,
-  type Membership,
-  majority,
-  type NodeId,
-  type PeerProgress,
-} from '@synod/core';
-import { explainPassive, leaseStatus } from '@synod/core/engine-parts';
+import { type EngineStatus, type Fingerprint, majority } from '@synod/core';
+import { byId, explainPassive, sharedFingerprint, sharedStatus } from '@synod/core/engine-parts';
 import type { RaftState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */
 export function statusOf(state: RaftState): EngineStatus {
-  const peers: PeerProgress[] = [];
-  for (const progress of state.progress.all) {
-    peers.push({
-      id: progress.id,
-      matchIndex: progress.matchIndex,
-      nextIndex: progress.nextIndex,
-      state: progress.state,
-      inFlight: progress.inFlight,
-      inFlightBytes: progress.inFlightBytes,
-      silentTicks: progress.silentTicks,
-    });
-  }
   return {
     kind: 'raft',
-    id: state.id,
-    role: state.role,
+    ...sharedStatus(state, state.log, state.progress.entries()),
     term: state.term,
-    leader: state.leader,
-    commitIndex: state.commitIndex,
-    appliedIndex: state.appliedIndex,
-    durableIndex: state.log.durableIndex,
-    firstIndex: state.log.firstIndex,
-    lastIndex: state.log.lastIndex,
-    snapshot: { index: state.snapshot?.index ?? 0, term: state.snapshot?.term ?? 0 },
-    membership: state.membership,
-    appliedMembership: state.memberships.at(state.appliedIndex) ?? state.membership,
-    membershipIndex: state.memberships.latest.index,
     isMembershipPending:
       state.memberships.latest.index > state.commitIndex || state.membership.outgoingVoters.length > 0,
-    ...(state.transfer === undefined ? {} : { transferTo: state.transfer.to }),
-    ...leaseStatus(state),
-    peers,
     pendingReads: state.reads.pending,
     explanation: explain(state),
   };
@@ -82,62 +48,19 @@ function explain(state: RaftState): string {
  * out. Each class adds its own fields; a new field of the state must be added here.
  */
 export function fingerprintOf(state: RaftState): Fingerprint {
-  const digest = new FingerprintBuilder();
-  digest.text(state.id);
-  for (const limit of Object.values(state.settings)) digest.plain(limit);
-  digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
-  digest.number(state.memberships.known.length);
-  for (const { index, membership } of state.memberships.known)
-    addMembership(digest.number(index), membership);
-  digest.text(state.role).number(state.term);
-  digest.text(state.votedFor).text(state.leader);
+  const digest = sharedFingerprint(state, state.log);
+  digest.number(state.term).text(state.votedFor);
   state.log.addTo(digest);
-  digest.number(state.commitIndex).number(state.emittedIndex).number(state.appliedIndex);
-  digest.boolean(state.snapshot !== undefined);
-  if (state.snapshot !== undefined) {
-    digest.number(state.snapshot.index).number(state.snapshot.term);
-    addMembership(digest, state.snapshot.membership);
-  }
-  if (state.notMemberAt > 0) digest.number(state.notMemberAt);
+  digest.number(state.notMemberAt).boolean(state.snapshotWanted).number(state.savedCommit);
   digest
-    .boolean(state.snapshotWanted)
-    .boolean(state.hardStateChanged)
-    .number(state.savedCommit)
-    .number(state.uncommittedBytes);
-  digest.number(state.electionElapsed).number(state.heartbeatElapsed).number(state.electionTimeout);
-  digest.number(state.ticksSinceLeader).number(state.stalledTicks);
-  digest.boolean(state.stalledSave === state.log.oldestSave);
-  for (const word of state.random.state()) digest.number(word);
-  addLeadership(digest, state);
+    .number(state.sessions)
+    .boolean(state.changeProposal !== undefined)
+    .number(state.changeProposal ?? 0);
   digest.number(state.votes.size);
   for (const [id, granted] of byId(state.votes)) digest.text(id).boolean(granted);
   digest.number(state.progress.size);
-  const followers = state.progress.all.map((progress) => [progress.id, progress] as const);
-  for (const [id, progress] of byId(followers)) progress.addTo(digest.text(id));
-  state.reads.addTo(digest);
+  for (const [id, progress] of byId(state.progress.entries())) progress.addTo(digest.text(id));
   digest.number(state.dropped.size);
   for (const [index, { term, proposal }] of state.dropped) digest.number(index).number(term).number(proposal);
-  state.outbox.addTo(digest);
   return digest.digest();
-}
-
-function addLeadership(digest: FingerprintBuilder, state: RaftState): void {
-  const { lease, transfer, changeProposal, sessions, ticks } = state;
-  digest.number(sessions).boolean(lease !== undefined);
-  lease?.addTo(digest, ticks);
-  digest.boolean(changeProposal !== undefined).number(changeProposal ?? 0);
-  digest.boolean(transfer !== undefined);
-  if (transfer === undefined) return;
-  digest.text(transfer.to).boolean(transfer.targetAsked).number(transfer.ticks);
-}
-
-/** Sorts values by their node ids, because the order in which answers arrived does not matter. */
-function byId<Value>(values: Iterable<readonly [NodeId, Value]>): readonly (readonly [NodeId, Value])[] {
-  return [...values].sort(([left], [right]) => (left < right ? -1 : 1));
-}
-
-function addMembership(digest: FingerprintBuilder, { members, outgoingVoters }: Membership): void {
-  digest.number(members.length).number(outgoingVoters.length);
-  for (const { id, ordinal, role } of members) digest.text(id).number(ordinal).text(role);
-  for (const id of outgoingVoters) digest.text(id);
 }

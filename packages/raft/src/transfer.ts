@@ -4,7 +4,7 @@
  * are marked as a transfer, so that voters consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
-import { abortTransfer, mostAdvancedVoter, startTransfer } from '@synod/core/engine-parts';
+import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/core/engine-parts';
 import { startElection } from './election.js';
 import type { TimeoutNow } from './messages.js';
 import { becomeFollower, ignore, type RaftState, report } from './state.js';
@@ -32,20 +32,9 @@ function sendTimeoutNow(state: RaftState, to: NodeId): void {
   state.outbox.send({ from: state.id, to, type: 'timeoutNow', term: state.term });
 }
 
-/**
- * Handles one tick of a transfer: repeats the request to campaign in case it was lost, and gives up after an election
- * timeout.
- */
+/** Repeats the request to campaign, and gives up after an election timeout. */
 export function tickTransfer(state: RaftState): void {
-  const { transfer } = state;
-  if (transfer === undefined) return;
-  transfer.ticks++;
-  const { electionTicks, heartbeatTicks } = state.settings;
-  if (transfer.ticks < electionTicks) {
-    if (transfer.targetAsked && transfer.ticks % heartbeatTicks === 0) sendTimeoutNow(state, transfer.to);
-    return;
-  }
-  abortTransfer(state, transfer, 'did not have the whole log');
+  tickTransferWith(state, sendTimeoutNow, 'did not have the whole log');
 }
 
 /** Steps down immediately and asks the most advanced voter to campaign. */

@@ -1,12 +1,14 @@
 /**
- * Building blocks for consensus engines of any protocol: a buffer for effects, read barriers, leader leases, leadership
- * transfer, the memberships of a log, and the options that all engines have.
+ * Building blocks for consensus engines of any protocol: the state and the options that all engines have, a buffer for
+ * effects, read barriers, leader leases, leadership transfer, and the memberships of a log.
  *
  * @packageDocumentation
  */
 
 export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
 export * from './checkpoint.js';
+export * from './engine-state.js';
+export * from './engine-status.js';
 export * from './inputs.js';
 export * from './lease.js';
 export {
@@ -20,7 +22,13 @@ export {
   reasonInvalid,
   reasonTooLarge,
 } from './memberships.js';
-export * from './options.js';
+export {
+  type LeaseBound,
+  resolveSharedLimits,
+  type SharedLimits,
+  type SharedSettings,
+  withTiming,
+} from './options.js';
 export * from './outbox.js';
 export * from './read-barriers.js';
 export * from './requests.js';

@@ -1,8 +1,8 @@
 /** Options that all engines have: timing and limits, with their ranges, defaults and reasons. */
 import { parseInteger, parseKnown } from '../checks/arguments.js';
 import type { EngineTiming } from '../engine/engine.js';
+import type { EngineSizes } from '../engine/engine-limits.js';
 import { InvalidArgumentError } from '../errors.js';
-import type { Random } from '../random.js';
 
 /** The limit on clock drift that leader leases assume. */
 export interface LeaseBound {
@@ -90,18 +90,8 @@ export type SharedSettings = Required<Omit<SharedLimits, 'lease' | 'electionSpre
   readonly dataBytesMax: number;
 };
 
-/** The election timer of a node, and the settings from which its timeout is drawn. */
-export interface ElectionTimer {
-  readonly settings: Pick<SharedSettings, 'electionTicks' | 'electionSpreadTicks' | 'priority'>;
-  readonly random: Random;
-  /** Ticks since the timer was last reset. */
-  electionElapsed: number;
-  /** Current timeout in ticks. */
-  electionTimeout: number;
-}
-
 /** The highest priority: nodes with it campaign first. */
-const priorityMax = 10;
+export const priorityMax = 10;
 
 const mebibyte = 1024 * 1024;
 
@@ -110,7 +100,7 @@ const mebibyte = 1024 * 1024;
  *
  * @throws InvalidArgumentError when a value is out of range, or an election timeout is too short for the heartbeats.
  */
-export function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): Required<EngineTiming> {
+function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): Required<EngineTiming> {
   const timing = {
     electionTicks: parseInteger(electionTicks ?? 10, 'electionTicks', 3, 100_000),
     heartbeatTicks: parseInteger(heartbeatTicks ?? 2, 'heartbeatTicks', 1, 100_000),
@@ -125,20 +115,24 @@ export function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): 
 }
 
 /**
- * Validates the options for log retention and leadership, and applies defaults.
+ * Validates the options that all engines have, except the sizes, and applies defaults.
  *
- * @param electionTicks - The validated election timeout.
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
-export function resolveLogAndLeadership(
+export function resolveSharedLimits(
   limits: SharedLimits,
-  electionTicks: number,
-): Pick<
-  SharedSettings,
-  'retainedEntries' | 'retainedBytes' | 'promotionLagEntriesMax' | 'priority' | 'saveTicksMax' | 'lease'
-> {
-  const { lease } = limits;
+): Omit<SharedSettings, keyof EngineSizes | 'dataBytesMax'> {
+  const { lease, electionSpreadTicks } = limits;
+  const { electionTicks, heartbeatTicks } = resolveTiming(limits);
   return {
+    electionTicks,
+    heartbeatTicks,
+    electionSpreadTicks:
+      electionSpreadTicks === undefined
+        ? undefined
+        : parseInteger(electionSpreadTicks, 'electionSpreadTicks', 1, 100_000),
+    bytesInFlightMax: parseInteger(limits.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
+    pendingReadsMax: parseInteger(limits.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
     retainedEntries: parseInteger(limits.retainedEntries ?? 5000, 'retainedEntries', 0),
     retainedBytes: parseInteger(limits.retainedBytes ?? 32 * mebibyte, 'retainedBytes', 0),
     promotionLagEntriesMax: parseInteger(limits.promotionLagEntriesMax ?? 1000, 'promotionLagEntriesMax', 0),
@@ -177,12 +171,4 @@ export function withTiming<Settings extends SharedSettings>(
     );
   }
   return { ...settings, ...resolved };
-}
-
-/** Resets the election timer, with a new random timeout (Raft §5.2). */
-export function resetElectionClock(state: ElectionTimer): void {
-  const { electionTicks, electionSpreadTicks, priority } = state.settings;
-  const least = electionTicks + Math.ceil(((priorityMax - priority) * electionTicks) / 2);
-  state.electionElapsed = 0;
-  state.electionTimeout = state.random.integer(least, least + (electionSpreadTicks ?? electionTicks));
 }

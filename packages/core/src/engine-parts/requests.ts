@@ -2,52 +2,58 @@
  * Protocol-independent code for refusing requests that only a leader can handle, and for answering and refusing
  * linearizable reads.
  */
-import type { ReadContext, Refusal } from '../engine/engine.js';
-import type { Role } from '../engine/events.js';
+import type { ReadContext } from '../engine/engine.js';
+import { entryBytes, type ProposalId } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
-import type { Memberships } from './memberships.js';
-import type { ElectionTimer } from './options.js';
-import type { Outbox } from './outbox.js';
-import type { ReadBarriers } from './read-barriers.js';
-
-/** What a node knows of the leadership of its group. */
-export interface LeaderView {
-  readonly id: NodeId;
-  readonly role: Role;
-  /** The known leader; `undefined` if there is none. */
-  readonly leader: NodeId | undefined;
-  readonly memberships: Memberships;
-  /** Index of a committed membership without this node, as a peer reported it; 0 or absent if none did. */
-  readonly notMemberAt?: LogIndex;
-}
-
-/** The part of an engine's state that is needed to answer or refuse requests. */
-export interface EngineView extends LeaderView {
-  readonly outbox: Pick<Outbox<never>, 'answer' | 'refuse' | 'report'>;
-  readonly reads: ReadBarriers;
-  readonly settings: { readonly electionTicks: number; readonly pendingReadsMax: number };
-}
+import type { EngineState } from './engine-state.js';
+import type { Reason } from './memberships.js';
 
 /** Returns `NOT_LEADER` if another node is known to lead, otherwise `NO_LEADER`. */
-function leaderCode({ id, leader }: LeaderView): 'NOT_LEADER' | 'NO_LEADER' {
+function leaderCode({ id, leader }: EngineState): 'NOT_LEADER' | 'NO_LEADER' {
   return leader === undefined || leader === id ? 'NO_LEADER' : 'NOT_LEADER';
 }
 
 /** Returns the `leader` field of a refusal: the other node to try, if one is known. */
-export function leaderHint({ id, leader }: LeaderView): { readonly leader?: NodeId } {
+export function leaderHint({ id, leader }: EngineState): { readonly leader?: NodeId } {
   return leader === undefined || leader === id ? {} : { leader };
 }
 
 /** Returns the refusal of a request that only a leader can handle. */
-export function reasonNotLeader(state: LeaderView): Pick<Refusal, 'code' | 'reason'> {
+export function reasonNotLeader(state: EngineState): Reason {
   const hint = state.leader === undefined ? 'no leader is known' : `${state.leader} leads`;
   const standing = explainAbsence(state) ?? `is a ${state.role}`;
   return { code: leaderCode(state), reason: `this node ${standing}: ${hint}` };
 }
 
+/** Returns why a command of `length` bytes cannot be proposed now, or `undefined` if it can. */
+export function reasonToRefuseCommand(state: EngineState, length: number): Reason | undefined {
+  const { uncommittedBytes, settings } = state;
+  if (state.role !== 'leader') return reasonNotLeader(state);
+  if (state.transfer !== undefined)
+    return { code: 'NO_LEADER', reason: `this node is transferring its leadership to ${state.transfer.to}` };
+  if (length > settings.entryBytesMax) {
+    const reason = `the command has ${length} bytes: at most ${settings.entryBytesMax} are allowed`;
+    return { code: 'TOO_LARGE', reason };
+  }
+  // A command is always accepted if nothing is uncommitted. Otherwise a command larger than the limit could never be
+  // proposed.
+  if (uncommittedBytes === 0 || uncommittedBytes + entryBytes(length) <= settings.uncommittedBytesMax)
+    return undefined;
+  return {
+    code: 'OVERLOADED',
+    reason: `${uncommittedBytes} bytes of commands are uncommitted: at most ${settings.uncommittedBytesMax} are allowed`,
+  };
+}
+
+/** Refuses a command or a membership change that has had no effect, with the known leader as a hint. */
+export function refuseProposal(state: EngineState, proposal: ProposalId, reason: Reason): void {
+  const subject = { type: 'proposal', proposal } as const;
+  state.outbox.refuse({ subject, effect: 'none', ...leaderHint(state), ...reason });
+}
+
 /** Says what a follower or learner is doing, for its status. */
-export function explainPassive(state: LeaderView & ElectionTimer): string {
+export function explainPassive(state: EngineState): string {
   const absence = explainAbsence(state);
   if (state.leader !== undefined)
     return `follows ${state.leader}${absence === undefined ? '' : `, but ${absence}`}`;
@@ -57,7 +63,7 @@ export function explainPassive(state: LeaderView & ElectionTimer): string {
 }
 
 /** Says why this node is not a member. Returns `undefined` for a member, and while its removal may still be undone. */
-function explainAbsence({ id, role, memberships, notMemberAt = 0 }: LeaderView): string | undefined {
+function explainAbsence({ id, role, memberships, notMemberAt = 0 }: EngineState): string | undefined {
   const removedAt = (index: LogIndex) =>
     `was removed from the group (it is not in the membership of index ${index})`;
   const isIn = ({ members, outgoingVoters }: Membership) =>
@@ -72,19 +78,19 @@ function explainAbsence({ id, role, memberships, notMemberAt = 0 }: LeaderView):
 }
 
 /** Refuses a read, with the known leader as a hint. */
-export function refuseRead(state: EngineView, context: ReadContext, reason: string): void {
+export function refuseRead(state: EngineState, context: ReadContext, reason: string): void {
   const subject = { type: 'read', context } as const;
   state.outbox.refuse({ subject, code: leaderCode(state), effect: 'none', ...leaderHint(state), reason });
 }
 
 /** Refuses a read because the number of waiting reads, `pending`, has reached the limit. */
-export function refuseExcessRead(state: EngineView, context: ReadContext, pending: number): void {
+export function refuseExcessRead(state: EngineState, context: ReadContext, pending: number): void {
   const reason = `${pending} reads are waiting for a barrier: at most ${state.settings.pendingReadsMax} are allowed`;
   state.outbox.refuse({ subject: { type: 'read', context }, code: 'OVERLOADED', effect: 'none', reason });
 }
 
 /** Queues a read for the next read round of this leader or, on a follower, for the next request to the leader. */
-export function readByLeader(state: EngineView, context: ReadContext): void {
+export function readByLeader(state: EngineState, context: ReadContext): void {
   if (state.role === 'leader') state.reads.waiting.push({ type: 'local', context });
   else if (state.leader !== undefined) state.reads.unforwarded.push(context);
   else if (explainAbsence(state) !== undefined) refuseRead(state, context, reasonNotLeader(state).reason);
@@ -96,7 +102,7 @@ export function readByLeader(state: EngineView, context: ReadContext): void {
  * leadership after the reads were requested.
  */
 export function receiveReadAnswer(
-  state: EngineView & { readonly startNumber: number },
+  state: EngineState,
   answer: Readonly<{ from: NodeId; startNumber: number; request: number; index: LogIndex | undefined }>,
 ): void {
   const { from, startNumber, request, index } = answer;
@@ -111,7 +117,7 @@ export function receiveReadAnswer(
 }
 
 /** Handles one tick for forwarded reads and refuses those that the leader did not answer in time. */
-export function tickForwardedReads(state: EngineView): void {
+export function tickForwardedReads(state: EngineState): void {
   for (const context of state.reads.expireForwarded(state.settings.electionTicks))
     refuseRead(state, context, `the leader did not answer within ${state.settings.electionTicks} ticks`);
 }

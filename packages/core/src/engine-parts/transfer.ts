@@ -1,24 +1,12 @@
 /** The steps of a leadership transfer that do not depend on the protocol (Ongaro's dissertation §3.10). */
 import type { Refusal } from '../engine/engine.js';
-import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
-import { type EngineView, leaderHint, reasonNotLeader } from './requests.js';
+import type { EngineState } from './engine-state.js';
+import { leaderHint, reasonNotLeader } from './requests.js';
 
-/** A leadership transfer in progress. */
-export interface Transfer {
-  readonly to: NodeId;
-  /** Ticks since the transfer started. */
-  ticks: number;
-  /** Whether the target was asked to campaign. */
-  targetAsked: boolean;
-}
-
-/** The part of an engine's state that a transfer uses. */
-export interface TransferView extends EngineView {
-  readonly peers: readonly NodeId[];
-  readonly membership: Membership;
+/** The state of an engine, with what its leader knows about each peer. */
+export interface TransferView extends EngineState {
   readonly progress: Pick<ReadonlyMap<NodeId, { matchIndex: LogIndex; silentTicks: number }>, 'get'>;
-  transfer: Transfer | undefined;
 }
 
 /**
@@ -65,19 +53,32 @@ export function mostAdvancedVoter(state: TransferView, silentTicksMax: number): 
 }
 
 /**
- * Aborts a transfer that has timed out. `lag` is the text for the refusal if the target never caught up, such as "did
- * not have the whole log".
+ * Handles one tick of a transfer: repeats the request to campaign in case it was lost, and gives up after an election
+ * timeout. `lag` is the text for the refusal if the target never caught up, such as "did not have the whole log".
  */
-export function abortTransfer(state: TransferView, { to, targetAsked }: Transfer, lag: string): void {
+export function tickTransferWith<State extends EngineState>(
+  state: State,
+  askToCampaign: (state: State, to: NodeId) => void,
+  lag: string,
+): void {
+  const { transfer } = state;
+  if (transfer === undefined) return;
+  const { to, targetAsked } = transfer;
+  const { electionTicks, heartbeatTicks } = state.settings;
+  transfer.ticks++;
+  if (transfer.ticks < electionTicks) {
+    if (targetAsked && transfer.ticks % heartbeatTicks === 0) askToCampaign(state, to);
+    return;
+  }
   const failure = targetAsked ? 'was asked to campaign, but did not become leader' : lag;
-  const reason = `${to} ${failure} within ${state.settings.electionTicks} ticks`;
+  const reason = `${to} ${failure} within ${electionTicks} ticks`;
   const effect = targetAsked ? 'unknown' : 'none';
   endTransfer(state, true, reason);
   state.outbox.refuse({ subject: { type: 'transfer' }, code: 'ABORTED', effect, reason });
 }
 
 /** Ends the current transfer, if there is one. */
-export function endTransfer(state: TransferView, stillLeads: boolean, reason: string): void {
+export function endTransfer(state: EngineState, stillLeads: boolean, reason: string): void {
   const { transfer } = state;
   if (transfer === undefined) return;
   state.transfer = undefined;

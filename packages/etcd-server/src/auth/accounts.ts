@@ -1,7 +1,8 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
-import { parseBytes, type SeededKey, seededKey } from '@synod/core/toolkit';
+import { parseBytes } from '@synod/core/toolkit';
 import { RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '../kv/index.js';
+import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 
 /** A stored user. */
 export interface User {

@@ -18,10 +18,11 @@
  * A renewal is then confirmed only after the checkpoint has been cleared.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
-import { LargeMap, sleep } from '@synod/core/toolkit';
+import { sleep } from '@synod/core/toolkit';
 import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
 import { encodeControl } from '../kv/index.js';
+import { LargeMap } from '../kv/store/large-map.js';
 import { checkNotFrozen, isFrozen, type ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {

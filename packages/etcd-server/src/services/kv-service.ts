@@ -1,6 +1,5 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
-import { type SeededKey, seededKey } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
@@ -25,6 +24,7 @@ import {
   sortTargets,
   type Transaction,
 } from '../kv/index.js';
+import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 import type { Backend, Query } from './backend.js';
 
 /** Creates the handlers. */

@@ -8,7 +8,7 @@
  * candidate that is behind asks that node to campaign instead, but asks only once.
  */
 import type { NodeId, Term } from '@synod/core';
-import { isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
+import { diskStalls, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { nextBallot } from '../ballot.js';
 import { hasActiveLeader } from './acceptor.js';
@@ -70,11 +70,6 @@ function ownNextBallot(state: PaxosState): Term {
   const own = state.membership.members.find(({ id }) => id === state.id);
   invariant(own !== undefined, 'a node must be a member to campaign');
   return nextBallot(state.highestSeen, own.ordinal);
-}
-
-/** Whether the oldest save has taken `saveTicksMax` ticks or more. */
-export function diskStalls(state: PaxosState): boolean {
-  return state.stalledTicks >= state.settings.saveTicksMax;
 }
 
 /** Answers a probe: whether this node would promise a new ballot. */

@@ -1,8 +1,8 @@
 /**
  * The leader's tasks: accepts commands, replicates values, receives votes, and checks that it still reaches a quorum.
  */
-import type { LogIndex, NodeId, ProposedCommand, Refusal } from '@synod/core';
-import { leaderHint, reasonNotLeader } from '@synod/core/engine-parts';
+import type { LogIndex, NodeId, ProposedCommand } from '@synod/core';
+import { reasonToRefuseCommand, refuseProposal } from '@synod/core/engine-parts';
 import { entryBytes } from '@synod/core/toolkit';
 import { requestDecisions } from './catch-up.js';
 import { countVotes, newMembersHaveChange } from './decisions.js';
@@ -21,42 +21,12 @@ import { stepDownAndTransfer } from './transfer.js';
  */
 export function propose(state: PaxosState, commands: readonly ProposedCommand[]): void {
   for (const command of commands) {
-    const refusal = reasonToRefuse(state, command.data);
+    const refusal = reasonToRefuseCommand(state, command.data.length);
     if (refusal === undefined) {
       state.uncommittedBytes += entryBytes(command.data.length);
       state.proposer.queue.push(command);
-      continue;
-    }
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal: command.proposal },
-      effect: 'none',
-      ...leaderHint(state),
-      ...refusal,
-    });
+    } else refuseProposal(state, command.proposal, refusal);
   }
-}
-
-function reasonToRefuse(state: PaxosState, data: Uint8Array): Pick<Refusal, 'code' | 'reason'> | undefined {
-  const { entryBytesMax, uncommittedBytesMax } = state.settings;
-  if (state.role !== 'leader') return reasonNotLeader(state);
-  if (state.transfer !== undefined)
-    return { code: 'NO_LEADER', reason: `this node is transferring its leadership to ${state.transfer.to}` };
-  if (data.length > entryBytesMax) {
-    return {
-      code: 'TOO_LARGE',
-      reason: `the command has ${data.length} bytes: at most ${entryBytesMax} are allowed`,
-    };
-  }
-  // A command is always accepted if nothing is undecided. Otherwise a command larger than the limit could never be
-  // proposed.
-  const bytes = state.uncommittedBytes + entryBytes(data.length);
-  if (state.uncommittedBytes > 0 && bytes > uncommittedBytesMax) {
-    return {
-      code: 'OVERLOADED',
-      reason: `${state.uncommittedBytes} bytes of commands are undecided: at most ${uncommittedBytesMax} are allowed`,
-    };
-  }
-  return undefined;
 }
 
 /** Handles one tick of a leader. */

@@ -11,7 +11,6 @@ import {
   type EngineInput,
   type EngineStatus,
   type Fingerprint,
-  InvariantViolation,
   logStart,
   type NodeId,
   type SaveReceipt,
@@ -19,6 +18,9 @@ import {
 import {
   type CheckpointFormat,
   checkInput,
+  countTick,
+  diskStalls,
+  markApplied,
   readCheckpoint,
   receiveReadAnswer,
   resetElectionClock,
@@ -33,7 +35,6 @@ import { countVotes, emitCommitted } from './decisions.js';
 import { encodeHardState } from './hard-state.js';
 import {
   campaign,
-  diskStalls,
   forgetLeader,
   receiveNominate,
   receiveProbe,
@@ -154,7 +155,7 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
       case 'saved':
         return saved(state, input.receipt);
       case 'applied':
-        return applied(state, input.through);
+        return markApplied(state, input.through);
       case 'snapshotSaved':
         return snapshotSaved(state, input.meta, input.retainsNothing);
       case 'snapshotSent':
@@ -227,10 +228,8 @@ function isHeartbeatDue({ heartbeatElapsed, settings, progress }: PaxosState): b
 }
 
 function tick(state: PaxosState, missed: number): void {
-  state.ticks += 1 + missed;
-  if (state.ticksSinceLeader < state.settings.electionTicks) state.ticksSinceLeader++;
+  countTick(state, state.slots, missed);
   if (state.learnPause > 0) state.learnPause--;
-  tickSaves(state);
   tickWaitingReads(state);
   if (state.dataLoss !== undefined) return;
   if (state.role !== 'leader') return tickElection(state);
@@ -243,13 +242,6 @@ function tick(state: PaxosState, missed: number): void {
   tickLeader(state);
 }
 
-/** Detects a stalled disk: counts the ticks during which the oldest pending save has not changed. */
-function tickSaves(state: PaxosState): void {
-  const oldest = state.slots.oldestSave;
-  state.stalledTicks = oldest === 0 || oldest !== state.stalledSave ? 0 : state.stalledTicks + 1;
-  state.stalledSave = oldest;
-}
-
 function saved(state: PaxosState, receipt: SaveReceipt): void {
   state.slots.saved(receipt);
   state.startNumberDurable = true;
@@ -260,14 +252,6 @@ function saved(state: PaxosState, receipt: SaveReceipt): void {
     if (state.role === 'candidate') establish(state);
   }
   if (state.role === 'leader') countVotes(state);
-}
-
-function applied(state: PaxosState, through: number): void {
-  if (through > state.emittedIndex)
-    throw new InvariantViolation(
-      `applied index ${through} must not exceed the last index passed to the runtime`,
-    );
-  if (through > state.appliedIndex) state.appliedIndex = through;
 }
 
 /**

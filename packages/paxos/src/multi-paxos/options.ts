@@ -1,7 +1,6 @@
 /** Engine options: the options shared by all engines, plus the limits and quorums of Multi-Paxos. */
 import {
-  resolveLogAndLeadership,
-  resolveTiming,
+  resolveSharedLimits,
   type SharedLimits,
   type SharedSettings,
   type StartOptions,
@@ -45,8 +44,6 @@ export type MultiPaxosSettings = SharedSettings &
  */
 export const slotsAheadMax = 1_000_000;
 
-const mebibyte = 1024 * 1024;
-
 /**
  * Validates options and applies defaults. The order of the returned fields matters, because state fingerprints hash
  * them in that order.
@@ -54,28 +51,19 @@ const mebibyte = 1024 * 1024;
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
 export function resolveOptions(options: MultiPaxosOptions): MultiPaxosSettings {
-  const { electionSpreadTicks } = options;
-  const { electionTicks, heartbeatTicks } = resolveTiming(options);
+  const shared = resolveSharedLimits(options);
   const { batchBytesMax, ...sizes } = resolveSizes(
     { ...options, batchBytesMax: options.acceptBytesMax },
     options.limits,
     'acceptBytesMax',
   );
   return {
-    electionTicks,
-    heartbeatTicks,
+    ...shared,
     ...sizes,
     acceptBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
-    electionSpreadTicks:
-      electionSpreadTicks === undefined
-        ? undefined
-        : parseInteger(electionSpreadTicks, 'electionSpreadTicks', 1, 100_000),
     acceptsInFlightMax: parseInteger(options.acceptsInFlightMax ?? 64, 'acceptsInFlightMax', 1, 100_000),
-    bytesInFlightMax: parseInteger(options.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
     windowSlotsMax: parseInteger(options.windowSlotsMax ?? 10_000, 'windowSlotsMax', 1, slotsAheadMax / 2),
-    pendingReadsMax: parseInteger(options.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
     quorums: options.quorums ?? { type: 'majority' },
-    ...resolveLogAndLeadership(options, electionTicks),
   };
 }

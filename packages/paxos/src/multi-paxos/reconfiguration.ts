@@ -8,13 +8,13 @@
 import { type Membership, type MembershipChange, type ProposalId, votersOf } from '@synod/core';
 import {
   encodeMembership,
-  leaderHint,
   type Reason,
   reasonBehind,
   reasonConflict,
   reasonInvalid,
   reasonNotLeader,
   reasonTooLarge,
+  refuseProposal,
 } from '@synod/core/engine-parts';
 import { entryBytes } from '@synod/core/toolkit';
 import { newMembersHaveChange } from './decisions.js';
@@ -26,15 +26,7 @@ import { stepDownAndTransfer } from './transfer.js';
 /** Starts a membership change, or refuses it with a reason. */
 export function changeMembership(state: PaxosState, change: MembershipChange, proposal: ProposalId): void {
   const refusal = reasonToRefuse(state, change);
-  if (refusal !== undefined) {
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal },
-      effect: 'none',
-      ...leaderHint(state),
-      ...refusal,
-    });
-    return;
-  }
+  if (refusal !== undefined) return refuseProposal(state, proposal, refusal);
   const data = encodeMembership(change.target);
   state.uncommittedBytes += entryBytes(data.length);
   state.proposer.queue.push({ kind: 'membership', proposal, data });

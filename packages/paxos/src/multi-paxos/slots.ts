@@ -235,25 +235,6 @@ export class Slots {
   }
 
   /**
-   * Returns the last slot that may be discarded after a snapshot. The newest covered slots are kept, within the given
-   * limits.
-   *
-   * @param covered - Last slot that the snapshot covers.
-   * @param entriesMax - Maximum number of covered slots to keep.
-   * @param bytesMax - Maximum bytes of their values.
-   */
-  retainedAfter(covered: LogIndex, entriesMax: number, bytesMax: number): LogIndex {
-    const least = Math.max(covered - entriesMax, this.#discarded.index);
-    let bytes = 0;
-    for (let index = covered; index > least; index--) {
-      const entry = this.entryAt(index);
-      if (entry !== undefined) bytes += entryBytes(entry);
-      if (bytes > bytesMax) return index;
-    }
-    return least;
-  }
-
-  /**
    * Discards all slots up to the given one, which must be covered by this node's own snapshot. Returns the last
    * discarded position, or `undefined` if there was nothing to discard.
    */

@@ -3,7 +3,7 @@
  * them.
  */
 import type { NodeId, SnapshotMeta } from '@synod/core';
-import { invariant, sameMembership } from '@synod/core/toolkit';
+import { compactLog } from '@synod/core/engine-parts';
 import { refuseReplacedThrough, rememberReplaced } from './decisions.js';
 import { applySnapshotMembership } from './membership.js';
 import type { InstallSnapshot } from './messages.js';
@@ -77,25 +77,7 @@ export function receiveInstallSnapshot(state: PaxosState, message: InstallSnapsh
 
 /** Discards slots that this node's own snapshot covers, except some that are kept for slightly lagging nodes. */
 export function snapshotSaved(state: PaxosState, meta: SnapshotMeta, retainsNothing = false): void {
-  invariant(
-    meta.index <= state.emittedIndex,
-    `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
-  );
-  const newest = state.snapshot?.index ?? -1;
-  if (meta.index < newest || (meta.index === newest && !retainsNothing)) return;
-  const membershipInEffect = state.memberships.at(meta.index);
-  invariant(
-    membershipInEffect === undefined || sameMembership(membershipInEffect, meta.membership),
-    `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
-  );
-  state.snapshot = meta;
-  state.memberships.forgetBefore(meta.index);
   // The decided index must be saved, so that a restart does not mistake votes covered by the snapshot for undecided
   // ones.
-  state.hardStateChanged = true;
-  const { retainedEntries, retainedBytes } = state.settings;
-  const through = state.slots.discardThrough(
-    state.slots.retainedAfter(meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
-  );
-  if (through !== undefined) report(state, { type: 'logDiscarded', through });
+  if (compactLog(state, state.slots, meta, retainsNothing)) state.hardStateChanged = true;
 }

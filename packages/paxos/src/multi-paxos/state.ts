@@ -2,18 +2,8 @@
  * The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on this
  * state.
  */
-import type {
-  LogIndex,
-  Membership,
-  NodeId,
-  ProposalId,
-  ProposedCommand,
-  Random,
-  Role,
-  SnapshotMeta,
-  Term,
-} from '@synod/core';
-import type { Lease, Memberships, Outbox, ReadBarriers, Transfer } from '@synod/core/engine-parts';
+import type { LogIndex, NodeId, ProposalId, ProposedCommand, Term } from '@synod/core';
+import type { EngineState } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
 import type { MultiPaxosSettings } from './options.js';
@@ -79,35 +69,14 @@ export interface QueuedValue extends ProposedCommand {
 }
 
 /** The complete state of a Multi-Paxos node. */
-export interface PaxosState {
-  readonly id: NodeId;
+export interface PaxosState extends EngineState<MultiPaxosMessage> {
   settings: MultiPaxosSettings;
-  readonly random: Random;
-  readonly startNumber: number;
-  /** Why this node no longer takes part in the protocol: its disk has lost data that it had acknowledged. */
-  dataLoss: string | undefined;
-  /** Whether `startNumber` is durable. Only then may messages contain it. */
-  startNumberDurable: boolean;
-  readonly memberships: Memberships;
-  membership: Membership;
   quorums: QuorumSystem;
-  /** All other members: voters and learners. */
-  peers: readonly NodeId[];
-  role: Role;
   /** Highest ballot promised. */
   promised: Term;
   /** Highest ballot seen. This node's next ballot is higher. */
   highestSeen: Term;
-  leader: NodeId | undefined;
   readonly slots: Slots;
-  /** The decided index: all slots up to this one are decided, and their values are in `slots` or the snapshot. */
-  commitIndex: LogIndex;
-  /** Last index up to which decided entries were passed to the runtime. */
-  emittedIndex: LogIndex;
-  appliedIndex: LogIndex;
-  snapshot: SnapshotMeta | undefined;
-  /** Whether the hard state must be included in the next save, for example because the promised ballot changed. */
-  hardStateChanged: boolean;
   /** Decided index in the last saved hard state. */
   savedDecided: LogIndex;
   /**
@@ -115,24 +84,6 @@ export interface PaxosState {
    * until it is included in a save.
    */
   membershipSave: number;
-  /** Ticks since the election timer was last reset. */
-  electionElapsed: number;
-  heartbeatElapsed: number;
-  /**
-   * Current election timeout in ticks. It is usually drawn at random when the timer is reset, from `electionTicks` to
-   * twice that. Nodes with a lower priority wait longer.
-   */
-  electionTimeout: number;
-  /** Ticks since the engine was started, including missed ones. */
-  ticks: number;
-  /** Ticks since the last message from a leader of any ballot, capped at `electionTicks`. */
-  ticksSinceLeader: number;
-  /**
-   * Sequence number of the oldest pending save at the last tick; `stalledTicks` is the number of ticks for which that
-   * save has been the oldest.
-   */
-  stalledSave: number;
-  stalledTicks: number;
   /** Number of the latest probe; `probed` has the answers to it. */
   probe: number;
   probed: Map<NodeId, ProbedVoter>;
@@ -158,14 +109,7 @@ export interface PaxosState {
   progress: Map<NodeId, Progress>;
   /** Ticks until this leader may raise its ballot again to exceed a member's promise. */
   raisePause: number;
-  /** The leader's lease; `undefined` on other nodes and when leases are off. */
-  lease: Lease | undefined;
-  transfer: Transfer | undefined;
-  /** Bytes of this leader's undecided commands, including queued ones. */
-  uncommittedBytes: number;
-  reads: ReadBarriers;
   quorumReads: QuorumReads;
   /** This node's proposals whose values were replaced, by slot. */
   replaced: Map<LogIndex, ReplacedProposal>;
-  readonly outbox: Outbox<MultiPaxosMessage>;
 }

@@ -4,7 +4,7 @@
  * as a transfer, so that acceptors consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
-import { abortTransfer, mostAdvancedVoter, startTransfer } from '@synod/core/engine-parts';
+import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/core/engine-parts';
 import { sendNominate } from './leadership.js';
 import { becomeFollower, report } from './roles.js';
 import type { PaxosState } from './state.js';
@@ -32,20 +32,9 @@ function askToCampaign(state: PaxosState, to: NodeId): void {
   sendNominate(state, to, true);
 }
 
-/**
- * Handles one tick of a transfer: repeats the request to campaign in case it was lost, and gives up after an election
- * timeout.
- */
+/** Repeats the request to campaign, and gives up after an election timeout. */
 export function tickTransfer(state: PaxosState): void {
-  const { transfer } = state;
-  if (transfer === undefined) return;
-  transfer.ticks++;
-  const { electionTicks, heartbeatTicks } = state.settings;
-  if (transfer.ticks < electionTicks) {
-    if (transfer.targetAsked && transfer.ticks % heartbeatTicks === 0) askToCampaign(state, transfer.to);
-    return;
-  }
-  abortTransfer(state, transfer, 'had not voted in every slot');
+  tickTransferWith(state, askToCampaign, 'had not voted in every slot');
 }
 
 /** Steps down immediately and asks the most advanced voter to campaign. */

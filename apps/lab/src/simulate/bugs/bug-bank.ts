@@ -79,9 +79,9 @@ class HiddenCounterMachine extends RegisterMachine {
 /** Planted bugs in snapshots: what they cover, what they may replace, and how they are sent. */
 const snapshotBugs: readonly PlantedBug[] = [
   inRaft('discard-beyond-snapshot', 'discards entries that no snapshot covers (Raft §7)', {
-    file: 'raft/raft-engine.ts',
-    from: 'state.log.retainedAfter(meta.index, ',
-    to: 'state.log.retainedAfter(state.emittedIndex, ',
+    file: 'core/engine-parts/engine-state.ts',
+    from: 'retainedAfter(log, meta.index, ',
+    to: 'retainedAfter(log, state.emittedIndex, ',
   }),
   inRaft('snapshot-goes-back', 'installs an old snapshot over committed entries', {
     file: 'raft/following.ts',

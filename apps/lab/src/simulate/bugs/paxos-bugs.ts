@@ -266,15 +266,19 @@ const reads: readonly PlantedBug[] = [
     from: 'return settings.lease !== undefined && ticksSinceLeader < settings.electionTicks;',
     to: 'return false;',
   }),
-  inPaxos(
-    'lease-forgotten',
-    'after a restart, forgets that it may have granted a lease to a leader',
-    change('start.ts', 'hardState.startNumber === 0 ? settings.electionTicks : 0', 'settings.electionTicks'),
-  ),
+  inPaxos('lease-forgotten', 'after a restart, forgets that it may have granted a lease to a leader', {
+    file: 'core/engine-parts/engine-state.ts',
+    from: 'lastStart === 0 ? settings.electionTicks : 0',
+    to: 'settings.electionTicks',
+  }),
   inPaxos(
     'pause-not-counted',
     'does not count the time in which its process was paused (etcd #20418)',
-    change('multi-paxos-engine.ts', 'state.ticks += 1 + missed;', 'state.ticks += missed < 0 ? missed : 1;'),
+    change(
+      'multi-paxos-engine.ts',
+      'countTick(state, state.slots, missed);',
+      'countTick(state, state.slots, Math.min(0, missed));',
+    ),
   ),
 ];
 

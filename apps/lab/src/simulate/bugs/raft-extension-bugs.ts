@@ -109,7 +109,7 @@ export const memberBugs: readonly PlantedBug[] = [
     'snapshot-of-latest-members',
     'stores the latest members in a snapshot instead of the members at the snapshot index (openraft #1808)',
     {
-      file: 'raft/status.ts',
+      file: 'core/engine-parts/engine-status.ts',
       from: 'state.memberships.at(state.appliedIndex) ?? state.membership',
       to: 'state.membership',
     },
@@ -162,7 +162,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     },
   ),
   inRaft('lease-ignores-pause', 'does not count the time in which its process was paused (etcd #20418)', {
-    file: 'raft/raft-engine.ts',
+    file: 'core/engine-parts/engine-state.ts',
     from: 'state.ticks += 1 + missed;',
     to: 'state.ticks += 1;',
   }),
@@ -176,8 +176,8 @@ export const leaseBugs: readonly PlantedBug[] = [
     },
   ),
   inRaft('lease-forgotten-by-voter', 'votes directly after a restart, although its leader may hold a lease', {
-    file: 'raft/state.ts',
-    from: 'ticksSinceLeader: hardState.startNumber === 0 ? settings.electionTicks : 0',
+    file: 'core/engine-parts/engine-state.ts',
+    from: 'ticksSinceLeader: lastStart === 0 ? settings.electionTicks : 0',
     to: 'ticksSinceLeader: settings.electionTicks',
   }),
   inRaft('lease-before-noop', 'serves lease reads before an entry of its term is committed (Raft §8)', {
@@ -198,7 +198,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     'transfer-never-ends',
     'refuses commands forever when the target of a leadership transfer is down (dissertation §3.10)',
     {
-      file: 'raft/transfer.ts',
+      file: 'core/engine-parts/transfer.ts',
       from: 'if (transfer.ticks < electionTicks) {',
       to: 'if (transfer.ticks > 0) {',
     },

@@ -1,9 +1,10 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
 import type { Steps } from '@synod/core';
-import { invariant, isStepFull, LargeMap } from '@synod/core/toolkit';
+import { invariant, isStepFull } from '@synod/core/toolkit';
 import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
 import { type KeyText, successorOf } from '../key-range.js';
 import { KeyTree } from '../versions/key-tree.js';
+import { LargeMap } from './large-map.js';
 import { hashOfText } from './state-digest.js';
 
 /** A lease, the log index at which it was granted, and its last checkpoint. */

@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, type Steps } from '@synod/core';
-import { addWork, isStepFull, type SeededKey, seededKey, unreachable } from '@synod/core/toolkit';
+import { addWork, isStepFull, unreachable } from '@synod/core/toolkit';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {
   Compare,
@@ -20,6 +20,7 @@ import { intervalOf, isOneKey, type KeyInterval, type KeyText, textOf } from '..
 import type { KeyValue } from '../key-value.js';
 import { kvLimits } from '../limits.js';
 import { sizeAt, type VersionedKeys, versionAt } from '../versions/versioned-keys.js';
+import { type SeededKey, seededKey } from './large-map.js';
 import type { LeaseTable } from './lease-table.js';
 import { sortsOrFilters } from './range-query.js';
 

@@ -1,0 +1,203 @@
+/** The state that an engine of any protocol has, and the steps that only concern this state. */
+import type { SnapshotMeta } from '../contracts/durable.js';
+import type { EngineMessage, EngineStart } from '../engine/engine.js';
+import { type Entry, entryBytes } from '../engine/entry.js';
+import type { Role } from '../engine/events.js';
+import { checkMembership, type Membership, sameMembership } from '../engine/membership.js';
+import { InvariantViolation, invariant } from '../errors.js';
+import type { LogIndex, LogPosition, NodeId } from '../ids.js';
+import { Random } from '../random.js';
+import type { Lease } from './lease.js';
+import { Memberships } from './memberships.js';
+import { priorityMax, type SharedSettings } from './options.js';
+import { Outbox } from './outbox.js';
+import { ReadBarriers } from './read-barriers.js';
+
+/** The fields that the state of every engine has. An engine extends them by its log, terms and votes. */
+export interface EngineState<Message extends EngineMessage = EngineMessage> {
+  readonly id: NodeId;
+  settings: SharedSettings;
+  readonly random: Random;
+  readonly startNumber: number;
+  /** Whether `startNumber` is durable. Only then may messages contain it. */
+  startNumberDurable: boolean;
+  /** Why this node no longer takes part in the protocol: its disk has lost data that it had acknowledged. */
+  dataLoss: string | undefined;
+  readonly memberships: Memberships;
+  membership: Membership;
+  /** All other members: voters, outgoing voters and learners. */
+  peers: readonly NodeId[];
+  /** Index of a committed membership without this node, as a voter reported it; 0 or absent if none did. */
+  notMemberAt?: LogIndex;
+  role: Role;
+  leader: NodeId | undefined;
+  /** All entries up to this one are committed (in Paxos: decided), and are in the log or the snapshot. */
+  commitIndex: LogIndex;
+  /** Last index up to which committed entries were passed to the runtime. */
+  emittedIndex: LogIndex;
+  appliedIndex: LogIndex;
+  snapshot: SnapshotMeta | undefined;
+  /** Whether the next save must include the hard state, for example because a vote or a promise changed. */
+  hardStateChanged: boolean;
+  /** Ticks since the election timer was last reset. */
+  electionElapsed: number;
+  heartbeatElapsed: number;
+  /** Current election timeout in ticks; see {@link resetElectionClock}. */
+  electionTimeout: number;
+  /** Ticks since the engine was started, including missed ones. */
+  ticks: number;
+  /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
+  ticksSinceLeader: number;
+  /** Sequence number of the oldest pending save at the last tick. */
+  stalledSave: number;
+  /** Number of ticks for which that save has been the oldest. */
+  stalledTicks: number;
+  /** The leader's lease; `undefined` on other nodes and when leases are off. */
+  lease: Lease | undefined;
+  transfer: Transfer | undefined;
+  /** Bytes of this leader's uncommitted commands, including queued ones. */
+  uncommittedBytes: number;
+  reads: ReadBarriers;
+  readonly outbox: Outbox<Message>;
+}
+
+/** A leadership transfer in progress. */
+export interface Transfer {
+  readonly to: NodeId;
+  /** Ticks since the transfer started. */
+  ticks: number;
+  /** Whether the target was asked to campaign. */
+  targetAsked: boolean;
+}
+
+/** What the shared steps need from the in-memory log of an engine. */
+export interface EngineLog {
+  /** First index that was not discarded. */
+  readonly firstIndex: LogIndex;
+  readonly lastIndex: LogIndex;
+  readonly durableIndex: LogIndex;
+  /** Sequence number of the oldest save that waits for its receipt, or 0 when there is none. */
+  readonly oldestSave: number;
+  entryAt(index: LogIndex): Entry | undefined;
+  /** Returns the last discarded position, or `undefined` if there was nothing to discard. */
+  discardThrough(index: LogIndex): LogPosition | undefined;
+}
+
+/**
+ * Returns the shared fields of a follower that has recovered its snapshot. The engine adds what its log contains.
+ *
+ * @param lastStart - The stored start number; 0 at the first start.
+ */
+export function initialState<Message extends EngineMessage>(
+  { id, seed, membership: founders, recovered: { snapshot } }: EngineStart,
+  settings: SharedSettings,
+  lastStart: number,
+): Omit<EngineState<Message>, 'settings' | 'membership' | 'peers' | 'commitIndex'> {
+  const covered = snapshot?.index ?? 0;
+  const membership = snapshot?.membership ?? checkMembership(founders);
+  const outbox = new Outbox<Message>();
+  if (snapshot !== undefined) outbox.addSnapshotWork({ type: 'install', meta: snapshot });
+  return {
+    id,
+    random: new Random(seed),
+    startNumber: lastStart + 1,
+    startNumberDurable: false,
+    dataLoss: undefined,
+    memberships: new Memberships({ index: covered, membership }),
+    role: 'follower',
+    leader: undefined,
+    emittedIndex: covered,
+    appliedIndex: 0,
+    snapshot,
+    hardStateChanged: true,
+    electionElapsed: 0,
+    heartbeatElapsed: 0,
+    electionTimeout: settings.electionTicks,
+    ticks: 0,
+    // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
+    // whose lease depends on that answer.
+    ticksSinceLeader: lastStart === 0 ? settings.electionTicks : 0,
+    stalledSave: 0,
+    stalledTicks: 0,
+    lease: undefined,
+    transfer: undefined,
+    uncommittedBytes: 0,
+    reads: new ReadBarriers(),
+    outbox,
+  };
+}
+
+/** Resets the election timer, with a new random timeout (Raft §5.2). Nodes with a lower priority wait longer. */
+export function resetElectionClock(state: EngineState): void {
+  const { electionTicks, electionSpreadTicks, priority } = state.settings;
+  const least = electionTicks + Math.ceil(((priorityMax - priority) * electionTicks) / 2);
+  state.electionElapsed = 0;
+  state.electionTimeout = state.random.integer(least, least + (electionSpreadTicks ?? electionTicks));
+}
+
+/** Counts a tick and the `missed` ones before it, and for how long the oldest pending save has not changed. */
+export function countTick(state: EngineState, { oldestSave }: EngineLog, missed: number): void {
+  state.ticks += 1 + missed;
+  if (state.ticksSinceLeader < state.settings.electionTicks) state.ticksSinceLeader++;
+  state.stalledTicks = oldestSave === 0 || oldestSave !== state.stalledSave ? 0 : state.stalledTicks + 1;
+  state.stalledSave = oldestSave;
+}
+
+/** Whether the oldest save has taken `saveTicksMax` ticks or more. */
+export function diskStalls(state: EngineState): boolean {
+  return state.stalledTicks >= state.settings.saveTicksMax;
+}
+
+/** Handles the input `applied`. */
+export function markApplied(state: EngineState, through: LogIndex): void {
+  if (through > state.emittedIndex)
+    throw new InvariantViolation(
+      `applied index ${through} must not exceed the last index passed to the runtime`,
+    );
+  if (through > state.appliedIndex) state.appliedIndex = through;
+}
+
+/**
+ * Handles the input `snapshotSaved`: discards the entries that this node's own snapshot covers, except some that are kept
+ * for slightly lagging nodes.
+ *
+ * @returns `false` if the snapshot is outdated, and was ignored.
+ */
+export function compactLog(
+  state: EngineState,
+  log: EngineLog,
+  meta: SnapshotMeta,
+  retainsNothing = false,
+): boolean {
+  invariant(
+    meta.index <= state.emittedIndex,
+    `snapshot index ${meta.index} must not exceed the last index passed to the runtime`,
+  );
+  const newest = state.snapshot?.index ?? -1;
+  if (meta.index < newest || (meta.index === newest && !retainsNothing)) return false;
+  const effective = state.memberships.at(meta.index);
+  invariant(
+    effective === undefined || sameMembership(effective, meta.membership),
+    `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
+  );
+  state.snapshot = meta;
+  state.memberships.forgetBefore(meta.index);
+  const { retainedEntries, retainedBytes } = state.settings;
+  const through = log.discardThrough(
+    retainedAfter(log, meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
+  );
+  if (through !== undefined) state.outbox.report({ type: 'logDiscarded', through });
+  return true;
+}
+
+/** Returns the last index that may be discarded, so that the newest entries up to `covered` stay, within both limits. */
+function retainedAfter(log: EngineLog, covered: LogIndex, entriesMax: number, bytesMax: number): LogIndex {
+  const least = Math.max(covered - entriesMax, log.firstIndex - 1);
+  let bytes = 0;
+  for (let index = covered; index > least; index--) {
+    const entry = log.entryAt(index);
+    if (entry !== undefined) bytes += entryBytes(entry.data.length);
+    if (bytes > bytesMax) return index;
+  }
+  return least;
+}
