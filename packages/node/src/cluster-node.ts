@@ -202,9 +202,9 @@ export class ClusterNode<Result> {
    *
    * @param command - The command. Its bytes are copied.
    * @returns Position of the command in the log, and the result of the state machine.
-   * @throws {@link NotLeaderError} naming the leader, {@link OverloadedError}, {@link CommandTooLargeError} or
-   * {@link SupersededError}. Until the command is passed to the engine, {@link TimedOutError} and {@link AbortedError}
-   * are also possible. After any of these errors, the command never takes effect.
+   * @throws {@link NotLeaderError} naming the leader, {@link OverloadedError}, or a SynodError with the code `TOO_LARGE`
+   * or `SUPERSEDED` (another entry was committed in its place). Until the command is passed to the engine,
+   * {@link TimedOutError} and {@link AbortedError} are also possible. After any of these, the command never takes effect.
    * @throws {@link OutcomeUnknownError} when the call times out, is aborted or is ended by a shutdown after the command
    * was passed to the engine: the command may take effect.
    *
@@ -327,7 +327,7 @@ export class ClusterNode<Result> {
    *
    * @param to - The new leader. Default: the engine chooses one.
    * @returns The new leader. It can differ from `to` if there was an election in the meantime.
-   * @throws {@link NotLeaderError}, {@link UnsupportedError}, {@link TimedOutError} or {@link AbortedError}.
+   * @throws {@link NotLeaderError}, {@link NotReadyError}, {@link TimedOutError} or {@link AbortedError}.
    */
   transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
     return this.#loop.transferLeadership(to, options);
@@ -339,7 +339,7 @@ export class ClusterNode<Result> {
    *
    * @throws the errors of {@link ClusterNode.propose}; {@link NotReadyError} while another change is in progress or a
    * new voter has not caught up; {@link ConflictError} when the current membership's log index differs from
-   * `ifMembershipIndex`; InvalidArgumentError for an invalid target; {@link UnsupportedError}.
+   * `ifMembershipIndex`; InvalidArgumentError for an invalid target.
    */
   changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
     return this.#loop.changeMembership(target, options);
@@ -348,16 +348,6 @@ export class ClusterNode<Result> {
   /** Starts an election immediately, without waiting for an election timeout. For operators and tests. */
   campaign(): void {
     this.#loop.campaign();
-  }
-
-  /**
-   * Makes this node forget its leader without waiting for the election timeout, so that the node can vote for a
-   * candidate immediately. The term does not change. Intended for operators and failure detectors that know that the
-   * leader has failed. Call it on a quorum of nodes. It has no effect on a leader, nor in a cluster with leases. If the
-   * leader is still alive, this node follows it again after the next heartbeat.
-   */
-  forgetLeader(): void {
-    this.#loop.step({ type: 'forgetLeader' });
   }
 
   /**

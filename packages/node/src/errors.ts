@@ -53,33 +53,6 @@ export class ConflictError extends SynodError {
   }
 }
 
-/** The command exceeds the maximum size of an entry. Definite error. */
-export class CommandTooLargeError extends SynodError {
-  /** @param reason - The size and the limit. */
-  constructor(reason: string) {
-    super({ code: 'TOO_LARGE', message: reason });
-  }
-}
-
-/**
- * Another entry was committed at the index of this command. The command never takes effect and can be proposed again.
- * Definite error.
- */
-export class SupersededError extends SynodError {
-  /** @param reason - What was committed instead. */
-  constructor(reason: string) {
-    super({ code: 'SUPERSEDED', message: `${reason}: propose it again`, retryable: true });
-  }
-}
-
-/** The engine does not support the operation. Definite error. */
-export class UnsupportedError extends SynodError {
-  /** @param reason - The unsupported operation. */
-  constructor(reason: string) {
-    super({ code: 'UNSUPPORTED', message: reason });
-  }
-}
-
 /**
  * It is unknown whether the command takes effect, and this node cannot find out. Propose it again only if the state
  * machine detects repeated commands, for example through a client session or a condition in the command.
@@ -321,9 +294,14 @@ export function refusalError(refusal: Refusal): SynodError {
     case 'OVERLOADED':
       return new OverloadedError(refusal.reason);
     case 'TOO_LARGE':
-      return new CommandTooLargeError(refusal.reason);
+    case 'UNSUPPORTED':
+      return new SynodError({ code: refusal.code, message: refusal.reason });
     case 'SUPERSEDED':
-      return new SupersededError(refusal.reason);
+      return new SynodError({
+        code: 'SUPERSEDED',
+        message: `${refusal.reason}: propose it again`,
+        retryable: true,
+      });
     case 'OUTCOME_UNKNOWN':
       return new OutcomeUnknownError(refusal.reason);
     case 'NOT_READY':
@@ -334,8 +312,6 @@ export function refusalError(refusal: Refusal): SynodError {
       return new InvalidArgumentError(refusal.reason);
     case 'ABORTED':
       return new TimedOutError(refusal.reason);
-    case 'UNSUPPORTED':
-      return new UnsupportedError(refusal.reason);
     default:
       return unreachable(refusal.code);
   }

@@ -11,12 +11,12 @@ export type { CallOptions } from './calls/call-table.js';
 export type { PeerCallHandler, PeerCalls } from './calls/peer-calls.js';
 export type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
+export { isOverLimit } from './calls/retries.js';
 export type { CloseOptions, ClusterNode } from './cluster-node.js';
 export { type EngineChoice, formatTerm, withEngine } from './engines.js';
 export {
   AbortedError,
   ClosedError,
-  CommandTooLargeError,
   ConflictError,
   DataLostError,
   IdentityMismatchError,
@@ -31,9 +31,7 @@ export {
   ReplicaFailedError,
   SkipTooLateError,
   StateDivergedError,
-  SupersededError,
   TimedOutError,
-  UnsupportedError,
 } from './errors.js';
 export type { NodeEvent, RuntimeEvent, WaitingEvent } from './events.js';
 export type { AdmissionStatus } from './identity/admission.js';

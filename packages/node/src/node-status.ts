@@ -36,8 +36,6 @@ export interface NodeStatus {
   readonly pendingReads: number;
   /** Number of saves in flight. */
   readonly savesInFlight: number;
-  /** Peers to which a snapshot is being sent. */
-  readonly sendingSnapshotTo: readonly NodeId[];
   /** Peer from which a snapshot is being received. */
   readonly receivingSnapshotFrom: NodeId | undefined;
   /** The founding voters of the cluster. */
@@ -73,16 +71,10 @@ export interface NodeCounters {
   readonly saves: number;
   /** Entries in these writes. */
   readonly entriesSaved: number;
-  /** Payloads that the transport accepted. */
-  readonly payloadsSent: number;
-  /** Engine messages sent. */
-  readonly messagesSent: number;
   /** Engine messages received. */
   readonly messagesReceived: number;
   /** Payloads from peers that were dropped. */
   readonly payloadsDropped: number;
-  /** Entries processed, including those without a command. */
-  readonly entriesApplied: number;
   /** Snapshots of the state machine that became durable. */
   readonly snapshotsSaved: number;
   /** Snapshots that became durable at a peer. */
@@ -110,7 +102,6 @@ export function statusOf(loop: NodeLoop): LoopStatus {
     pendingProposals: loop.proposals.pending,
     pendingReads: loop.reads.pending,
     savesInFlight: loop.savesInFlight,
-    sendingSnapshotTo: loop.sender.peers,
     receivingSnapshotFrom: loop.receiver.peer,
     founders: incarnations.identity.founders,
     admission: incarnations.admission.status(),
@@ -125,8 +116,6 @@ export function countersOf(loop: NodeLoop): NodeCounters {
     ...loop.proposals.counts,
     ...loop.reads.counts,
     ...loop.counts,
-    ...loop.outbox.counts,
-    entriesApplied: loop.applier.entries,
     snapshotsSaved: loop.taker.saved,
     snapshotsSent: loop.sender.sent,
     snapshotsReceived: loop.receiver.received,

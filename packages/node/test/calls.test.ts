@@ -239,11 +239,9 @@ describe('changeMembership', () => {
       engine.emit({ committed: [{ index, term: 3, kind: 'membership', data, proposal: input.proposal }] });
     };
     expect(await node.changeMembership(target)).toEqual({ index: 1, term: 3, result: undefined });
-    expect(engine.inputsOf('changeMembership')[0]?.change).toEqual({ target, admitLagging: false });
-    await node.changeMembership(target, { admitLagging: true });
-    expect(engine.inputsOf('changeMembership')[1]?.change).toEqual({ target, admitLagging: true });
+    expect(engine.inputsOf('changeMembership')[0]?.change).toEqual({ target });
     await node.changeMembership(target, { ifMembershipIndex: 1 });
-    expect(engine.inputsOf('changeMembership')[2]?.change).toMatchObject({ ifMembershipIndex: 1 });
+    expect(engine.inputsOf('changeMembership')[1]?.change).toMatchObject({ ifMembershipIndex: 1 });
     await expect(node.changeMembership(target, { ifMembershipIndex: -1 })).rejects.toThrow(
       /ifMembershipIndex is -1/,
     );
@@ -366,14 +364,6 @@ describe('the leader', () => {
       });
     };
     await expect(node.transferLeadership()).rejects.toMatchObject({ code: 'UNSUPPORTED' });
-  });
-});
-
-describe('forgetLeader()', () => {
-  it('is passed to the engine immediately', async () => {
-    const { node, engine } = await openSilent();
-    node.forgetLeader();
-    expect(engine.inputsOf('forgetLeader')).toHaveLength(1);
   });
 });
 

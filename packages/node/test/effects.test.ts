@@ -103,7 +103,7 @@ describe('order of effects', () => {
     });
     expect(counter.commands).toBe(2);
     expect(engine.inputsOf('applied')).toEqual([{ type: 'applied', through: 3 }]);
-    expect([node.appliedIndex, node.metrics().entriesApplied]).toEqual([3, 3]);
+    expect(node.appliedIndex).toBe(3);
   });
 
   it('stops if there is a gap between committed entries', async () => {

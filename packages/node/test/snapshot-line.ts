@@ -88,7 +88,7 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
   const applied = { index: 0 };
   const emit = (event: { readonly type: string; readonly reason?: string; readonly offset?: number }) =>
     events.push(`${event.type} ${event.reason ?? event.offset ?? ''}`.trim());
-  const loopOf = (parts: Pick<NodeLoop, 'transport' | 'snapshots'>) =>
+  const loopOf = (parts: Pick<NodeLoop, 'transport' | 'storage'> & { snapshots?: SnapshotStore }) =>
     ({
       ...parts,
       codec: noteCodec,
@@ -102,7 +102,7 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
       },
       fail: (cause: unknown) => events.push(`failed ${cause}`),
     }) as unknown as NodeLoop;
-  const senderOf = (store: SnapshotStore): SnapshotSender =>
+  const senderOf = (storage: MemoryNodeStorage): SnapshotSender =>
     new SnapshotSender(
       loopOf({
         transport: line.transport('a', (payload) => {
@@ -115,10 +115,10 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
           const message = noteCodec.decode(reader, 'a', 'b');
           if (message.snapshot !== undefined) receiver.begin('a', sent, message.snapshot, message);
         }),
-        snapshots: store,
+        storage,
       }),
     );
-  let sender = senderOf(from.store);
+  let sender = senderOf(from.storage);
   const receiver: SnapshotReceiver = new SnapshotReceiver(
     loopOf({
       transport: line.transport('b', (payload) => {
@@ -126,6 +126,7 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
         if (sent.type === 'snapshotResume') sender.resume('b', sent);
         if (sent.type === 'snapshotProgress') sender.progress('b', sent);
       }),
+      storage: to.storage,
       snapshots: to.store,
     }),
   );
@@ -144,7 +145,7 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
   const cut = async (other?: Uint8Array) => {
     sender.peerDown('b');
     receiver.peerDown('a');
-    if (other !== undefined) sender = senderOf((await storeWith(other, index)).store);
+    if (other !== undefined) sender = senderOf((await storeWith(other, index)).storage);
     await settled(10);
     ended.length = 0;
   };

@@ -5,9 +5,9 @@ import { bytesOf, openTransfer, stored } from './snapshot-line.js';
 describe('a received snapshot whose commit fails because the disk is full', () => {
   it('is refused, so that its sender offers it again immediately', async () => {
     const { offer, to, ended, events, tick } = await openTransfer(bytesOf(250));
-    const begin = to.store.begin.bind(to.store);
+    const begin = to.storage.beginSnapshot.bind(to.storage);
     let failures = 1;
-    to.store.begin = async (meta) => {
+    to.storage.beginSnapshot = async (meta) => {
       const writer = await begin(meta);
       const commit = async () => {
         if (failures-- > 0) throw new SynodError({ code: 'SNAPSHOT_FAILED', message: 'no space' });

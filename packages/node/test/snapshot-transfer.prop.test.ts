@@ -164,7 +164,7 @@ describe('a snapshot transfer', () => {
 
   it('is not needed for a snapshot that is already stored: its message is stepped immediately', async () => {
     const { receiver, to, durable } = await openTransfer(undefined);
-    const writer = await to.store.begin(meta(8));
+    const writer = await to.storage.beginSnapshot(meta(8));
     await to.store.commit(writer, meta(8));
     const offer = { from: 'a', to: 'b', text: 'late' };
     receiver.begin('a', { transfer: 1, bytesTotal: 10 }, meta(5), offer);
@@ -176,7 +176,7 @@ describe('a snapshot transfer', () => {
 describe('the stored snapshot', () => {
   it('is never replaced by an older one, in any order of completion', async () => {
     const { store, storage } = await storeWith(undefined, 0);
-    const [older, newer] = [await store.begin(meta(3)), await store.begin(meta(9))];
+    const [older, newer] = [await storage.beginSnapshot(meta(3)), await storage.beginSnapshot(meta(9))];
     await older.write(bytesOf(3));
     await newer.write(bytesOf(9));
     const results = await Promise.all([store.commit(newer, meta(9)), store.commit(older, meta(3))]);

@@ -3,6 +3,7 @@
  * from its own term. No node applies an entry that is not durable on its own disk.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
+import { resolveReplaced } from '@synod/core/engine-parts';
 import { entryBytes } from './log.js';
 import { type RaftState, report, stopCampaigningIfRemoved } from './state.js';
 
@@ -47,27 +48,9 @@ export function emitCommitted(state: RaftState): void {
   if (through <= state.emittedIndex) return;
   const entries = state.log.between(state.emittedIndex + 1, through);
   state.outbox.addCommitted(
-    state.dropped.size === 0 ? entries : entries.map((entry) => resolveDroppedProposal(state, entry)),
+    state.replaced.size === 0 ? entries : entries.map((entry) => resolveReplaced(state, entry, 'term')),
   );
   state.emittedIndex = through;
-}
-
-/**
- * Resolves a proposal whose entry was truncated, once the entry's index is committed. Either another node kept the
- * entry and it is committed after all, or another entry was committed in its place.
- */
-function resolveDroppedProposal(state: RaftState, entry: Entry): Entry {
-  const dropped = state.dropped.get(entry.index);
-  if (dropped === undefined) return entry;
-  state.dropped.delete(entry.index);
-  if (dropped.term === entry.term) return { ...entry, proposal: dropped.proposal };
-  state.outbox.refuse({
-    subject: { type: 'proposal', proposal: dropped.proposal },
-    code: 'SUPERSEDED',
-    effect: 'none',
-    reason: `another leader's entry of term ${entry.term} was committed at index ${entry.index} in its place`,
-  });
-  return entry;
 }
 
 /** Remembers which of the truncated entries were proposed by this node. */
@@ -75,7 +58,7 @@ export function rememberDropped(state: RaftState, entries: readonly Entry[]): vo
   for (const { index, term, kind, proposal } of entries) {
     if (proposal === undefined || index <= state.emittedIndex) continue;
     if (kind === 'membership') refuseDroppedChange(state, proposal, index);
-    else state.dropped.set(index, { term, proposal });
+    else state.replaced.set(index, { term, proposal });
   }
 }
 
@@ -90,21 +73,4 @@ function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex
     effect: 'unknown',
     reason: `another leader replaced the membership change at index ${index}, but may complete it with its own entry`,
   });
-}
-
-/**
- * Reports an unknown outcome for truncated proposals at indexes covered by a snapshot. This node will never see which
- * entries were committed at those indexes.
- */
-export function refuseDroppedThrough(state: RaftState, index: LogIndex): void {
-  for (const [at, { proposal }] of state.dropped) {
-    if (at > index) continue;
-    state.dropped.delete(at);
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal },
-      code: 'OUTCOME_UNKNOWN',
-      effect: 'unknown',
-      reason: `a snapshot through index ${index} replaced the log before this node learned which entry was committed at index ${at}`,
-    });
-  }
 }

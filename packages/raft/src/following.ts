@@ -1,7 +1,7 @@
 /** Handles a leader's messages: appends, heartbeats and snapshots (Raft §5.3, §7). */
 import type { Entry, LogIndex } from '@synod/core';
-import { holdsMembership } from '@synod/core/engine-parts';
-import { commitThrough, refuseDroppedThrough, rememberDropped } from './commitment.js';
+import { holdsMembership, refuseReplacedThrough } from '@synod/core/engine-parts';
+import { commitThrough, rememberDropped } from './commitment.js';
 import type { AppendEntries, Heartbeat, InstallSnapshot } from './messages.js';
 import {
   applyLatestMembership,
@@ -217,7 +217,7 @@ export function receiveInstallSnapshot(state: RaftState, message: InstallSnapsho
   if (state.snapshotWanted && meta.index > state.emittedIndex && state.log.matches(at))
     return replaceState(state, message);
   if (meta.index <= state.commitIndex) return accept(state, message, state.commitIndex);
-  refuseDroppedThrough(state, meta.index);
+  refuseReplacedThrough(state, meta.index);
   if (state.log.matches(at)) {
     commitThrough(state, meta.index);
     return accept(state, message, meta.index);
@@ -225,7 +225,7 @@ export function receiveInstallSnapshot(state: RaftState, message: InstallSnapsho
   const dropped: readonly Entry[] = state.log.reset(at);
   rememberDropped(state, dropped);
   withdrawAcknowledgements(state, meta.index + 1);
-  refuseDroppedThrough(state, meta.index);
+  refuseReplacedThrough(state, meta.index);
   report(state, { type: 'snapshotInstalled', at, from: message.from });
   state.snapshotWanted = false;
   state.snapshot = meta;
@@ -246,7 +246,7 @@ function replaceState(state: RaftState, message: InstallSnapshot): void {
   const { meta } = message;
   commitThrough(state, meta.index);
   rememberDropped(state, entriesBetween(state, state.emittedIndex, meta.index));
-  refuseDroppedThrough(state, meta.index);
+  refuseReplacedThrough(state, meta.index);
   report(state, {
     type: 'snapshotInstalled',
     at: { index: meta.index, term: meta.term },

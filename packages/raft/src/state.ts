@@ -30,14 +30,6 @@ import type { RaftMessage } from './messages.js';
 import { ownOptionNames, type RaftOptions, type RaftSettings, resolveOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
 
-/**
- * A proposal of this node whose entry was truncated from its log. Another node may still have the entry and commit it.
- */
-export interface DroppedProposal {
-  readonly term: Term;
-  readonly proposal: ProposalId;
-}
-
 /** The complete state of a Raft node. */
 export interface RaftState extends EngineState<RaftMessage> {
   settings: RaftSettings;
@@ -61,8 +53,6 @@ export interface RaftState extends EngineState<RaftMessage> {
    * Whether the state machine is damaged and waits for a snapshot from the leader. Until then no entries are applied.
    */
   snapshotWanted: boolean;
-  /** This node's proposals whose entries were truncated, by index. */
-  dropped: Map<LogIndex, DroppedProposal>;
 }
 
 /** Creates the state of a node from its options and its recovered storage. */
@@ -111,7 +101,6 @@ export function createState(options: RaftOptions): RaftState {
     sessions: 0,
     changeProposal: undefined,
     snapshotWanted: false,
-    dropped: new Map(),
   };
   state.role = passiveRole(state);
   resetElectionClock(state);

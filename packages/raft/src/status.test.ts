@@ -152,8 +152,8 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   snapshotWanted: (state) => {
     state.snapshotWanted = true;
   },
-  dropped: (state) => {
-    state.dropped.set(3, { term: 1, proposal: 4 });
+  replaced: (state) => {
+    state.replaced.set(3, { term: 1, proposal: 4 });
   },
   outbox: (state) => {
     state.outbox.answer({ context: 1, index: 1 });

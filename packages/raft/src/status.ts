@@ -60,7 +60,5 @@ export function fingerprintOf(state: RaftState): Fingerprint {
   for (const [id, granted] of byId(state.votes)) digest.text(id).boolean(granted);
   digest.number(state.progress.size);
   for (const [id, progress] of byId(state.progress.entries())) progress.addTo(digest.text(id));
-  digest.number(state.dropped.size);
-  for (const [index, { term, proposal }] of state.dropped) digest.number(index).number(term).number(proposal);
   return digest.digest();
 }

@@ -22,17 +22,7 @@
  */
 export { createDirectory, nodeFileSystem } from './disk/node-file-system.js';
 export { openWalDirectory, useWalDirectory } from './disk/open-wal-directory.js';
-export {
-  type Corruption,
-  SnapshotFailedError,
-  StorageClosedError,
-  StorageCorruptError,
-  StorageFailedError,
-  StorageLockedError,
-  StorageLostError,
-  StorageRetiredError,
-  StorageVersionError,
-} from './errors.js';
+export { StorageLockedError, StorageLostError } from './errors.js';
 export { inspectWal } from './inspect/inspect-wal.js';
 export type {
   InspectedIdentity,
@@ -58,8 +48,4 @@ export {
 } from './inspect/repair-wal.js';
 export type { SectionVisitor } from './inspect/segment-walk.js';
 export type { LogChange, LogRecord } from './log/batch.js';
-export type { WalStats } from './log/group-commit.js';
-export type { TornTail } from './log/recovery.js';
-export { openWal } from './open-wal.js';
-export type { WalEvent, WalOptions, WalSettings } from './wal-options.js';
-export type { RecoveryReport, WalStorage } from './wal-storage.js';
+export * from './portable.js';

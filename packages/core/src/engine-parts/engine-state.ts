@@ -1,11 +1,11 @@
 /** The state that an engine of any protocol has, and the steps that only concern this state. */
 import type { SnapshotMeta } from '../contracts/durable.js';
 import type { EngineMessage, EngineStart } from '../engine/engine.js';
-import { type Entry, entryBytes } from '../engine/entry.js';
+import { type Entry, entryBytes, type ProposalId } from '../engine/entry.js';
 import type { Role } from '../engine/events.js';
 import { checkMembership, type Membership, sameMembership } from '../engine/membership.js';
 import { InvariantViolation, invariant } from '../errors.js';
-import type { LogIndex, LogPosition, NodeId } from '../ids.js';
+import type { LogIndex, LogPosition, NodeId, Term } from '../ids.js';
 import { Random } from '../random.js';
 import type { Lease } from './lease.js';
 import { Memberships } from './memberships.js';
@@ -58,6 +58,8 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   /** Bytes of this leader's uncommitted commands, including queued ones. */
   uncommittedBytes: number;
   reads: ReadBarriers;
+  /** This node's proposals whose entries were replaced in its log, by index. Another node may still commit them. */
+  readonly replaced: Map<LogIndex, { readonly term: Term; readonly proposal: ProposalId }>;
   readonly outbox: Outbox<Message>;
 }
 
@@ -123,6 +125,7 @@ export function initialState<Message extends EngineMessage>(
     transfer: undefined,
     uncommittedBytes: 0,
     reads: new ReadBarriers(),
+    replaced: new Map(),
     outbox,
   };
 }

@@ -58,6 +58,9 @@ export function sharedFingerprint(state: EngineState, log: EngineLog): Fingerpri
   digest.number(state.ticksSinceLeader).number(state.stalledTicks);
   digest.boolean(state.stalledSave === log.oldestSave);
   for (const word of state.random.state()) digest.number(word);
+  digest.number(state.replaced.size);
+  for (const [index, { term, proposal }] of state.replaced)
+    digest.number(index).number(term).number(proposal);
   state.reads.addTo(digest);
   state.outbox.addTo(digest);
   return digest;

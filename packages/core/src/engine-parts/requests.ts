@@ -3,7 +3,7 @@
  * linearizable reads.
  */
 import type { ReadContext } from '../engine/engine.js';
-import { entryBytes, type ProposalId } from '../engine/entry.js';
+import { type Entry, entryBytes, type ProposalId } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
 import type { EngineState } from './engine-state.js';
@@ -50,6 +50,41 @@ export function reasonToRefuseCommand(state: EngineState, length: number): Reaso
 export function refuseProposal(state: EngineState, proposal: ProposalId, reason: Reason): void {
   const subject = { type: 'proposal', proposal } as const;
   state.outbox.refuse({ subject, effect: 'none', ...leaderHint(state), ...reason });
+}
+
+/**
+ * Resolves a proposal whose entry was replaced, once the entry's index is committed. Either another node kept the entry
+ * and it is committed after all, or another entry was committed in its place.
+ *
+ * @param noun - What the protocol calls a term.
+ * @returns The committed entry to pass to the runtime.
+ */
+export function resolveReplaced(state: EngineState, entry: Entry, noun: 'term' | 'ballot'): Entry {
+  const replaced = state.replaced.get(entry.index);
+  if (replaced === undefined) return entry;
+  state.replaced.delete(entry.index);
+  if (replaced.term === entry.term) return { ...entry, proposal: replaced.proposal };
+  state.outbox.refuse({
+    subject: { type: 'proposal', proposal: replaced.proposal },
+    code: 'SUPERSEDED',
+    effect: 'none',
+    reason: `another leader's entry of ${noun} ${entry.term} was committed at index ${entry.index} in its place`,
+  });
+  return entry;
+}
+
+/** Reports an unknown outcome for replaced proposals that a snapshot covers: their indexes are never applied here. */
+export function refuseReplacedThrough(state: EngineState, index: LogIndex): void {
+  for (const [at, { proposal }] of state.replaced) {
+    if (at > index) continue;
+    state.replaced.delete(at);
+    state.outbox.refuse({
+      subject: { type: 'proposal', proposal },
+      code: 'OUTCOME_UNKNOWN',
+      effect: 'unknown',
+      reason: `a snapshot through index ${index} replaced the log before this node learned which entry was committed at index ${at}`,
+    });
+  }
 }
 
 /** Says what a follower or learner is doing, for its status. */

@@ -68,18 +68,15 @@ export class CallTable<Call extends PendingCall> {
   }
 
   /**
-   * Adds a call. If its options are invalid or its signal is already aborted, rejects it instead.
+   * Adds a call. If its signal is already aborted, rejects it instead.
    *
    * @returns Number of the call, or `undefined` when it was rejected.
-   * @throws InvalidArgumentError when the options are not an object, or one is unknown.
+   * @throws InvalidArgumentError when the options are not an object, or one is unknown or invalid.
    */
   add(call: Call, options: CallOptions): number | undefined {
     const { signal, timeoutMs = this.#timeoutMs } = parseKnown(options, 'options', callOptionNames);
     const problem = optionsProblem(signal, timeoutMs);
-    if (problem !== undefined) {
-      call.reject(new InvalidArgumentError(problem));
-      return undefined;
-    }
+    if (problem !== undefined) throw new InvalidArgumentError(problem);
     if (signal?.aborted === true) {
       call.reject(this.#ends.errorOf(call, { type: 'abort', reason: signal.reason }));
       return undefined;
@@ -162,15 +159,7 @@ export function endError(what: string, end: CallEnd): SynodError {
 }
 
 /** The options of all kinds of calls. */
-const callOptionNames = [
-  'timeoutMs',
-  'signal',
-  'mode',
-  'maxStalenessMs',
-  'freesSpace',
-  'admitLagging',
-  'ifMembershipIndex',
-];
+const callOptionNames = ['timeoutMs', 'signal', 'mode', 'maxStalenessMs', 'freesSpace', 'ifMembershipIndex'];
 
 function optionsProblem(signal: unknown, timeoutMs: unknown): string | undefined {
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))

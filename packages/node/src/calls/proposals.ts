@@ -10,8 +10,6 @@ import {
   checkMembership,
   type EngineMessage,
   type Entry,
-  InvalidArgumentError,
-  isSynodError,
   type LogIndex,
   type Membership,
   type MembershipChange,
@@ -23,11 +21,10 @@ import {
   SynodError,
   type Term,
 } from '@synod/core';
-import { BytePool, describeValue, entryBytes, invariant, isBytes } from '@synod/core/toolkit';
+import { BytePool, entryBytes, invariant, parseBytes, parseInteger } from '@synod/core/toolkit';
 import { hasReserveFor } from '../disk/disk-space-watch.js';
 import {
   AbortedError,
-  CommandTooLargeError,
   OutcomeUnknownError,
   OverloadedError,
   ReplicaFailedError,
@@ -51,11 +48,6 @@ export interface ProposeOptions extends CallOptions, SubmitOptions {}
 
 /** Options of {@link ClusterNode.changeMembership}. */
 export interface ChangeOptions extends CallOptions {
-  /**
-   * Whether a node may become a voter before its log has caught up. Commands may then have to wait until that node has
-   * caught up. Default `false`: such a change is refused, and the node should be added as a learner first.
-   */
-  readonly admitLagging?: boolean;
   /**
    * Makes the change conditional: it is made only if the current membership was set by the log entry at this index.
    * This keeps two operators who change the members at the same time from undoing each other's change. Take
@@ -141,16 +133,12 @@ export class Proposals<Result> {
   }
 
   propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
-    if (!isBytes(command)) {
-      const problem = `the command is ${describeValue(command)}`;
-      return Promise.reject(new InvalidArgumentError(`${problem}: it must be a Uint8Array`));
-    }
-    const refusal = this.#refusal(command.length, options?.freesSpace === true);
-    if (refusal !== undefined) {
-      this.#refused++;
-      return Promise.reject(refusal);
-    }
     return new Promise((resolve, reject) => {
+      const refusal = this.#refusal(parseBytes(command, 'the command').length, options?.freesSpace === true);
+      if (refusal !== undefined) {
+        this.#refused++;
+        throw refusal;
+      }
       const data = this.#copy(command);
       const bytes = entryBytes(data.length);
       const proposal = this.#add({ type: 'command', bytes, resolve, reject, submitted: false }, options);
@@ -159,11 +147,17 @@ export class Proposals<Result> {
   }
 
   changeMembership(target: Membership, options: ChangeOptions): Promise<Applied<undefined>> {
-    const refusal = membershipError(target) ?? indexError(options ?? {}) ?? this.#refusal(0, false);
-    if (refusal !== undefined) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
+      const ifMembershipIndex = options?.ifMembershipIndex;
+      const change = {
+        target: copyMembership(checkMembership(target)),
+        ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
+      };
+      if (ifMembershipIndex !== undefined) parseInteger(ifMembershipIndex, 'ifMembershipIndex', 0);
+      const refusal = this.#refusal(0, false);
+      if (refusal !== undefined) throw refusal;
       const proposal = this.#add({ type: 'change', bytes: 0, resolve, reject, submitted: false }, options);
-      if (proposal !== undefined) this.#changes.push({ proposal, change: changeOf(target, options) });
+      if (proposal !== undefined) this.#changes.push({ proposal, change });
     });
   }
 
@@ -252,7 +246,8 @@ export class Proposals<Result> {
     if (this.#space?.isFull && !(freesSpace && hasReserveFor(this.#space, 'commandsThatFreeSpace')))
       return new StorageFullError('a proposal');
     if (bytes > commandBytesMax) {
-      return new CommandTooLargeError(`command has ${bytes} bytes: at most ${commandBytesMax} are allowed`);
+      const message = `command has ${bytes} bytes: at most ${commandBytesMax} are allowed`;
+      return new SynodError({ code: 'TOO_LARGE', message });
     }
     if (this.#calls.size >= pendingProposalsMax) {
       return new OverloadedError(`${this.#calls.size} proposals are pending, which is the maximum`);
@@ -299,32 +294,6 @@ function unknownEnd(error: SynodError): SynodError {
   if (error instanceof ReplicaFailedError)
     return new ReplicaFailedError(error.reason, 'unknown', error.cause);
   return new OutcomeUnknownError(error.message, error);
-}
-
-function changeOf(target: Membership, { admitLagging, ifMembershipIndex }: ChangeOptions): MembershipChange {
-  return {
-    target: copyMembership(target),
-    admitLagging: admitLagging === true,
-    ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
-  };
-}
-
-function indexError({ ifMembershipIndex }: ChangeOptions): SynodError | undefined {
-  if (ifMembershipIndex === undefined || (Number.isSafeInteger(ifMembershipIndex) && ifMembershipIndex >= 0))
-    return undefined;
-  return new InvalidArgumentError(
-    `ifMembershipIndex is ${ifMembershipIndex}: it must be the index of an entry, or 0`,
-  );
-}
-
-function membershipError(target: Membership): SynodError | undefined {
-  try {
-    checkMembership(target);
-    return undefined;
-  } catch (error) {
-    if (isSynodError(error)) return error;
-    throw error;
-  }
 }
 
 /** Returns a deep copy, so that a caller cannot change the cluster by modifying a membership that it passed or received. */

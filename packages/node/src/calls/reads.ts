@@ -20,7 +20,7 @@ import {
   type Refusal,
   type SynodError,
 } from '@synod/core';
-import { describeAsyncValue, parseFunction } from '@synod/core/toolkit';
+import { describeAsyncValue, parseChoice, parseFunction } from '@synod/core/toolkit';
 import { OverloadedError, refusalError } from '../errors.js';
 import type { Limits } from '../limits.js';
 import { type CallOptions, CallTable, endError } from './call-table.js';
@@ -106,18 +106,10 @@ export class Reads {
   }
 
   read<Value>(query: () => Value, options: ReadOptions): Promise<Value> {
-    const mode = options?.mode ?? 'index';
-    if (!modes.includes(mode)) {
-      return Promise.reject(
-        new InvalidArgumentError(`the read mode is ${mode}: it must be ${modes.join(' or ')}`),
-      );
-    }
-    if (this.#calls.size >= this.#limits.pendingReadsMax) {
-      return Promise.reject(
-        new OverloadedError(`${this.#calls.size} reads are pending, which is the maximum`),
-      );
-    }
     return new Promise((resolve, reject) => {
+      const mode = parseChoice(options?.mode ?? 'index', 'the read mode', modes);
+      if (this.#calls.size >= this.#limits.pendingReadsMax)
+        throw new OverloadedError(`${this.#calls.size} reads are pending, which is the maximum`);
       parseFunction(query, 'query');
       const answer = () => {
         try {

@@ -81,5 +81,10 @@ export class Retries {
 /** Returns whether a retryable error does not pass within the time of a request, or would be worsened by a retry. */
 function isLasting(error: SynodError): boolean {
   if (error instanceof StateDivergedError) return !error.awaitsComparison;
-  return ['OVERLOADED', 'STORAGE_FULL', 'STATE_DIVERGED'].includes(error.code);
+  return isOverLimit(error) || error.code === 'STATE_DIVERGED';
+}
+
+/** Returns whether a request was refused because it exceeds a limit of size, load or disk space. A retry does not help. */
+export function isOverLimit({ code }: SynodError): boolean {
+  return code === 'TOO_LARGE' || code === 'OVERLOADED' || code === 'STORAGE_FULL';
 }

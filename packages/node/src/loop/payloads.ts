@@ -27,7 +27,6 @@ export const payloadKinds = {
 export class PeerOutbox {
   readonly #loop: LoopCore;
   readonly #writers = new Map<NodeId, ByteWriter>();
-  readonly counts = { payloadsSent: 0, messagesSent: 0 };
 
   constructor(loop: LoopCore) {
     this.#loop = loop;
@@ -41,7 +40,6 @@ export class PeerOutbox {
       if (writer.length === 0) writer.u8(payloadKinds.messages);
       const start = writer.length;
       codec.encode(message, writer);
-      this.counts.messagesSent++;
       if (writer.length > transport.payloadBytesMax && start > 1)
         this.#flushBefore(message.to, writer, start);
       if (writer.length >= limits.payloadBytesGoal) this.#flush(message.to, writer);
@@ -59,8 +57,7 @@ export class PeerOutbox {
     if (writer.length === 0) return;
     const isTaken = this.#loop.transport.send(peer, writer.view(), 'protocol');
     writer.clear();
-    if (isTaken) this.counts.payloadsSent++;
-    else this.#loop.reportUnreachable(peer);
+    if (!isTaken) this.#loop.reportUnreachable(peer);
   }
 
   /** Sends all buffered messages except the last, which would make the payload too large. */

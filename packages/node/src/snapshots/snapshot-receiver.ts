@@ -238,7 +238,7 @@ export class SnapshotReceiver {
       const part = this.#takeKept(meta, bytesTotal);
       if (part === undefined) {
         await this.#dropKept();
-        incoming.writer = await this.#loop.snapshots.begin(meta);
+        incoming.writer = await this.#loop.storage.beginSnapshot(meta);
         await this.#advanced(incoming);
         return;
       }
@@ -270,7 +270,7 @@ export class SnapshotReceiver {
       incoming.written = 0;
       incoming.checksum = 0;
       incoming.seal = undefined;
-      incoming.writer = await this.#loop.snapshots.begin(incoming.meta);
+      incoming.writer = await this.#loop.storage.beginSnapshot(incoming.meta);
       this.#sendProgress(incoming);
     });
   }

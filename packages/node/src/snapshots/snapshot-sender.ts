@@ -17,11 +17,6 @@ import {
 import { crc32c } from '@synod/integrity';
 import type { LoopCore } from '../loop/loop-core.js';
 import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
-import type { SnapshotStore } from './snapshot-store.js';
-
-interface Loop extends LoopCore {
-  readonly snapshots: SnapshotStore;
-}
 
 /** Number of retries without progress after which a transfer is abandoned. */
 const retriesMax = 10;
@@ -48,7 +43,7 @@ interface Transfer {
 
 /** Snapshot transfers of one node to its peers. */
 export class SnapshotSender {
-  readonly #loop: Loop;
+  readonly #loop: LoopCore;
   readonly #transfers = new Map<NodeId, Transfer>();
   /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<EngineMessage>>();
@@ -56,13 +51,8 @@ export class SnapshotSender {
   /** Number of snapshots that became durable at a peer. */
   sent = 0;
 
-  constructor(loop: Loop) {
+  constructor(loop: LoopCore) {
     this.#loop = loop;
-  }
-
-  /** Peers to which a snapshot is being sent. */
-  get peers(): readonly NodeId[] {
-    return [...this.#offers.keys()].sort();
   }
 
   /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
@@ -140,7 +130,7 @@ export class SnapshotSender {
 
   async #open(offer: SnapshotOffer<EngineMessage>): Promise<void> {
     const { to: peer, meta } = offer;
-    const reader = await this.#loop.snapshots.open();
+    const reader = await this.#loop.storage.openSnapshot();
     const isLatest = this.#offers.get(peer) === offer;
     if (reader === undefined || reader.meta.index < meta.index || !isLatest) {
       await reader?.close();

@@ -1,8 +1,8 @@
 /**
- * The stored snapshot of a node. Snapshots of this node and of its peers are both written here. Commits are
+ * The stored snapshot of a node. Snapshots of this node and of its peers are both committed here. Commits are
  * serialized, and an older snapshot never replaces a newer one.
  */
-import type { LogIndex, NodeStorage, SnapshotMeta, SnapshotReader, SnapshotWriter } from '@synod/core';
+import type { LogIndex, NodeStorage, SnapshotMeta, SnapshotWriter } from '@synod/core';
 import { type CheckedStateMachine, invariant } from '@synod/core/toolkit';
 import type { Scheduler } from '../scheduler.js';
 
@@ -11,7 +11,7 @@ const restoreChunkBytes = 256 * 1024;
 
 /** Access to the stored snapshot. */
 export class SnapshotStore {
-  readonly #storage: Pick<NodeStorage, 'beginSnapshot' | 'openSnapshot'>;
+  readonly #storage: Pick<NodeStorage, 'openSnapshot'>;
   readonly #scheduler: Scheduler;
   #newestIndex: LogIndex;
   #commits: Promise<unknown>;
@@ -21,7 +21,7 @@ export class SnapshotStore {
    * @param ready - No snapshot is committed before this promise has resolved.
    */
   constructor(
-    storage: Pick<NodeStorage, 'beginSnapshot' | 'openSnapshot'>,
+    storage: Pick<NodeStorage, 'openSnapshot'>,
     newest: SnapshotMeta | undefined,
     scheduler: Scheduler,
     ready = Promise.resolve(),
@@ -35,14 +35,6 @@ export class SnapshotStore {
   /** Index of the newest snapshot; 0 when there is none. */
   get newestIndex(): LogIndex {
     return this.#newestIndex;
-  }
-
-  begin(meta: SnapshotMeta): Promise<SnapshotWriter> {
-    return this.#storage.beginSnapshot(meta);
-  }
-
-  open(): Promise<SnapshotReader | undefined> {
-    return this.#storage.openSnapshot();
   }
 
   /**
@@ -76,7 +68,7 @@ export class SnapshotStore {
     meta: SnapshotMeta,
     isWanted: () => boolean,
   ): Promise<{ readonly meta: SnapshotMeta; readonly bytes: number }> {
-    const reader = await this.open();
+    const reader = await this.#storage.openSnapshot();
     invariant(
       reader !== undefined && reader.meta.index >= meta.index,
       `snapshot ${meta.index} must be stored`,
@@ -91,17 +83,12 @@ export class SnapshotStore {
         invariant(bytes.length > 0, `snapshot ${reader.meta.index} must have ${reader.bytesTotal} bytes`);
         restore.write(bytes);
         offset += bytes.length;
-        await this.yieldToEventLoop();
+        await this.#scheduler.nextTurn();
       }
       if (isWanted()) restore.finish();
       return { meta: reader.meta, bytes: reader.bytesTotal };
     } finally {
       await reader.close();
     }
-  }
-
-  /** Yields to the event loop. */
-  yieldToEventLoop(): Promise<void> {
-    return this.#scheduler.nextTurn();
   }
 }

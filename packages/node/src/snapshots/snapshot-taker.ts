@@ -222,7 +222,7 @@ export class SnapshotTaker {
     const pieces = this.#machine.snapshot(at);
     // The state machine has closed the node during the call.
     if (this.#abandoned !== undefined) return this.#reportAbandoned(at, this.#abandoned);
-    const writer = await this.#loop.snapshots.begin(meta);
+    const writer = await this.#loop.storage.beginSnapshot(meta);
     const bytes = await this.#writePieces(writer, pieces);
     if (this.#abandoned !== undefined) {
       await writer.abort();
@@ -259,7 +259,7 @@ export class SnapshotTaker {
     let [bytes, smallBytes] = [0, 0];
     const pause = () => {
       smallBytes = 0;
-      return this.#loop.snapshots.yieldToEventLoop();
+      return this.#loop.platform.scheduler.nextTurn();
     };
     const flush = async () => {
       if (slice.length === 0) return;

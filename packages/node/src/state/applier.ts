@@ -62,8 +62,6 @@ export class Applier<Result> {
   #index: LogIndex = 0;
   #term: Term = 0;
   #membership: Membership;
-  /** Number of processed entries, including those without a command. */
-  entries = 0;
   /** Number of entries that were applied or skipped here, and the bytes of their data. */
   readonly total = { entries: 0, bytes: 0 };
 
@@ -184,7 +182,6 @@ export class Applier<Result> {
   #apply(entry: Entry, hasTime: () => boolean): boolean {
     if (entry.index <= this.#index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
-      this.entries++;
       this.#loop.proposals.coveredBySnapshot(entry);
       return true;
     }
@@ -196,7 +193,6 @@ export class Applier<Result> {
       this.#membership = readMembership(new ByteReader(entry.data));
       this.#loop.proposals.changeApplied(entry);
     }
-    this.entries++;
     this.total.entries++;
     this.total.bytes += entry.data.length;
     this.#index = entry.index;

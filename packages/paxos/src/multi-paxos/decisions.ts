@@ -4,6 +4,7 @@
  * this node.
  */
 import { type Entry, InvariantViolation, type LogIndex, type NodeId } from '@synod/core';
+import { resolveReplaced } from '@synod/core/engine-parts';
 import { applyDecidedMembership } from './membership.js';
 import { recordBallot, report } from './roles.js';
 import { entryBytes } from './slots.js';
@@ -106,7 +107,7 @@ export function emitCommitted(state: PaxosState): void {
   for (let index = emittedIndex + 1; index <= through; index++) {
     const entry = state.slots.entryAt(index);
     if (entry === undefined) throw new InvariantViolation(`decided slot ${index} must have a value`);
-    const resolved = state.replaced.size === 0 ? entry : resolveReplacedProposal(state, entry);
+    const resolved = state.replaced.size === 0 ? entry : resolveReplaced(state, entry, 'ballot');
     entries.push(resolved.kind === 'membership' ? answered(state, resolved) : resolved);
   }
   state.outbox.addCommitted(entries);
@@ -148,42 +149,7 @@ function answered(state: PaxosState, entry: Entry): Entry {
   return resolved;
 }
 
-/**
- * Resolves a replaced proposal once its slot is decided: either another node got the proposed value decided after all,
- * or a different value was decided in its place.
- */
-function resolveReplacedProposal(state: PaxosState, entry: Entry): Entry {
-  const replaced = state.replaced.get(entry.index);
-  if (replaced === undefined) return entry;
-  state.replaced.delete(entry.index);
-  if (replaced.term === entry.term) return { ...entry, proposal: replaced.proposal };
-  state.outbox.refuse({
-    subject: { type: 'proposal', proposal: replaced.proposal },
-    code: 'SUPERSEDED',
-    effect: 'none',
-    reason: `another value, first proposed in ballot ${entry.term}, was decided in slot ${entry.index}`,
-  });
-  return entry;
-}
-
 /** Remembers a local proposal after another value has replaced it in its slot. */
 export function rememberReplaced(state: PaxosState, { index, term, proposal }: Entry): void {
   if (proposal !== undefined && index > state.emittedIndex) state.replaced.set(index, { term, proposal });
-}
-
-/**
- * Reports an unknown outcome for replaced proposals in slots that a snapshot covers: this node will not see which
- * values were decided there.
- */
-export function refuseReplacedThrough(state: PaxosState, index: LogIndex): void {
-  for (const [at, { proposal }] of state.replaced) {
-    if (at > index) continue;
-    state.replaced.delete(at);
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal },
-      code: 'OUTCOME_UNKNOWN',
-      effect: 'unknown',
-      reason: `a snapshot through index ${index} replaced slot ${at} before this node learned its decision`,
-    });
-  }
 }

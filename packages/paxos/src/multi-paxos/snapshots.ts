@@ -3,8 +3,8 @@
  * them.
  */
 import type { NodeId, SnapshotMeta } from '@synod/core';
-import { compactLog } from '@synod/core/engine-parts';
-import { refuseReplacedThrough, rememberReplaced } from './decisions.js';
+import { compactLog, refuseReplacedThrough } from '@synod/core/engine-parts';
+import { rememberReplaced } from './decisions.js';
 import { applySnapshotMembership } from './membership.js';
 import type { InstallSnapshot } from './messages.js';
 import { becomeFollower, recordBallot, report } from './roles.js';

@@ -54,7 +54,6 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     progress: new Map(),
     raisePause: 0,
     quorumReads: new QuorumReads(),
-    replaced: new Map(),
   };
   recoverMemberships(state);
   state.role = passiveRole(state);

@@ -2,7 +2,7 @@
  * The complete state of one Multi-Paxos node. The rest of this package consists of functions that operate on this
  * state.
  */
-import type { LogIndex, NodeId, ProposalId, ProposedCommand, Term } from '@synod/core';
+import type { LogIndex, NodeId, ProposedCommand, Term } from '@synod/core';
 import type { EngineState } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
@@ -11,12 +11,6 @@ import type { Progress } from './progress.js';
 import type { QuorumReads } from './quorum-rounds.js';
 import type { SlotRanges } from './slot-ranges.js';
 import type { Slots } from './slots.js';
-
-/** A local proposal whose value was replaced in its slot. Another node may still get the proposal decided. */
-export interface ReplacedProposal {
-  readonly term: Term;
-  readonly proposal: ProposalId;
-}
 
 /** A voter's answer to a probe. */
 export interface ProbedVoter {
@@ -110,6 +104,4 @@ export interface PaxosState extends EngineState<MultiPaxosMessage> {
   /** Ticks until this leader may raise its ballot again to exceed a member's promise. */
   raisePause: number;
   quorumReads: QuorumReads;
-  /** This node's proposals whose values were replaced, by slot. */
-  replaced: Map<LogIndex, ReplacedProposal>;
 }

@@ -61,9 +61,6 @@ export function fingerprintOf(state: PaxosState): Fingerprint {
   digest.number(state.progress.size);
   for (const [id, progress] of byId(state.progress)) progress.addTo(digest.text(id));
   state.quorumReads.addTo(digest);
-  digest.number(state.replaced.size);
-  for (const [index, { term, proposal }] of state.replaced)
-    digest.number(index).number(term).number(proposal);
   digest.number(state.offered.size);
   for (const [id, index] of byId(state.offered)) digest.text(id).number(index);
   return digest.digest();

@@ -7,7 +7,7 @@
 
 import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
-import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { ClosedError, isOverLimit, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
@@ -68,8 +68,6 @@ const silentChecksMax = 160;
 /** Maximum times for which a closing node still accepts calls, and then waits for them, in milliseconds. */
 const acceptingMs = 250;
 const finishingMs = 1250;
-/** Error codes for which a retry would not help. */
-const finalCodes: readonly string[] = ['TOO_LARGE', 'OVERLOADED', 'STORAGE_FULL'];
 
 /** The open calls of one node. */
 export class OpenCalls {
@@ -306,7 +304,7 @@ export class OpenCalls {
       if (error.effect === 'none') call.attempts--;
       // A deletion that was refused only because of other commands in its batch is sent again without them.
       if (error.code === 'STORAGE_FULL' && !freesSpace && this.#frees(call)) continue;
-      if (finalCodes.includes(error.code) && call.attempts === 0) this.#take(call.number)?.reject(error);
+      if (isOverLimit(error) && call.attempts === 0) this.#take(call.number)?.reject(error);
     }
   }
 

@@ -298,9 +298,9 @@ export const bugBank: readonly PlantedBug[] = [
     'wrong-result',
     'answers a superseded proposal with the result of the entry that replaced it (RedisRaft)',
     {
-      file: 'raft/commitment.ts',
-      from: 'if (dropped.term === entry.term) return',
-      to: 'if (dropped.term >= 0) return',
+      file: 'core/engine-parts/requests.ts',
+      from: 'if (replaced.term === entry.term) return',
+      to: 'if (replaced.term >= 0) return',
     },
   ),
   inRaft('snapshot-not-emitted', 'reapplies entries that an installed snapshot already covers', {

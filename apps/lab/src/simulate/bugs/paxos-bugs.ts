@@ -180,11 +180,11 @@ const decisions: readonly PlantedBug[] = [
     'applies decisions that are not on its own disk yet',
     change('decisions.ts', 'Math.min(last, state.slots.durableIndex)', 'last'),
   ),
-  inPaxos(
-    'wrong-result',
-    'answers a superseded proposal with the result of the value that replaced it',
-    change('decisions.ts', 'replaced.term === entry.term) return {', 'replaced.term >= 0) return {'),
-  ),
+  inPaxos('wrong-result', 'answers a superseded proposal with the result of the value that replaced it', {
+    file: 'core/engine-parts/requests.ts',
+    from: 'replaced.term === entry.term) return {',
+    to: 'replaced.term >= 0) return {',
+  }),
   inPaxos(
     'snapshot-over-old-votes',
     'after a restart, treats old votes in the slots beyond its snapshot as decisions',

@@ -240,9 +240,9 @@ export const flowBugs: readonly PlantedBug[] = [
     'limit-below-command',
     'never accepts a command that by itself exceeds the limit of uncommitted bytes',
     {
-      file: 'raft/leading.ts',
-      from: 'if (state.uncommittedBytes > 0 && state.uncommittedBytes',
-      to: 'if (state.uncommittedBytes >= 0 && state.uncommittedBytes',
+      file: 'core/engine-parts/requests.ts',
+      from: 'uncommittedBytes === 0 || ',
+      to: '',
     },
   ),
   inRaft('limit-below-entry', 'sends no entry if the next one exceeds the size limit for an append', {
