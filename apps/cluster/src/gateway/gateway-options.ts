@@ -1,6 +1,6 @@
 /** Options of a gateway. */
 import type { NodeId } from '@synod/core';
-import type { ClientPortSecurity, HttpLimits } from '@synod/etcd-server/http';
+import type { ClientPortSecurity } from '@synod/etcd-server/http';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
 import type { ActiveFault, WorkersDocument } from '../api/rest-documents.js';
@@ -42,5 +42,4 @@ export interface GatewayOptions {
   readonly security?: ClientPortSecurity;
   /** TLS and token settings for connections to nodes. */
   readonly nodeSecurity?: ClientSecurity;
-  readonly limits?: Partial<HttpLimits>;
 }

@@ -100,7 +100,7 @@ export class Gateway {
     this.#proxy = new NodeProxy(this.directory, this.#balancer, this.#samples);
     this.#server = new HttpServer(
       [...pages, ...this.#routes().map((each) => traced(this.#withLogin(each)))],
-      { connectionsMax: clients, ...options.limits },
+      { connectionsMax: clients },
       security,
       this.#traffic,
     );

@@ -1,6 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { isUtf8 } from 'node:buffer';
-import { decodeCommand, type Operation, type TransactionCommand } from '../kv/index.js';
+import { decodeCommand, type Operation, type Transaction } from '../kv/index.js';
 
 /** Describes a command in a few words. */
 export function describeCommand(data: Uint8Array): string {
@@ -25,14 +25,14 @@ export function describeCommand(data: Uint8Array): string {
       case 'setMetadata':
         return 'change the metadata';
       case 'transaction':
-        return transactionSummary(command);
+        return transactionSummary(command.transaction);
     }
   } catch {
     return `an invalid command of ${data.length} bytes`;
   }
 }
 
-function transactionSummary({ transaction: { compares, success, failure } }: TransactionCommand): string {
+function transactionSummary({ compares, success, failure }: Required<Transaction<Uint8Array>>): string {
   const [operation] = success;
   const condition =
     compares.length === 0

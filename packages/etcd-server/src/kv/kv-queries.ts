@@ -60,9 +60,7 @@ export abstract class KvQueries {
    * ```
    */
   range(request: RangeRequest): RangeResponse {
-    const range = this.#checkedRange(request);
-    if (isOneKey(range)) return readOneKey(this.store.keys, range, this.store.revision);
-    return finishSteps(executeRange(this.store.keys, range, this.store.revision));
+    return finishSteps(this.rangeInSteps(request));
   }
 
   /**

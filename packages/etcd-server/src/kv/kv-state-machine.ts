@@ -14,7 +14,7 @@ import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';
 import { hasDuplicateKey } from './commands/duplicate-keys.js';
-import { type RefusalCode, refusalReasons } from './commands/refusal.js';
+import type { RefusalCode } from './commands/refusal.js';
 import type { KvResult } from './commands/result.js';
 import type { Compare, Operation, Transaction } from './commands/transaction.js';
 import { isOneKey } from './key-range.js';
@@ -379,10 +379,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   }
 
   #report(tag: CommandTag | undefined, outcome: KvResult | RefusalCode): KvResult {
-    const result: KvResult =
-      typeof outcome === 'string'
-        ? { type: 'refused', code: outcome, reason: refusalReasons[outcome] }
-        : outcome;
+    const result: KvResult = typeof outcome === 'string' ? { type: 'refused', code: outcome } : outcome;
     if (tag !== undefined) this.#notify((listener) => listener.onResult?.(tag.origin, tag.request, result));
     return result;
   }

@@ -99,7 +99,7 @@ export class ReplicatedKv {
         const pending = this.#take(request);
         if (result.type !== 'refused') pending?.resolve(result);
         else if (isOutdated) pending?.reject(outdated());
-        else pending?.reject(new CommandRefusedError(result.code, result.reason));
+        else pending?.reject(new CommandRefusedError(result.code));
       },
       // Deferred, so that the command that changed the metadata gets its result first.
       onMetadata: () => queueMicrotask(() => this.#rejectOutdated()),

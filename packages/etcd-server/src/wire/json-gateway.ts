@@ -6,7 +6,7 @@ import type { Steps } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { runInOrder } from '@synod/node/system';
-import { decodeJson, decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
+import { decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';
 import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
@@ -231,7 +231,7 @@ class JsonCall extends ServerCall {
 
   protected decodeRest(rest: Buffer): object | undefined {
     if (rest.toString().trim() !== '') return this.decode(rest);
-    return this.route.kind === 'bidirectional' ? undefined : decodeJson(this.route.request, '{}');
+    return this.route.kind === 'bidirectional' ? undefined : this.decode(Buffer.from('{}'));
   }
 
   protected encode(response: object): Buffer | string {

@@ -2,7 +2,7 @@
  * The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values.
  */
 import type { Steps } from '@synod/core';
-import { finishSteps, isStepFull } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/core/toolkit';
 import {
   type Field,
   isOmitted,
@@ -70,15 +70,10 @@ function writeValue(output: Output, { kind, message, labels }: Field, value: unk
 }
 
 /**
- * Decodes a message. Unknown fields are ignored, and a field that is `null` gets its default value.
+ * Decodes a message in steps. Unknown fields are ignored, and a field that is `null` gets its default value.
  *
  * @throws Error when the text is malformed or a value has the wrong type.
  */
-export function decodeJson(type: MessageType, text: string): Message {
-  return finishSteps(decodeJsonInSteps(type, text));
-}
-
-/** Like {@link decodeJson}, in steps. */
 export function* decodeJsonInSteps(type: MessageType, text: string): Steps<Message> {
   const document = yield* parseJsonInSteps(text);
   return yield* readMessage(document ?? {}, type, new MessageFactory(), 0);

@@ -1,7 +1,13 @@
 import { ByteWriter } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encodeTagged, encodeTransaction, KvStateMachine, kvLimits } from '../../src/kv/index.js';
+import {
+  CommandRefusedError,
+  encodeTagged,
+  encodeTransaction,
+  KvStateMachine,
+  kvLimits,
+} from '../../src/kv/index.js';
 import { anyControl, anyTransaction, encodeControl } from './support/commands.js';
 import { encodeDeleteRange, encodePut } from './support/encoders.js';
 import { joined, restoreFrom } from './support/machine.js';
@@ -12,7 +18,7 @@ function codeOf(command: Uint8Array): string | undefined {
   const result = machine.apply(1, command);
   if (result.type !== 'refused') return undefined;
   expect(machine.hash()).toBe(before);
-  expect(result.reason.length).toBeGreaterThan(20);
+  expect(new CommandRefusedError(result.code).message.length).toBeGreaterThan(20);
   return result.code;
 }
 

@@ -15,9 +15,12 @@ import {
   setField,
 } from '@synod/etcd-client/wire';
 import { expect, test } from 'vitest';
-import { decodeJson, encodeJson, JsonScanner } from '../../src/wire/json.js';
+import { decodeJsonInSteps, encodeJson, JsonScanner } from '../../src/wire/json.js';
 import { encodeFrameInSteps, encodeJsonInSteps, Pieces } from '../../src/wire/large-messages.js';
 import { definitions } from './stub-server.js';
+
+const decodeJson = (...input: Parameters<typeof decodeJsonInSteps>) =>
+  finishSteps(decodeJsonInSteps(...input));
 
 const samples = {
   bytes: [Buffer.alloc(0), Buffer.alloc(130, 255)],

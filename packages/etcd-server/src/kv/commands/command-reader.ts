@@ -33,11 +33,12 @@ import type {
   RangeOperation,
   RangeSort,
   Transaction,
-  TransactionCommand,
 } from './transaction.js';
 
 /** A command as returned by {@link decodeCommand}. */
-export type Command = TransactionCommand | ControlCommand;
+export type Command =
+  | { readonly type: 'transaction'; readonly transaction: Required<Transaction<Uint8Array>> }
+  | ControlCommand;
 
 /** Thrown when a well-formed command exceeds a limit or breaks a rule, regardless of the store's state. */
 export class CommandRefusal extends DecodeError {

@@ -65,10 +65,7 @@ export interface DoneResult {
 /** Result of a refused command, which changed nothing. */
 export interface RefusedResult {
   readonly type: 'refused';
-  /** Machine-readable reason. */
   readonly code: RefusalCode;
-  /** Human-readable reason: what was wrong and what would be right. Depends only on the code. */
-  readonly reason: string;
 }
 
 /** Result of {@link KvStateMachine.apply}. */
@@ -91,7 +88,7 @@ export class CommandRefusedError extends SynodError {
  * @throws {@link CommandRefusedError} when the command was refused.
  */
 export function readTransaction(result: KvResult): TransactionResult {
-  if (result.type === 'refused') throw new CommandRefusedError(result.code, result.reason);
+  if (result.type === 'refused') throw new CommandRefusedError(result.code);
   invariant(result.type === 'transaction', 'the result must be that of a transaction');
   return result;
 }

@@ -133,10 +133,3 @@ export interface Transaction<Bytes extends ByteSource = ByteSource> {
   /** Operations to execute otherwise. Default: none. */
   readonly failure?: readonly Operation<Bytes>[];
 }
-
-/** Runs a transaction. */
-export interface TransactionCommand {
-  readonly type: 'transaction';
-  /** The transaction; all lists are present. */
-  readonly transaction: Required<Transaction<Uint8Array>>;
-}
