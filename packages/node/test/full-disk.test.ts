@@ -188,7 +188,9 @@ describe('a full disk', () => {
     await before.node.propose(add(2));
     await expect.poll(() => nodes.every(({ node }) => isFull(node))).toBe(true);
     await before.node.transferLeadership().catch(() => undefined);
-    for (const { node, counter } of nodes) expect(await node.read(() => counter.total)).toBe(3);
+    // A follower refuses a read until it has heard of the new leader.
+    for (const { node, counter } of nodes)
+      expect(await node.retry(() => node.read(() => counter.total))).toBe(3);
     const propose = async (options: ProposeOptions) =>
       (await leading(nodes)).node.propose(add(4), options).then(
         () => 'applied',

@@ -1,5 +1,5 @@
 import { Random } from '@synod/core';
-import type { SimulatedDrive } from '@synod/testing';
+import { SimulatedDrive } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
 import {
   type InspectedSection,
@@ -203,17 +203,20 @@ describe('inspectWal', () => {
   });
 
   it('reports no corruption after any crash', async () => {
+    const verdicts = new Set<string>();
     for (let seed = 1; seed <= 40; seed++) {
-      const drive = newDrive();
+      // The inspection assumes the sectors of a real disk.
+      const drive = new SimulatedDrive({ blockBytes: 512 });
       const storage = await openOn(drive);
       for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
-      void storage.save(writeOf([entryOf(4, 1, 100)])).catch(() => undefined);
+      void storage.save(writeOf([entryOf(4, 1, 2000)])).catch(() => undefined);
       await Promise.resolve();
       drive.crash(new Random(seed));
       const { verdict, log } = await inspectOn(drive);
-      expect(['whole', 'torn']).toContain(verdict);
+      verdicts.add(verdict);
       expect(log.entries?.last.index).toBeGreaterThanOrEqual(3);
     }
+    expect(verdicts).toEqual(new Set(['whole', 'torn']));
   });
 });
 

@@ -89,7 +89,7 @@ describe('an unauthenticated client', () => {
     const random = new Random('no handshake');
     const noise = Uint8Array.from({ length: 200 }, () => random.integer(0, 256));
     const damaged = sealHello(helloOfA());
-    damaged[damaged.length - 1] = 0;
+    damaged[damaged.length - 1] = (damaged.at(-1) ?? 0) ^ 1;
     for (const bytes of [
       noise,
       damaged,
