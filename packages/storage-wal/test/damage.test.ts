@@ -242,7 +242,7 @@ describe('files of another storage or release', () => {
     const { sealFrame } = await import('@synod/integrity');
     for (const [file, kind, known] of [
       [segment, 'synod-wal', 1],
-      ['identity', 'synod-identity', 2],
+      ['identity', 'synod-identity', 3],
       ['wal/closed', 'synod-closed', 1],
     ] as const) {
       const { disk } = await diskWithBatches(1, true);

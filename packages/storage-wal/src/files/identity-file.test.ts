@@ -13,8 +13,8 @@ describe('the identity file', () => {
     }
   });
 
-  it('is rejected in a later version', () => {
-    const file = sealHeader({ kind: 'synod-identity', version: 3 }, () => {});
+  it.each([2, 4])('is rejected in version %i', (version) => {
+    const file = sealHeader({ kind: 'synod-identity', version }, () => {});
     expect(() => decodeIdentity(file)).toThrow(expect.objectContaining({ code: 'STORAGE_VERSION' }));
   });
 });

@@ -6,7 +6,7 @@
  * ```text
  * bytes    content
  *    14    "synod-identity"
- *     1    format version, 2
+ *     1    format version, 3
  *    16    own incarnation
  *     1    admitted, 0 or 1
  * varint   number of peers, then for each, in the order of names: name (string), incarnation (16 bytes)
@@ -44,7 +44,7 @@ import {
 /** Path of the file. */
 export const identityPath = 'identity';
 
-const format: FileFormat = { kind: 'synod-identity', version: 2 };
+const format: FileFormat = { kind: 'synod-identity', version: 3 };
 const peersMax = 65_536;
 
 /** Encodes the content of the file. */
