@@ -1,3 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/http/index.ts', 'src/internal.ts', 'src/main.ts'] });
+export default library({
+  entry: ['src/index.ts', 'src/http/index.ts', 'src/internal.ts', 'src/http/internal.ts', 'src/main.ts'],
+});

@@ -1,4 +1,4 @@
-import { urlOf } from '@synod/etcd-server/http';
+import { urlOf } from '@synod/etcd-server/internal/http';
 import { describe, expect, it } from 'vitest';
 import { parseHostPort, parseNodeAddresses, parseUrl } from './addresses.js';
 

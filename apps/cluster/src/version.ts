@@ -1,6 +1,6 @@
 /** Version of the program, from its package.json. */
 import { readFileSync } from 'node:fs';
-import { fieldOf, parseJson } from '@synod/etcd-server/http';
+import { fieldOf, parseJson } from '@synod/etcd-server/internal/http';
 
 // `src` and `dist` are both directly below the package's folder.
 const manifest = parseJson(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));

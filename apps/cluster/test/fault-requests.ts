@@ -3,7 +3,7 @@
  * unknown outcome.
  */
 import type { Random } from '@synod/core';
-import { readErrorDocument } from '@synod/etcd-server/http';
+import { readErrorDocument } from '@synod/etcd-server/internal/http';
 import { NodeClient, NodeUnreachableError } from '../src/api/node-client.js';
 
 /** A request to a gateway or node. */

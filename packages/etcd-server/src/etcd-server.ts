@@ -3,13 +3,8 @@
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
-import {
-  type ClusterNode,
-  type NodeEvent,
-  parseSettings,
-  type SettingOptions,
-  type StoreSettings,
-} from '@synod/node';
+import type { ClusterNode, NodeEvent, SettingOptions, StoreSettings } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { etcdError } from './errors.js';
 import { encodeControl, type KvResult, type KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';

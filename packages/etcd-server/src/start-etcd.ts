@@ -10,10 +10,10 @@ import {
   ClosedError,
   memoryPlatform,
   NotReadyError,
-  parseSettings,
   type SettingOptions,
   type StoreSettings,
 } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import type { OpenStore } from './etcd-server.js';
 import { directChannel } from './host/direct-channel.js';

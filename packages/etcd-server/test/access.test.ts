@@ -1,6 +1,7 @@
 /** Who may call what: every route of the client port against every kind of caller. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { memoryPlatform, parseSettings } from '@synod/node';
+import { memoryPlatform } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';

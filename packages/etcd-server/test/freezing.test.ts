@@ -1,6 +1,7 @@
 /** A frozen store. The whole move to etcd is tested with the program `synod`. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { memoryPlatform, parseSettings } from '@synod/node';
+import { memoryPlatform } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { StoreHost } from '../src/host/store-host.js';
 

@@ -54,12 +54,7 @@ export {
   parseMemberRequest,
 } from './members/member-request.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
-export {
-  type NodeOptions,
-  type NodeTiming,
-  type NodeTuning,
-  timingOf,
-} from './node-options.js';
+export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
 export type { NodeCounters, NodeStatus } from './node-status.js';
 export { openNode } from './open-node.js';
 export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
@@ -73,6 +68,13 @@ export type {
   SettingDefault,
   SettingDetails,
 } from './settings/setting.js';
-export * from './settings/settings.js';
+export type {
+  NodeSettings,
+  ProgramSettings,
+  SettingName,
+  SettingOptions,
+  SettingValues,
+  StoreSettings,
+} from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
 export { systemClock, systemDefer } from './system/system-clock.js';

@@ -1,20 +1,20 @@
-/** Backups and memory, for the other packages of Synod. Not a public interface: it can change in any release. */
+/** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
-export * from './system/backup/backup-file.js';
+export { timingOf } from './node-options.js';
+export { closePlatform } from './platform.js';
 export {
-  BackupDamagedError,
-  type BackupHeader,
-  BackupReader,
-  type BackupSummary,
-  backupBytes,
-} from './system/backup/backup-format.js';
-export { takeBackup } from './system/backup/live-backup.js';
-export {
-  createNodeDirectories,
-  type InitialState,
-  type NewCluster,
-  seedNode,
-} from './system/backup/new-cluster.js';
+  kebabCase,
+  parseSettings,
+  pickSettings,
+  type SettingScopes,
+  settingTable,
+  spellSetting,
+} from './settings/settings.js';
+export { type NodeCaller, withAdvice } from './system/advice.js';
+export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
 export * from './system/certificates-in-use.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
+export { warn, warnOfLowMemory } from './system/node-warnings.js';
+export { paceInput, runInOrder } from './system/paced-input.js';
 export { descriptorLimit, heapLimit, memoryLimit } from './system/process-memory.js';
+export { formatBytes, formatDuration } from './system/units.js';

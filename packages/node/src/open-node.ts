@@ -30,12 +30,12 @@ import { PeerProblems } from './waiting-report.js';
  * ```
  */
 export async function openNode<Result>(options: NodeOptions<Result>): Promise<ClusterNode<Result>> {
-  const platform = parseObject(parseObject(options, 'options').platform, 'platform');
-  parseFunctions(platform.storage, 'platform.storage', ['recover', 'close']);
-  parseFunctions(platform.transport, 'platform.transport', ['start', 'send', 'close']);
+  const { platform } = parseObject(options, 'options');
   let opened: ClusterNode<Result> | undefined;
   try {
     const settings = parseNodeOptions(options);
+    parseFunctions(parseObject(platform, 'platform').storage, 'platform.storage', ['recover', 'close']);
+    parseFunctions(platform.transport, 'platform.transport', ['start', 'send', 'close']);
     parseFunction(platform.defer, 'platform.defer');
     const events = new EventStream(
       options.id,
@@ -71,7 +71,8 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     );
     return node;
   } catch (error) {
-    await (opened?.stop() ?? closePlatform(platform));
+    // The caller needs the first error, also when it is about a platform that cannot be closed.
+    await (opened?.stop() ?? closePlatform(platform)).catch(() => undefined);
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * start.
  */
 import type { NodeId, Random } from '@synod/core';
-import { parseSettings, timingOf } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node/internal';
 import { pick } from '@synod/testing/simulation';
 import type { MachinePace } from './machine.js';
 import type { ClusterTiming, RuntimeSubject } from './runtime-subject.js';

@@ -74,7 +74,7 @@ export async function restore(options: RestoreOptions): Promise<RestoredCluster>
     cluster: options.cluster === undefined ? undefined : parseString(options.cluster, 'cluster'),
     engine: options.engine === undefined ? undefined : parseEngine(options.engine),
   };
-  const { applicationKind, createNodeDirectories } = await import('@synod/node/internal');
+  const { applicationKind, createNodeDirectories } = await import('@synod/node/internal/backup');
   const { identity } = await createNodeDirectories(target, applicationKind, async () => {
     const { tree, root, header } = await load(file);
     const nowMs = Math.max(Date.now(), header.createdMs, root.nowMs);
@@ -105,7 +105,7 @@ export async function streamBackup(
   machine: ReplicatedMachine,
   timeoutMs = node.requestTimeoutMs,
 ): Promise<{ readonly body: Iterable<Uint8Array> }> {
-  const { applicationKind, takeBackup } = await import('@synod/node/internal');
+  const { applicationKind, takeBackup } = await import('@synod/node/internal/backup');
   const source = { node: node.id, cluster: node.cluster, engine: node.engine };
   const capture = () => ({ machineKind: applicationKind, revision: 0, keys: 0, content: machine.snapshot() });
   return await node.retry((leftMs) => takeBackup(source, node, capture, leftMs), { timeoutMs });
@@ -117,7 +117,7 @@ export async function saveBackup(
   machine: ReplicatedMachine,
   file: string,
 ): Promise<void> {
-  const { checkAbsent, writeBackupFile } = await import('@synod/node/internal');
+  const { checkAbsent, writeBackupFile } = await import('@synod/node/internal/backup');
   await checkAbsent(parseString(file, 'file'));
   await writeBackupFile(file, (await streamBackup(node, machine)).body);
 }
@@ -126,7 +126,7 @@ export async function saveBackup(
 type StoredRoot = Readonly<Record<'version' | 'index' | 'nowMs', number>>;
 
 async function load(file: string) {
-  const { applicationKind, readBackup, readBackupFile } = await import('@synod/node/internal');
+  const { applicationKind, readBackup, readBackupFile } = await import('@synod/node/internal/backup');
   const { StateTree } = await import('./state/state-tree.js');
   const tree = new StateTree();
   let root: StoredRoot = { version: 0, index: 0, nowMs: 0 };

@@ -10,6 +10,8 @@ const packages = fileURLToPath(new URL('../..', import.meta.url));
 /** Entry points for the packages of this repository, not for applications. */
 const internalEntries = [
   './internal',
+  './internal/backup',
+  './internal/http',
   './toolkit',
   './engine-parts',
   './processes',

@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue, parseInteger } from '@synod/core/toolkit';
-import { fieldOf } from '@synod/etcd-server/http';
+import { fieldOf } from '@synod/etcd-server/internal/http';
 import type { ActiveFault, FaultType } from './rest-documents.js';
 
 interface FaultKind {

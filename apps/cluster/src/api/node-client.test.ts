@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import * as net from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { type HttpHandler, HttpServer, json } from '@synod/etcd-server/http';
+import { type HttpHandler, HttpServer, json } from '@synod/etcd-server/internal/http';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bodyOf, NodeClient } from './node-client.js';

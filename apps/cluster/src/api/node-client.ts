@@ -7,7 +7,7 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { createSecureContext } from 'node:tls';
 import { SynodError } from '@synod/core';
-import { httpLimits } from '@synod/etcd-server/http';
+import { httpLimits } from '@synod/etcd-server/internal/http';
 import type { ClientSecurity } from '../security/security-options.js';
 import { tracing } from './process-tracing.js';
 

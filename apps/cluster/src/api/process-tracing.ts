@@ -1,5 +1,5 @@
 /** Turns tracing on if the standard `OTEL_*` variables request tracing. Otherwise no tracing code is loaded. */
-import type { HttpRoute } from '@synod/etcd-server/http';
+import type { HttpRoute } from '@synod/etcd-server/internal/http';
 import type { OtlpTracing } from './otlp-tracing.js';
 
 /** Default service names by command. All other commands are clients. */

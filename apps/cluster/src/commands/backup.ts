@@ -2,13 +2,8 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { formatTerm } from '@synod/node';
-import {
-  applicationKind,
-  type BackupSummary,
-  describeKind,
-  readBackupHeader,
-  writeBackupFile,
-} from '@synod/node/internal';
+import { applicationKind, describeKind } from '@synod/node/internal';
+import { type BackupSummary, readBackupHeader, writeBackupFile } from '@synod/node/internal/backup';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { makeOfflineBackup } from '../offline/offline-backup.js';

@@ -10,7 +10,7 @@ import {
   type KvStateMachine,
   prepareEtcd,
 } from '@synod/etcd-server/internal';
-import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal';
+import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal/backup';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { type Command, Option } from 'commander';
 import { makeOfflineBackup } from '../offline/offline-backup.js';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { isSynodError } from '@synod/core';
-import { withAdvice } from '@synod/node/system';
+import { withAdvice } from '@synod/node/internal';
 import { type Flags, type NodeCommand, readFlags } from '../config/flags.js';
 import { lostDiskError } from '../config/lost-disk.js';
 import { directoryOf, readNodeOptions } from '../config/read-node-options.js';

@@ -3,7 +3,8 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
 import { copyFromEtcd, isEtcdSnapshot, readEtcdSnapshot } from '@synod/etcd-server/internal';
-import { applicationKind, type NewCluster, readBackupFile, readBackupHeader } from '@synod/node/internal';
+import { applicationKind } from '@synod/node/internal';
+import { type NewCluster, readBackupFile, readBackupHeader } from '@synod/node/internal/backup';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
 import { nodesMax } from '../local/local-cluster.js';
@@ -57,7 +58,7 @@ Example:
   $ synod demo --bare --data ./restored                           run the new cluster on this machine
 
 On several machines: move the directory of each node to its machine, and start synod node with the --cluster that this
-command prints.
+command prints, and with --peers.
 
 Exit code 18: the backup is damaged.`;
 

@@ -1,6 +1,6 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 
-import { RestError } from '@synod/etcd-server/http';
+import { RestError } from '@synod/etcd-server/internal/http';
 import { formatTerm } from '@synod/node';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import type { Command } from 'commander';

@@ -5,13 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { nearestName } from '@synod/core/toolkit';
-import {
-  type ProgramSettings,
-  parseSettings,
-  type SettingName,
-  settingTable,
-  spellSetting,
-} from '@synod/node';
+import type { ProgramSettings, SettingName } from '@synod/node';
+import { kebabCase, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
 import { describeError } from '../exit-codes.js';
 import { canonicalFlag, fileSections, otherFlags, translateOtherFlags } from './etcd-flags.js';
 import { type FlagValue, parseFlagValue } from './flag-values.js';
@@ -28,7 +23,7 @@ export interface Flags {
   /** Warnings about flags that have no effect. */
   readonly notes: string[];
   /** Returns whether the operator has set a setting. */
-  isGiven(name: SettingName): boolean;
+  isGiven(this: void, name: SettingName): boolean;
   /** Returns a setting as the operator has written it, or would write it. */
   spell(this: void, name: SettingName): string;
 }
@@ -45,6 +40,9 @@ interface KnownFlag {
 
 /** The names of all settings. */
 export const settingNames = Object.keys(settingTable.program) as readonly SettingName[];
+
+/** Variables of the client commands, and those that Kubernetes sets for a service. */
+const foreignVariables = /^SYNOD_(ENDPOINT|USER|CLIENT_CERT|CLIENT_KEY)$|_(PORT|SERVICE)(_|$)/;
 
 const knownFlags = new Map<string, KnownFlag>();
 for (const name of settingNames) {
@@ -70,7 +68,7 @@ export async function readFlags(
   const notes: string[] = [];
   const values = new Map([
     ...(program === 'etcd' ? readEtcdVariables(environment, notes) : []),
-    ...readVariables(environment),
+    ...readVariables(environment, notes),
     ...readArguments(args),
   ]);
   const request = (['help', 'version'] as const).find((name) => values.delete(name));
@@ -137,12 +135,19 @@ function* readArguments(args: readonly string[]): Generator<NamedValue> {
   }
 }
 
-/** Unknown variables are not reported, because the other commands have some with the same prefix. */
-function* readVariables(environment: NodeJS.ProcessEnv): Generator<NamedValue> {
-  for (const name of settingNames) {
-    const subject = variableOf(name);
-    const text = environment[subject];
-    if (text) yield [name, { text, subject, isEtcds: false }];
+/** An unknown variable is only a warning, because other programs may use the prefix, as Kubernetes does for a service. */
+function* readVariables(environment: NodeJS.ProcessEnv, notes: string[]): Generator<NamedValue> {
+  const known = new Map(settingNames.map((name) => [variableOf(name), name]));
+  for (const [subject, text] of Object.entries(environment)) {
+    if (!text || !subject.startsWith('SYNOD_') || foreignVariables.test(subject)) continue;
+    const name = known.get(subject);
+    if (name !== undefined) yield [name, { text, subject, isEtcds: false }];
+    else {
+      const nearest = nearestName(subject, [...known.keys()]);
+      notes.push(
+        `the variable ${subject} is unknown${nearest ? `; the most similar one is ${nearest}` : ''}`,
+      );
+    }
   }
 }
 
@@ -206,10 +211,6 @@ function findFlag(given: string): KnownFlag | undefined {
 function suggest(given: string): string {
   const nearest = nearestName(canonicalFlag(given), [...knownFlags.keys()]);
   return nearest === undefined ? '--help lists the flags' : `the most similar flag is --${nearest}`;
-}
-
-function kebabCase(name: string): string {
-  return name.replaceAll(/[A-Z]/g, '-$&').toLowerCase();
 }
 
 function refuse(problem: string): never {

@@ -1,5 +1,7 @@
 /** The help of `synod node` and `synod etcd`, derived from the table of settings. */
-import { parseSettings, type SettingName, settingTable, spellSetting } from '@synod/node';
+
+import type { SettingName } from '@synod/node';
+import { parseSettings, settingTable, spellSetting } from '@synod/node/internal';
 import type { Command } from 'commander';
 // biome-ignore lint/correctness/useImportExtensions: it is a JSON file, which a test generates from the table
 import descriptions from './descriptions.json' with { type: 'json' };
@@ -16,7 +18,7 @@ const examples = {
   $ synod node --id n1 --cluster demo --data ./n1 --client-listen 127.0.0.1:8701 \\
       --peers n1=ws://127.0.0.1:8751,n2=ws://127.0.0.1:8752,n3=ws://127.0.0.1:8753
 
-A fourth node, which becomes a voter with "synod member promote n4":
+A fourth node, which becomes a voter with "synod member add n4":
   $ synod node --id n4 --join http://127.0.0.1:8701 --data ./n4 --listen 127.0.0.1:8754 --client-listen 127.0.0.1:8704`,
   etcd: `Example:
   $ synod etcd

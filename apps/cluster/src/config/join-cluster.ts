@@ -1,7 +1,7 @@
 /** Finds the cluster of a node that has an id: the founders in `--peers`, or the running cluster at `--join`. */
 import { type EngineKind, InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
 import { parseNodeId } from '@synod/core/toolkit';
-import { urlOf } from '@synod/etcd-server/http';
+import { urlOf } from '@synod/etcd-server/internal/http';
 import type { MemberList, NodeUrls } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
 import { type HostPort, isWildcard, parseNodeAddresses, parseUrl, type Scheme } from '../addresses.js';

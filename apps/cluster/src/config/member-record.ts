@@ -14,7 +14,7 @@ import {
   transportAddressOf,
 } from '@synod/etcd-server/internal';
 import type { SavedMembers } from '@synod/node';
-import { seedNode } from '@synod/node/internal';
+import { seedNode } from '@synod/node/internal/backup';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';

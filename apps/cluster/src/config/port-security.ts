@@ -8,7 +8,7 @@ import { isIP } from 'node:net';
 import * as path from 'node:path';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
-import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-server/http';
+import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { isLoopback } from '@synod/node/system';
 import { createDirectory } from '@synod/storage-wal';

@@ -174,6 +174,19 @@ test('each command takes the flags of the other, and keeps its own defaults', as
   });
 });
 
+test('a misspelled variable causes a warning, and those of clients and of Kubernetes have no effect', async () => {
+  const environment = {
+    SYNOD_ELECTION_TIMEOUT: '3000',
+    SYNOD_CLIENT_CERT: 'me.pem',
+    SYNOD_SERVICE_HOST: '10.0.0.1',
+  };
+  const { notes, isGiven } = await readFlags('node', [], environment);
+  expect(notes).toEqual([
+    'the variable SYNOD_ELECTION_TIMEOUT is unknown; the most similar one is SYNOD_ELECTION_TIMEOUT_MS',
+  ]);
+  expect(isGiven('cert')).toBe(false);
+});
+
 test("synod node ignores etcd's variables, and its flags have precedence over the file", async () => {
   const file = path.join(data, 'node.yml');
   await fs.writeFile(file, 'client-listen: 80\nheartbeat-ms: 20\nsnapshotEntries: 7\nmax-txn-ops: 9');

@@ -1,8 +1,9 @@
 /** Turns the settings of the program into the options of a node: its ports, their protection, and its cluster. */
 import { InvalidArgumentError } from '@synod/core';
-import type { ListenAddress } from '@synod/etcd-server/http';
 import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server/internal';
-import { pickSettings, type SettingName } from '@synod/node';
+import type { ListenAddress } from '@synod/etcd-server/internal/http';
+import type { SettingName } from '@synod/node';
+import { pickSettings } from '@synod/node/internal';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import type { Flags } from './flags.js';

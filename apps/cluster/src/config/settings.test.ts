@@ -7,14 +7,8 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { embed, startEtcd } from '@synod/etcd-server';
 import { EtcdServer, storeOf } from '@synod/etcd-server/internal';
-import {
-  type ClusterNode,
-  type Program,
-  parseSettings,
-  type SettingName,
-  settingTable,
-  spellSetting,
-} from '@synod/node';
+import type { ClusterNode, Program, SettingName } from '@synod/node';
+import { parseSettings, settingTable, spellSetting } from '@synod/node/internal';
 import { machine, open } from 'synod';
 import { openCluster } from 'synod/testing';
 import { afterAll, describe, expect, it, vi } from 'vitest';

@@ -1,7 +1,8 @@
 /** Options that several commands share: the settings of nodes, certificates and tokens. */
 
-import type { ClientPortSecurity } from '@synod/etcd-server/http';
-import { type SettingName, settingTable, spellSetting } from '@synod/node';
+import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
+import type { SettingName } from '@synod/node';
+import { settingTable, spellSetting } from '@synod/node/internal';
 import { type Command, Option } from 'commander';
 import { type FlagValues, formatFlags, readFlags, variableOf } from './flags.js';
 import { describeSetting } from './help.js';
@@ -34,8 +35,8 @@ export async function readGatewaySecurity(values: FlagValues, host: string): Pro
 export function addClientSecurityFlags(command: Command): Command {
   return command
     .option('--cacert <file>', 'certificate authorities of the server, in PEM', process.env.SYNOD_CACERT)
-    .option('--cert <file>', 'client certificate to send, in PEM', process.env.SYNOD_CERT)
-    .option('--key <file>', 'private key of the certificate, in PEM', process.env.SYNOD_KEY)
+    .option('--cert <file>', 'client certificate to send, in PEM', process.env.SYNOD_CLIENT_CERT)
+    .option('--key <file>', 'private key of the certificate, in PEM', process.env.SYNOD_CLIENT_KEY)
     .option(
       '--token-file <file>',
       'file whose first line is the token to send',

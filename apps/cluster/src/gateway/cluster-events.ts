@@ -10,7 +10,7 @@ import {
   type HttpRequest,
   parseJson,
   streamEvents,
-} from '@synod/etcd-server/http';
+} from '@synod/etcd-server/internal/http';
 import type { EventDocument } from '@synod/telemetry';
 import { EventFeed, logLineOf } from '@synod/telemetry/internal';
 import { bodyOf } from '../api/node-client.js';

@@ -6,7 +6,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { HttpAnswer, HttpRoute } from '@synod/etcd-server/http';
+import type { HttpAnswer, HttpRoute } from '@synod/etcd-server/internal/http';
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',

@@ -1,4 +1,4 @@
-import { HttpServer } from '@synod/etcd-server/http';
+import { HttpServer } from '@synod/etcd-server/internal/http';
 import { EventFeed } from '@synod/telemetry/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { faultRoutes } from './fault-routes.js';

@@ -9,7 +9,7 @@ import {
   json,
   RestError,
   route,
-} from '@synod/etcd-server/http';
+} from '@synod/etcd-server/internal/http';
 import { isLoopback } from '@synod/node/system';
 import type { EventFeed } from '@synod/telemetry/internal';
 import { parseFault } from '../api/fault-kinds.js';

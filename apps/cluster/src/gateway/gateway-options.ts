@@ -1,6 +1,6 @@
 /** Options of a gateway. */
 import type { NodeId } from '@synod/core';
-import type { ClientPortSecurity } from '@synod/etcd-server/http';
+import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
 import type { ActiveFault, WorkersDocument } from '../api/rest-documents.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
-import { type HttpHandler, HttpServer, json, RestError } from '@synod/etcd-server/http';
+import { type HttpHandler, HttpServer, json, RestError } from '@synod/etcd-server/internal/http';
 import { reservePorts, waitFor } from '@synod/testing/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type Gateway, startGateway } from './gateway.js';

@@ -21,7 +21,7 @@ import {
   reachableHost,
   route,
   urlOf,
-} from '@synod/etcd-server/http';
+} from '@synod/etcd-server/internal/http';
 import { CertificatesInUse } from '@synod/node/internal';
 import { type EventDocument, formatMetrics, type MetricValues, ProcessMeter } from '@synod/telemetry';
 import {

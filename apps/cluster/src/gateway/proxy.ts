@@ -14,7 +14,7 @@ import {
   RestError,
   readErrorDocument,
   readTimeoutMs,
-} from '@synod/etcd-server/http';
+} from '@synod/etcd-server/internal/http';
 import { type NodeRequest, type NodeResponse, NodeUnreachableError } from '../api/node-client.js';
 import type { ClusterSamples } from './cluster-samples.js';
 import type { NodeBalancer, NodePick } from './node-balancer.js';

@@ -8,7 +8,7 @@ import {
   RestError,
   readErrorDocument,
   readTimeoutMs,
-} from '@synod/etcd-server/http';
+} from '@synod/etcd-server/internal/http';
 import { bodyOf, type NodeResponse } from '../api/node-client.js';
 import type { KnownNode } from './node-directory.js';
 import { withoutLocal } from './proxy.js';

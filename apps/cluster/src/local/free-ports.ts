@@ -6,7 +6,7 @@
  */
 import * as net from 'node:net';
 import { SynodError } from '@synod/core';
-import { ListenError } from '@synod/etcd-server/http';
+import { ListenError } from '@synod/etcd-server/internal/http';
 
 const lowestPort = 20_000;
 const highestPort = 32_000;

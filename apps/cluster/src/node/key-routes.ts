@@ -5,17 +5,6 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import {
-  fieldOf,
-  type HttpAnswer,
-  type HttpHandler,
-  type HttpRequest,
-  type HttpRoute,
-  json,
-  RestError,
-  readTimeoutMs,
-  route,
-} from '@synod/etcd-server/http';
-import {
   type Backend,
   type Compare,
   callOf,
@@ -31,6 +20,17 @@ import {
   throwAsRestError,
   transact,
 } from '@synod/etcd-server/internal';
+import {
+  fieldOf,
+  type HttpAnswer,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpRoute,
+  json,
+  RestError,
+  readTimeoutMs,
+  route,
+} from '@synod/etcd-server/internal/http';
 import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,

@@ -1,6 +1,6 @@
 /** Reads and changes the log level while the node runs. */
 import { parseChoice } from '@synod/core/toolkit';
-import { type HttpRoute, json, route } from '@synod/etcd-server/http';
+import { type HttpRoute, json, route } from '@synod/etcd-server/internal/http';
 import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
 
 /** Returns the routes `GET` and `PUT /v1/log-level`. */

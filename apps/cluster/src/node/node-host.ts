@@ -1,7 +1,7 @@
 /** The node of the program: the host of the store, with the REST routes for keys and for the log level. */
 import type { NodeId } from '@synod/core';
-import { reachableHost, urlOf } from '@synod/etcd-server/http';
 import { StoreHost, StoreObserver } from '@synod/etcd-server/internal';
+import { reachableHost, urlOf } from '@synod/etcd-server/internal/http';
 import type { NodeUrls } from '@synod/node';
 import { storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';

@@ -1,7 +1,7 @@
 /** Options of a node. */
 import type { NodeId } from '@synod/core';
-import type { ClientPortSecurity, ListenAddress } from '@synod/etcd-server/http';
 import type { NamedMember } from '@synod/etcd-server/internal';
+import type { ClientPortSecurity, ListenAddress } from '@synod/etcd-server/internal/http';
 import type { KnownMembers, StoreSettings } from '@synod/node';
 import type { RecordOptions } from '@synod/telemetry';
 import type { HostPort, NodeAddress } from '../addresses.js';

@@ -12,15 +12,13 @@ import {
 } from '@synod/core';
 import { KvStateMachine, MemberNames } from '@synod/etcd-server/internal';
 import { withEngine } from '@synod/node';
+import { describeKind, readMachineKind, storeKind } from '@synod/node/internal';
 import {
   type BackupHeader,
   type BackupSummary,
   backupBytes,
-  describeKind,
-  readMachineKind,
-  storeKind,
   writeBackupFile,
-} from '@synod/node/internal';
+} from '@synod/node/internal/backup';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../local/cluster-directory.js';

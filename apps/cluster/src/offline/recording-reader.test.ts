@@ -2,7 +2,7 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, logStart } from '@synod/core';
-import { parseSettings, timingOf } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node/internal';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { NodeRecording } from '@synod/telemetry/internal';
 import { beforeEach, expect, it } from 'vitest';

@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
 import { encodeTransaction, KvStateMachine } from '@synod/etcd-server/internal';
-import { type BackupHeader, backupBytes, readBackupFile, writeBackupFile } from '@synod/node/internal';
+import { type BackupHeader, backupBytes, readBackupFile, writeBackupFile } from '@synod/node/internal/backup';
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RestClient } from '../api/rest-client.js';

@@ -1,6 +1,7 @@
 /** Restores the key-value store from a backup: in memory, or as a new cluster in a directory for `synod demo`. */
 
 import { KvStateMachine } from '@synod/etcd-server/internal';
+import { storeKind } from '@synod/node/internal';
 import {
   BackupDamagedError,
   type BackupSummary,
@@ -10,8 +11,7 @@ import {
   type NewCluster,
   readBackup,
   readBackupFile,
-  storeKind,
-} from '@synod/node/internal';
+} from '@synod/node/internal/backup';
 import { formatAmount } from '@synod/telemetry/internal';
 import { type ClusterIdentity, writeClusterIdentity } from '../local/cluster-directory.js';
 

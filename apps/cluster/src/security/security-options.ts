@@ -1,5 +1,5 @@
 /** TLS and token options of the command line. */
-import type { ClientPortSecurity } from '@synod/etcd-server/http';
+import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
 import type { FileSource, TlsMaterial } from '@synod/node/internal';
 import { readSecurityFile, readTlsFiles, readTokens } from './security-files.js';
 

@@ -3,16 +3,19 @@ import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { createClient } from '@synod/etcd-client/wire';
-import { parseSettings, parseUrls } from '@synod/node';
-import { checkAbsent, loadTls, storeKind, writeBackupFile } from '@synod/node/internal';
+import { parseUrls } from '@synod/node';
 import {
   applicationOptionNames,
-  isLoopback,
+  loadTls,
+  parseSettings,
   prepareApplicationNode,
+  storeKind,
   warn,
   warnOfLowMemory,
   withAdvice,
-} from '@synod/node/system';
+} from '@synod/node/internal';
+import { checkAbsent, writeBackupFile } from '@synod/node/internal/backup';
+import { isLoopback } from '@synod/node/system';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
@@ -126,13 +129,13 @@ function parseTls(given: PortTls): PortTls {
   const tls = loadTls(parseKnown(given, 'serve.tls', ['key', 'cert', 'ca']), 'serve.tls');
   try {
     // Node.js treats an empty `ca` as absent, and would then accept the certificates of all public authorities.
-    if (!tls.key || !tls.cert || (tls.ca !== undefined && !String(tls.ca).includes('-----BEGIN')))
-      throw new Error('one of them is not PEM');
+    if (tls.ca !== undefined && !String(tls.ca).includes('-----BEGIN')) throw new Error('ca is not PEM');
+    if (!tls.key || !tls.cert) throw new Error(`${tls.key ? 'cert' : 'key'} is missing`);
     createSecureContext(tls);
     return tls;
   } catch (error) {
     throw new InvalidArgumentError(
-      `serve.tls cannot be used (${describeThrown(error)}): key, cert and ca must be PEM, or the paths of PEM files`,
+      `serve.tls cannot be used (${describeThrown(error)}): key, cert and ca must be PEM, or the paths of PEM files, and the key must be that of cert`,
     );
   }
 }

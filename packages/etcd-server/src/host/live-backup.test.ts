@@ -1,10 +1,10 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
-import { BackupReader } from '@synod/node/internal';
+import { BackupReader } from '@synod/node/internal/backup';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
-import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/index.js';
+import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/internal.js';
 import { KvStateMachine } from '../kv/index.js';
 import { type LiveStore, liveBackup } from './store-observer.js';
 

@@ -4,11 +4,12 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, logStart } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
-import { type NodeStatus, parseSettings, timingOf } from '@synod/node';
+import type { NodeStatus } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node/internal';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { NodeRecording, RecentTraffic } from '@synod/telemetry/internal';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '../http/index.js';
+import { type HttpRequest, HttpServer, readTimeoutMs, recordingRoute } from '../http/internal.js';
 import { appliedFiles } from './applied-files.js';
 
 let directory: string;

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { frozenMessage } from '@synod/etcd-client/wire';
 import type { ClusterNode, MemberRequest, NodeOptions } from '@synod/node';
-import { type BackupHeader, takeBackup } from '@synod/node/internal';
+import { type BackupHeader, takeBackup } from '@synod/node/internal/backup';
 import {
   type Download,
   type MembersDocument,

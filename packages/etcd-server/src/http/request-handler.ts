@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/toolkit';
-import { runInOrder } from '@synod/node/system';
+import { runInOrder } from '@synod/node/internal';
 import type { NodeObserver } from '@synod/telemetry';
 import { ClientAccess } from './client-access.js';
 import { HttpRequest } from './http-request.js';

@@ -1,4 +1,4 @@
-import { parseSettings } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { expect, it, vi } from 'vitest';
 import { encodeGrantLease } from '../../test/kv/support/encoders.js';
 import { KvStateMachine } from '../kv/index.js';

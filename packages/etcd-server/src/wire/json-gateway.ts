@@ -5,7 +5,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
 import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
-import { runInOrder } from '@synod/node/system';
+import { runInOrder } from '@synod/node/internal';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type CallHost, type Route, ServerCall } from './server-call.js';

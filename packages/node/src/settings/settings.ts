@@ -93,25 +93,28 @@ export function pickSettings<Scope extends keyof SettingScopes>(
 
 /** Returns a setting as the users of a program write it: `heartbeatMs`, `--heartbeat-ms` or `--heartbeat-interval`. */
 export function spellSetting(name: SettingName, program: Program = 'library'): string {
-  const {
-    option = name,
-    flag = name.replaceAll(/[A-Z]/g, '-$&').toLowerCase(),
-    etcd,
-  } = settingTable.program[name];
+  const { option = name, flag = kebabCase(name), etcd } = settingTable.program[name];
   if (program === 'library') return option;
   return `--${program === 'etcd' && typeof etcd === 'string' ? etcd : flag}`;
+}
+
+/** Turns the name of an option into that of a flag, without the dashes. */
+export function kebabCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, '-$&').toLowerCase();
 }
 
 function checkNames(options: object, others: readonly string[], settings: readonly string[]): void {
   const known = [...others, ...settings];
   for (const [name, value] of Object.entries(parseObject(options, 'options'))) {
-    const nested = Object.keys(known.includes(name) ? {} : (value ?? {})).find((key) =>
+    if (known.includes(name)) continue;
+    const nested = Object.keys(typeof value === 'object' ? (value ?? {}) : {}).find((key) =>
       settings.includes(key),
     );
-    if (nested !== undefined)
-      throw new InvalidArgumentError(
-        `"${name}" in options is not known: write ${nested} directly in the options`,
-      );
+    const aliased = settings.find(
+      (each) => spellSetting(each as SettingName, 'etcd') === `--${kebabCase(name)}`,
+    );
+    const advice = nested ? `write ${nested} directly in the options` : aliased && `did you mean ${aliased}?`;
+    if (advice) throw new InvalidArgumentError(`"${name}" in options is not known: ${advice}`);
   }
   parseKnown(options, 'options', known);
 }

@@ -10,7 +10,8 @@ import {
   parseInteger,
   parseKnown,
 } from '@synod/core/toolkit';
-import { isLoopback, paceInput } from '@synod/node/system';
+import { paceInput } from '@synod/node/internal';
+import { isLoopback } from '@synod/node/system';
 import { mountAt } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';

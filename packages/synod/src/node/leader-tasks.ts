@@ -5,7 +5,7 @@
 import { type Clock, type StorageSpace, SynodError } from '@synod/core';
 import { describeThrown, sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
-import { warn } from '@synod/node/system';
+import { warn } from '@synod/node/internal';
 import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState, Stamp } from '../machine/machine-state.js';

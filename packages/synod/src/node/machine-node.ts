@@ -12,7 +12,7 @@ import {
   NotLeaderError,
   openNode,
 } from '@synod/node';
-import { warn, withAdvice } from '@synod/node/system';
+import { warn, withAdvice } from '@synod/node/internal';
 import type { ExplainDocument, NodeObserver, NodeStatusDocument, RecordingRange } from '@synod/telemetry';
 import { saveBackup, streamBackup } from '../backup.js';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';

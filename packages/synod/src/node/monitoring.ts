@@ -2,7 +2,7 @@
 import { isSynodError, type LogIndex } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import type { ClusterNode, NodeOptions } from '@synod/node';
-import { closePlatform } from '@synod/node/system';
+import { closePlatform } from '@synod/node/internal';
 import type { NodeObserver, ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';

@@ -1,13 +1,13 @@
 /** Implements `open`: a machine on the real disk and network. */
 import type { MonitoringOptions } from '@synod/etcd-server/http';
-import { parseSettings } from '@synod/node';
 import {
-  type ApplicationOptions,
   applicationOptionNames,
+  parseSettings,
   prepareApplicationNode,
   warn,
   warnOfLowMemory,
-} from '@synod/node/system';
+} from '@synod/node/internal';
+import type { ApplicationOptions } from '@synod/node/system';
 import type { ServeOptions } from '../clients/client-server.js';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { MachineNode } from './machine-node.js';

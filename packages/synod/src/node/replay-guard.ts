@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
-import { warn } from '@synod/node/system';
+import { warn } from '@synod/node/internal';
 import type { Machine } from '../machine/machine.js';
 import type { MachineState } from '../machine/machine-state.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';

@@ -3,7 +3,8 @@
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { parseInteger, parseObject } from '@synod/core/toolkit';
-import { memoryPlatform, type NodeSettings, parseSettings, type SettingOptions } from '@synod/node';
+import { memoryPlatform, type NodeSettings, type SettingOptions } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';

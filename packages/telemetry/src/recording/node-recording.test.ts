@@ -5,7 +5,8 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording, replayRun } from '@synod/core/recording';
-import { parseSettings, timingOf, withEngine } from '@synod/node';
+import { withEngine } from '@synod/node';
+import { parseSettings, timingOf } from '@synod/node/internal';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
@@ -102,7 +103,10 @@ function replay() {
   return { runs, lines };
 }
 
-const storedFiles = () => readdirSync(directory).filter((name) => name.endsWith(recordingExtension)).map((name) => readFileSync(path.join(directory, name)));
+const storedFiles = () =>
+  readdirSync(directory)
+    .filter((name) => name.endsWith(recordingExtension))
+    .map((name) => readFileSync(path.join(directory, name)));
 const storedBytes = () => storedFiles().reduce((sum, { length }) => sum + length, 0);
 const pausedOnce = (reason: RegExp) => [
   { type: 'recordingStarted' },

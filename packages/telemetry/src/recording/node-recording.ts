@@ -11,7 +11,8 @@ import {
 } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 import { describeValue, parseInteger, parseKnown } from '@synod/core/toolkit';
-import { type EngineChoice, type NodeTiming, parseSettings } from '@synod/node';
+import type { EngineChoice, NodeTiming } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
 import { describeCauses } from '../events/causes.js';
 import { type Advice, adviceFor } from '../explain/advice.js';
 import {

@@ -1,14 +1,20 @@
-import { readFileSync } from 'node:fs';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessMonitor } from './process-monitor.js';
-
-vi.mock('node:fs');
 
 it.runIf(process.platform === 'linux')('rarely reads the control group, unless a tick is late', () => {
   let [nowMs, throttled] = [0, 0];
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
-  onTestFinished(() => clock.mockRestore());
-  const read = vi.mocked(readFileSync).mockImplementation(() => `nr_periods 9\nnr_throttled ${throttled}`);
+  const read = vi
+    .spyOn(fs, 'readFileSync')
+    .mockImplementation(() => `nr_periods 9\nnr_throttled ${throttled}`);
+  // A mock of the module would have no effect if an earlier test file has loaded the monitor.
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
   const readsOf = (name: string) => read.mock.calls.filter(([file]) => String(file).endsWith(name)).length;
   const monitor = new ProcessMonitor();
   const tick = (lateMs = 0) => {

@@ -1,5 +1,5 @@
 /** Judges, summarizes and formats measurements. The log and the findings use the same thresholds for a fault. */
-import { formatBytes, formatDuration } from '@synod/node/system';
+import { formatBytes, formatDuration } from '@synod/node/internal';
 import type { Delay, DiskSignals } from '../documents/explain-documents.js';
 
 export { formatBytes, formatDuration };
