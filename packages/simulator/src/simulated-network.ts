@@ -93,8 +93,8 @@ interface Direction {
   isWelcome: boolean;
   /** Whether `from` may send. */
   isUp: boolean;
-  /** Time at which the last frame of each lane arrives. Later frames of the lane arrive after it. */
-  readonly arrivesUs: Record<Lane, number>;
+  /** Time at which the last frame of each lane arrives. Later frames of the lane arrive after it. Requests keep their order with `protocol`. */
+  readonly arrivesUs: Record<Exclude<Lane, 'request'>, number>;
   readonly bytes: Record<Lane, number>;
 }
 
@@ -191,8 +191,9 @@ class Connection {
     const { from, to, arrivesUs } = direction;
     const isCut = this.#network.isCut(from.local, to.local);
     const delayUs = exponential(random, pace.delayUs) + (length / pace.bytesPerMs) * 1000;
-    const atUs = Math.max(arrivesUs[lane], world.nowUs + delayUs);
-    arrivesUs[lane] = atUs;
+    const queue = lane === 'request' ? 'protocol' : lane;
+    const atUs = Math.max(arrivesUs[queue], world.nowUs + delayUs);
+    arrivesUs[queue] = atUs;
     if (isCut) {
       // A handshake cannot complete without this frame, even if the cut ends before the heartbeat timeout.
       if (!direction.isUp) world.after(silenceMs * 1000, () => this.break('the handshake timed out'));
@@ -319,6 +320,6 @@ function directionOf(from: End, to: End): Direction {
     isWelcome: false,
     isUp: false,
     arrivesUs: { protocol: 0, snapshot: 0 },
-    bytes: { protocol: 0, snapshot: 0 },
+    bytes: { protocol: 0, request: 0, snapshot: 0 },
   };
 }

@@ -34,7 +34,7 @@ export interface TransportLimits extends HandshakeRateLimits {
   readonly frameBytesMax: number;
   /**
    * Maximum total size of the queued frames of the lane `protocol`, in bytes for each peer; at least `frameBytesMax`.
-   * Default 16 MiB.
+   * The lane `request` has the same limit. Default 16 MiB.
    */
   readonly protocolLaneBytesMax: number;
   /** Like `protocolLaneBytesMax`, but for the lane `snapshot`. Default 4 MiB. */

@@ -75,7 +75,11 @@ export class TransportCounters {
   payloadsLost = 0;
   framesDamaged = 0;
   refusedByPeers = 0;
-  readonly dropped: Record<Lane, Record<DropReason, number>> = { protocol: noDrops(), snapshot: noDrops() };
+  readonly dropped: Record<Lane, Record<DropReason, number>> = {
+    protocol: noDrops(),
+    request: noDrops(),
+    snapshot: noDrops(),
+  };
   readonly refusals = Object.fromEntries(
     [...helloRefusalCodes, ...rejectReasons].map((reason) => [reason, 0]),
   ) as Record<RefusalReason, number>;

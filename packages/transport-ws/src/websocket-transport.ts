@@ -222,7 +222,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const { dropped, refusals } = this.#counters;
     return {
       ...this.#counters,
-      dropped: { protocol: { ...dropped.protocol }, snapshot: { ...dropped.snapshot } },
+      dropped: {
+        protocol: { ...dropped.protocol },
+        request: { ...dropped.request },
+        snapshot: { ...dropped.snapshot },
+      },
       refusals: { ...refusals },
       callbackFailures: this.#settings.callbacks.failures,
       pendingHandshakes: this.#pendingHandshakes.size,

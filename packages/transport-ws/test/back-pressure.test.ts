@@ -114,7 +114,7 @@ describe('a peer that stops reading', () => {
     ]);
     expect(a.transport.stats().peers[0]).toMatchObject({
       connected: false,
-      queuedBytes: { protocol: 0, snapshot: 0 },
+      queuedBytes: { protocol: 0, request: 0, snapshot: 0 },
       socketBytes: 0,
       socketBytesRead: expect.any(Number),
     });
@@ -141,13 +141,16 @@ describe('a slow peer', () => {
 });
 
 describe('the lanes', () => {
-  it('send protocol payloads before snapshot payloads that were queued earlier', async () => {
-    const { a, b } = await startBeforeStuckReader();
-    for (let chunk = 0; chunk < 8; chunk++) a.transport.send('b', new Uint8Array(60 * kibibyte), 'snapshot');
-    a.transport.send('b', bytesOf('overtakes'));
-    await b.recorder.until(() => b.recorder.payloads.length === 9);
-    expect(b.recorder.payloads[0]?.text).toBe('overtakes');
-  });
+  it.each(['request', 'snapshot'] as const)(
+    'send protocol payloads before %s payloads that were queued earlier',
+    async (lane) => {
+      const { a, b } = await startBeforeStuckReader();
+      for (let chunk = 0; chunk < 8; chunk++) a.transport.send('b', new Uint8Array(60 * kibibyte), lane);
+      a.transport.send('b', bytesOf('overtakes'));
+      await b.recorder.until(() => b.recorder.payloads.length === 9);
+      expect(b.recorder.payloads[0]?.text).toBe('overtakes');
+    },
+  );
 
   it('preserve the order of their payloads', async () => {
     const { a, b } = await startBeforeStuckReader();

@@ -47,8 +47,10 @@ export function checkPayload(to: NodeId, payload: Uint8Array, lane: Lane, payloa
  * @throws InvalidArgumentError when it is not a {@link Lane}.
  */
 export function checkLane(lane: Lane): void {
-  if (lane === 'protocol' || lane === 'snapshot') return;
-  throw new InvalidArgumentError(`lane is ${describeValue(lane)}: it must be "protocol" or "snapshot"`);
+  if (lane === 'protocol' || lane === 'request' || lane === 'snapshot') return;
+  throw new InvalidArgumentError(
+    `lane is ${describeValue(lane)}: it must be "protocol", "request" or "snapshot"`,
+  );
 }
 
 /**

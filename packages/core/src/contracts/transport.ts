@@ -17,9 +17,10 @@ export interface PeerAddress {
  * Priority class of a payload. Each lane has its own queue, and a full queue never delays the lanes listed before it.
  *
  * - `protocol`: engine messages.
+ * - `request`: work for the peer, such as commands that a follower forwards.
  * - `snapshot`: bulk data.
  */
-export type Lane = 'protocol' | 'snapshot';
+export type Lane = 'protocol' | 'request' | 'snapshot';
 
 /** Introduction that a peer sends when a connection opens, before any payload. */
 export interface PeerHello {

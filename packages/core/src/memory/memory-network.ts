@@ -256,7 +256,11 @@ export class MemoryNetwork {
 function createLink(left: MemoryNode, right: MemoryNode): Link {
   const endOf = (node: MemoryNode): LinkEnd => ({
     node,
-    lanes: { protocol: { bytes: 0, payloads: [] }, snapshot: { bytes: 0, payloads: [] } },
+    lanes: {
+      protocol: { bytes: 0, payloads: [] },
+      request: { bytes: 0, payloads: [] },
+      snapshot: { bytes: 0, payloads: [] },
+    },
     isScheduled: false,
   });
   return { ends: [endOf(left), endOf(right)], state: 'down', attempt: 0, admissions: Promise.resolve() };
@@ -286,11 +290,10 @@ async function exchangeHellos(link: Link, attempt: number): Promise<void> {
   if (link.state === 'up') atRight.handler.onPeerUp(left.id);
 }
 
-/** Removes and returns the payloads in flight to one end, those of the lane `protocol` first. */
-function takeInFlight({ lanes: { protocol, snapshot } }: LinkEnd): Uint8Array[] {
-  protocol.bytes = 0;
-  snapshot.bytes = 0;
-  return [...protocol.payloads.splice(0), ...snapshot.payloads.splice(0)];
+/** Removes and returns the payloads in flight to one end, in the order of the lanes' priorities. */
+function takeInFlight({ lanes: { protocol, request, snapshot } }: LinkEnd): Uint8Array[] {
+  protocol.bytes = request.bytes = snapshot.bytes = 0;
+  return [...protocol.payloads.splice(0), ...request.payloads.splice(0), ...snapshot.payloads.splice(0)];
 }
 
 function parseBytesMax(value: number, subject: string): number {

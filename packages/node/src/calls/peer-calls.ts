@@ -107,7 +107,8 @@ export class PeerCalls {
       writer.u32(this.#cluster);
       writer.string(method);
       writer.raw(request);
-      if (!transport.send(to, writer.view()))
+      // Forwarded commands must not delay acknowledgements. All calls share the lane, because they must keep their order.
+      if (!transport.send(to, writer.view(), 'request'))
         throw retryable('NOT_CONNECTED', `${to} is not connected, or the queue to it is full`);
       const answered = (answer: Uint8Array) => resolve(decode(answer));
       this.#open.set(number, { to, timeoutMs, endMs: clock.now() + timeoutMs, answered, reject });

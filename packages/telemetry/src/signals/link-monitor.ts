@@ -198,7 +198,7 @@ export class LinkMonitor {
       receivedBytesPerSecond: Math.round(
         (1000 * (socketBytesRead - first.stats.socketBytesRead)) / (last.atMs - first.atMs),
       ),
-      queuedBytes: socketBytes + queuedBytes.protocol + queuedBytes.snapshot,
+      queuedBytes: socketBytes + queuedBytes.protocol + queuedBytes.request + queuedBytes.snapshot,
     };
   }
 

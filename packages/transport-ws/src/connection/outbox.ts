@@ -1,7 +1,7 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
  * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
- * limits no longer apply to data in the socket. Protocol messages are sent first, then calls, then snapshot payloads.
+ * limits no longer apply to data in the socket. Protocol messages are sent first, then requests and calls, then snapshot payloads.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
  * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
@@ -40,6 +40,7 @@ export class Outbox {
   readonly #lanes: Readonly<Record<OutboxLane, LaneQueue>>;
   readonly #waiting: Record<OutboxLane, ((open: boolean) => void)[]> = {
     protocol: [],
+    request: [],
     calls: [],
     snapshot: [],
   };
@@ -71,6 +72,7 @@ export class Outbox {
     const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax, callLaneBytesMax } = limits;
     this.#lanes = {
       protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
+      request: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
       calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind),
       snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch),
     };
@@ -138,11 +140,11 @@ export class Outbox {
 
   /** Writes queued data until the socket's buffer is full, starting with the lane `protocol`. */
   pump(): void {
-    const { protocol, calls } = this.#lanes;
-    // Cork the socket, so that the frames of both lanes are written in one system call and wake the peer only once.
-    const corked = protocol.empty || calls.empty ? undefined : this.tcp;
+    const { protocol, request, calls } = this.#lanes;
+    // Cork the socket, so that the frames of several lanes are written in one system call and wake the peer only once.
+    const corked = protocol.empty || (request.empty && calls.empty) ? undefined : this.tcp;
     corked?.cork();
-    const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(calls);
+    const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(request) && this.#pumpLane(calls);
     corked?.uncork();
     this.#waitsForRoom = !(urgentSent && this.#pumpSnapshot());
     this.#notifyWaiting();
@@ -158,9 +160,9 @@ export class Outbox {
   /** Discards queued data and sends nothing more. */
   close(): void {
     this.#closed = true;
-    const { protocol, calls, snapshot } = this.#lanes;
-    this.#counters.payloadsLost += protocol.queuedPayloads + snapshot.queuedPayloads;
-    for (const lane of [protocol, calls, snapshot]) lane.clear();
+    const { protocol, request, calls, snapshot } = this.#lanes;
+    this.#counters.payloadsLost += protocol.queuedPayloads + request.queuedPayloads + snapshot.queuedPayloads;
+    for (const lane of [protocol, request, calls, snapshot]) lane.clear();
     this.#notifyWaiting();
   }
 
@@ -201,7 +203,7 @@ export class Outbox {
   }
 
   #notifyWaiting(): void {
-    for (const lane of ['protocol', 'calls', 'snapshot'] as const) {
+    for (const lane of ['protocol', 'request', 'calls', 'snapshot'] as const) {
       const waiting = this.#waiting[lane];
       if (waiting.length === 0 || (this.#isOpen(lane) && !this.#lanes[lane].hasRoom)) continue;
       for (const resolve of waiting.splice(0)) resolve(this.#isOpen(lane));

@@ -52,7 +52,11 @@ export class PeerLink {
   readonly #settings: TransportSettings;
   readonly #owner: PeerLinkOwner;
   readonly #backoff: Backoff;
-  readonly #dropping: Record<Lane, DropReason | undefined> = { protocol: undefined, snapshot: undefined };
+  readonly #dropping: Record<Lane, DropReason | undefined> = {
+    protocol: undefined,
+    request: undefined,
+    snapshot: undefined,
+  };
   #address: string;
   #upSinceMs = 0;
   #certificateExpiresAtMs: number | undefined;
@@ -91,6 +95,7 @@ export class PeerLink {
       certificateExpiresAtMs: this.#certificateExpiresAtMs,
       queuedBytes: {
         protocol: connection?.outbox.queuedBytes('protocol') ?? 0,
+        request: connection?.outbox.queuedBytes('request') ?? 0,
         snapshot: connection?.outbox.queuedBytes('snapshot') ?? 0,
       },
       socketBytes: connection?.socketBytes ?? 0,
