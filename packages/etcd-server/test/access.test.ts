@@ -19,6 +19,8 @@ const table: Readonly<Record<string, readonly [program: string, application: str
   'GET /health': [anyone, anyone],
   'GET /livez': [anyone, anyone],
   'GET /readyz': [anyone, anyone],
+  'GET /livez/serializable_read': [withToken, anyone],
+  'GET /readyz/linearizable_read': [withToken, anyone],
   'GET /v1/health': [anyone, anyone],
   'GET /version': [withToken, anyone],
   'GET /metrics': [withToken, anyone],

@@ -158,7 +158,7 @@ export class Gateway {
       route('GET', '/v1/explain', { root: 'diagnosis' }, async () => json(await explain())),
       route('POST', '/v1/balancer', { root: 'diagnosis' }, (request) => this.#setStrategy(request)),
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
-      ...['/health', '/livez*', '/readyz*'].map((path) => route('GET', path, 'anyone', pass)),
+      ...['/health', '/livez', '/readyz'].map((path) => route('GET', path, 'anyone', pass)),
       // The nodes check the logins. Requests for keys have their own route only because traces are named after routes.
       ...['/v1/kv/*', '/*'].flatMap((path) =>
         (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => route(method, path, 'client', pass)),

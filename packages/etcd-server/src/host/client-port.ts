@@ -39,6 +39,8 @@ export interface ClientPortOptions {
 /** Minimum number of other nodes for which descriptors are reserved, because members can be added while the node runs. */
 const peersMin = 4;
 const metricsConnectionsMax = 8;
+/** What etcd serves on its ports for metrics, which often have no TLS. */
+const etcdMetricsPaths = /^\/(metrics|health|livez|readyz)(\/|$)/;
 /**
  * Time after the log was read for which gRPC connections wait until the node has caught up, in milliseconds. After that,
  * a node without a quorum answers with errors.
@@ -86,7 +88,7 @@ export class ClientPort {
     this.web = new HttpServer(routes, limits, security, traffic);
     this.#grpc = isSplit ? new HttpServer([], limits, security, traffic) : this.web;
     this.#metrics = new HttpServer(
-      routes.filter(({ access }) => access === 'anyone' || access === 'monitor'),
+      routes.filter(({ path }) => etcdMetricsPaths.test(path)),
       { connectionsMax: metricsConnectionsMax },
       security,
     );

@@ -26,11 +26,15 @@ const checks = {
  * @param open - Returns the backend, or throws while the node is starting.
  */
 export function probeRoutes(open: () => Backend): readonly HttpRoute[] {
+  const live = (request: HttpRequest) => probe(open(), ['serializable_read'], request);
+  const ready = (request: HttpRequest) => probe(open(), Object.keys(checks), request);
   return [
     route('GET', '/version', 'monitor', () => version(open())),
     route('GET', '/health', 'anyone', ({ query }) => health(open(), query)),
-    route('GET', '/livez*', 'anyone', (request) => probe(open(), ['serializable_read'], request)),
-    route('GET', '/readyz*', 'anyone', (request) => probe(open(), Object.keys(checks), request)),
+    route('GET', '/livez', 'anyone', live),
+    route('GET', '/livez/*', 'monitor', live),
+    route('GET', '/readyz', 'anyone', ready),
+    route('GET', '/readyz/*', 'monitor', ready),
   ];
 }
 
@@ -51,10 +55,9 @@ async function probe(
   names: readonly string[],
   { rest, query }: HttpRequest,
 ): Promise<HttpAnswer> {
-  if (rest !== '' && !names.some((name) => rest === `/${name}`))
+  if (rest !== '' && !names.includes(rest))
     throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown check: use ${names.join(' or ')}` });
-  const selected =
-    rest === '' ? names.filter((name) => !query.getAll('exclude').includes(name)) : [rest.slice(1)];
+  const selected = rest === '' ? names.filter((name) => !query.getAll('exclude').includes(name)) : [rest];
   const lines = await Promise.all(
     Object.entries(checks).flatMap(([name, check]) =>
       selected.includes(name) ? lineOf(name, check(backend)) : [],
