@@ -43,3 +43,19 @@ it('the store does not load the runtime of machines', async () => {
   expect(loaded).toContain('etcd-server');
   expect(loaded).not.toContain('msgpackr');
 });
+
+it('a node works after the first one was opened under fake timers', async () => {
+  const loaded = await loadedBy(`const { mock } = await import('node:test');
+    async function use() {
+      const opened = await synod.open({ ...node, machine });
+      for (let round = 0; round < 50; round++) await Promise.all(Array.from({ length: 20 }, () => opened.commands.add()));
+      await opened.close();
+    }
+    mock.timers.enable({ apis: ['setImmediate'] });
+    const ticker = setInterval(() => mock.timers.tick(1), 1);
+    await use();
+    clearInterval(ticker);
+    mock.timers.reset();
+    await use();`);
+  expect(loaded).toContain('node');
+});
