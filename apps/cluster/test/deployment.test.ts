@@ -145,7 +145,7 @@ class Site {
   /** One write on a new connection, without retries. */
   get writeCommand(): string {
     if (this.deployment.isApplication) return 'curl -sS -X POST http://app:8080';
-    return 'curl -sS --cacert $SYNOD_CACERT --oauth2-bearer $(cat $SYNOD_TOKEN_FILE) -X PUT $SYNOD_ENDPOINT/v1/kv/load';
+    return 'curl -sS --cacert $SYNOD_CACERT --oauth2-bearer $(cat $SYNOD_CLIENT_TOKEN_FILE) -X PUT $SYNOD_ENDPOINT/v1/kv/load';
   }
 
   volume(slot: number): string {
@@ -238,7 +238,7 @@ class Site {
   }
 
   #startScript(script: string): Subprocess {
-    const secrets = { SYNOD_CACERT: 'secrets/ca.pem', SYNOD_TOKEN_FILE: 'secrets/clients.token' };
+    const secrets = { SYNOD_CACERT: 'secrets/ca.pem', SYNOD_CLIENT_TOKEN_FILE: 'secrets/clients.token' };
     const env = { SYNOD_ENDPOINT: this.#endpoint, ...secrets };
     return this.#operator.start({ command: ['sh', '-c', script], env, cwd: '/var/lib/synod' });
   }

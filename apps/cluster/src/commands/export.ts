@@ -70,6 +70,8 @@ Example:
 
 async function exportToEtcd(target: string | undefined, flags: ExportFlags): Promise<void> {
   if (flags.unfreeze === true) {
+    if (target !== undefined)
+      throw new InvalidArgumentError(`--unfreeze exports nothing: leave out ${target}`);
     await setFrozen(flags, false);
     return printLine('the store accepts changes again');
   }

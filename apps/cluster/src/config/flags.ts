@@ -42,7 +42,7 @@ interface KnownFlag {
 export const settingNames = Object.keys(settingTable.program) as readonly SettingName[];
 
 /** Variables of the client commands, and those that Kubernetes sets for a service. */
-const foreignVariables = /^SYNOD_(ENDPOINT|USER|CLIENT_CERT|CLIENT_KEY)$|_(PORT|SERVICE)(_|$)/;
+const foreignVariables = /^SYNOD_(ENDPOINT|USER|CLIENT_(CERT|KEY|TOKEN_FILE))$|_(PORT|SERVICE)(_|$)/;
 
 const knownFlags = new Map<string, KnownFlag>();
 for (const name of settingNames) {
@@ -84,7 +84,8 @@ export async function readFlags(
       if (!values.has(name)) values.set(name, value);
   }
   // etcd treats an empty value as absent.
-  for (const [name, { text, isEtcds }] of values) if (isEtcds && text === '') values.delete(name);
+  for (const [name, { text, isEtcds }] of values)
+    if (program === 'etcd' && isEtcds && text === '') values.delete(name);
   translateOtherFlags(values, notes);
   const given = settingNames.map((name) => {
     const value = values.get(name);
@@ -158,6 +159,9 @@ function* readEtcdVariables(environment: NodeJS.ProcessEnv, notes: string[]): Ge
     const given = subject.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
     const flag = findFlag(given);
     if (flag === undefined) notes.push(`the variable ${subject} is unknown; ${suggest(given)}`);
+    // Scripts around etcd use names such as ETCD_DATA and ETCD_PEERS for themselves.
+    else if (!flag.isEtcds && !Object.hasOwn(settingTable.store, flag.name))
+      notes.push(`the variable ${subject} has no effect, because etcd does not have it`);
     else yield [flag.name, { text, subject, isEtcds: flag.isEtcds }];
   }
 }

@@ -116,10 +116,11 @@ async function readSecurity(
   const tokenFile = settings[tokenFlag];
   const tokens = tokenFile === undefined ? undefined : readTokens(tokenFile, spell(tokenFlag));
   const given = findTlsFlag(flags, side);
-  if (given !== undefined && addresses.some((each) => has(each, 'http')))
-    flags.notes.push(
-      `${spell(given)} does not protect the ${side} URLs without TLS: anyone can connect to them`,
-    );
+  if (given !== undefined && addresses.some((each) => has(each, 'http'))) {
+    const problem = `${spell(given)} does not protect the ${side} URLs without TLS: anyone can connect to them`;
+    if (flags.program === 'node') throw new InvalidArgumentError(`${problem}. Use https in all of them`);
+    flags.notes.push(problem);
+  }
   if (!addresses.some((each) => has(each, 'https'))) return { tokens };
   const restriction = restrictions.find((name) => isSet(flags, name));
   if (restriction !== undefined && ca === undefined)

@@ -187,6 +187,15 @@ test('a misspelled variable causes a warning, and those of clients and of Kubern
   expect(isGiven('cert')).toBe(false);
 });
 
+test("a variable with etcd's prefix does not set an address or a path that etcd has no flag for", async () => {
+  const { settings, notes } = await readFlags('etcd', [], {
+    ETCD_DATA_DIR: 'a',
+    ETCD_DATA: 'b',
+    ETCD_ID: '0',
+  });
+  expect([settings.directory, settings.id, notes.length]).toEqual(['a', undefined, 2]);
+});
+
 test("synod node ignores etcd's variables, and its flags have precedence over the file", async () => {
   const file = path.join(data, 'node.yml');
   await fs.writeFile(file, 'client-listen: 80\nheartbeat-ms: 20\nsnapshotEntries: 7\nmax-txn-ops: 9');
@@ -203,6 +212,7 @@ test.each([
   ['--client-listen 80', '--id is missing'],
   ['--id n1 --client-listen 80', '--peers is missing'],
   [`${founder} --client-listen 80 --initial-cluster a=http://a:1`, 'cannot be used with --id'],
+  [`${founder} --client-listen http://127.0.0.1:80 --client-ca ca.pem`, 'does not protect'],
   ['--name a --join http://a:1', 'cannot be used without --id'],
   [`${founder} --client-listen 0.0.0.0:80`, 'add --token-file or --client-ca'],
   [`${founder} --client-listen 80,10.0.0.1:80`, 'at 10.0.0.1'],

@@ -40,6 +40,6 @@ export function addClientSecurityFlags(command: Command): Command {
     .option(
       '--token-file <file>',
       'file whose first line is the token to send',
-      process.env.SYNOD_TOKEN_FILE,
+      process.env.SYNOD_CLIENT_TOKEN_FILE,
     );
 }

@@ -107,7 +107,7 @@ export const storeSettings = {
   }),
   /** Whether a starting member compares its data with the other members' before it serves clients. */
   checksAtStart: boolean(false, { etcd: 'initial-corrupt-check' }),
-  /** Whether the node must catch up after every start before it serves its local state. */
+  /** Whether the node must catch up after every start before the program's own HTTP routes serve its local state. */
   catchesUpFirst: boolean(false, onInEtcd),
   /** Whether `MemberAdd` refuses to add a voter while another voter is disconnected. */
   strictReconfigCheck: boolean(true, asInEtcd),

@@ -5,7 +5,7 @@ import { ProcessMonitor } from './process-monitor.js';
 
 it.runIf(process.platform === 'linux')('rarely reads the control group, unless a tick is late', () => {
   let [nowMs, throttled] = [0, 0];
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   const read = vi
     .spyOn(fs, 'readFileSync')
     .mockImplementation(() => `nr_periods 9\nnr_throttled ${throttled}`);

@@ -80,6 +80,8 @@ export async function createNodeDirectories<State extends InitialState>(
   const state = await load();
   const { machine, header = firstEntry } = state;
   const engine = options.engine ?? header.engine;
+  if (options.cluster === '')
+    throw new InvalidArgumentError('the name of the cluster is empty: give a name, or leave it out');
   const cluster = options.cluster ?? `synod-${randomBytes(4).toString('hex')}`;
   const identity = { cluster, nodes: options.ids, engine };
   await createDirectory(unfinished);
