@@ -32,8 +32,9 @@ describe('disk failures of a running node', () => {
     await putWithRetries('during');
     const exit = await cluster.exitOf(follower);
     expect(exit.code).toBe(12);
+    // The node also saves its peers' write counts from time to time, so either file can be the first to fail.
     expect(exit.message).toMatch(
-      /writing to the log failed \(EIO.*restart the node once the disk works again/,
+      /writing (to the log|the incarnation register) failed \(EIO.*restart the node once the disk works again/,
     );
     await fs.rm(faultFile);
     await cluster.restart(follower);

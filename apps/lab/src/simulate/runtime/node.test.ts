@@ -21,7 +21,7 @@ it.each(['raft', 'paxos'] as const)(
 // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
 // It counts a seed only if the shipped code passes it.
 it.each([
-  ['introduction-ignored', /members|recovery/, 8],
+  ['introduction-ignored', /members|recovery/, 14],
   ['renewal-not-recorded', /leases/, 1],
 ])(
   'the planted bug %s is found',

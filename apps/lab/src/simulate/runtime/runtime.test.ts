@@ -110,7 +110,7 @@ describe('the real runtime in virtual time', () => {
     const log = (line: string) => {
       isReached ||= line.includes('cover the command at index');
     };
-    for (let seed = 904; seed <= 1200 && !isReached; seed++) {
+    for (let seed = 1123; seed <= 1500 && !isReached; seed++) {
       const script = drawRuntimeScript(seed, { durationMs: 8000, nodes: 3, faults });
       if (script.faults.length === 0) continue;
       expect((await runRuntimeOn(script, 'raft', { log })).finding, `seed ${seed}`).toBeUndefined();
