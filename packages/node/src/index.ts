@@ -77,4 +77,11 @@ export type {
   StoreSettings,
 } from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
+export type {
+  CertificateEvent,
+  Certificates,
+  CertificatesInUse,
+  FileSource,
+  TlsMaterial,
+} from './system/certificates-in-use.js';
 export { systemClock, systemDefer } from './system/system-clock.js';

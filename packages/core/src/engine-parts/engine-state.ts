@@ -80,6 +80,7 @@ export interface EngineLog {
   readonly durableIndex: LogIndex;
   /** Sequence number of the oldest save that waits for its receipt, or 0 when there is none. */
   readonly oldestSave: number;
+  /** Returns the entry at an index, or `undefined` if the log does not have it. */
   entryAt(index: LogIndex): Entry | undefined;
   /** Returns the last discarded position, or `undefined` if there was nothing to discard. */
   discardThrough(index: LogIndex): LogPosition | undefined;

@@ -6,7 +6,9 @@ import { nodeSettings, programSettings, storeSettings } from './table.js';
 
 /** The values of some rows of the table. */
 export type SettingValues<Rows> = {
-  readonly [Name in keyof Rows]: Rows[Name] extends { parse(...given: never): infer Value } ? Value : never;
+  readonly [Name in keyof Rows]: Rows[Name] extends Record<'parse', (...given: never) => infer Value>
+    ? Value
+    : never;
 };
 
 /** The settings of every node. The guide "Settings" has their ranges and defaults. */

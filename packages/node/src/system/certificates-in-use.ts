@@ -17,7 +17,9 @@ export interface TlsMaterial {
 
 /** The files that settings were read from, and a function that reads them again when they change. */
 export interface FileSource<Content> {
+  /** Paths of the files. */
   readonly files: readonly string[];
+  /** Reads the files. Throws if one cannot be used. */
   read(): Content;
 }
 
@@ -33,7 +35,7 @@ export type CertificateEvent = { readonly use: string } & (
 );
 
 /** In PEM: this process's own chain, and the authorities that it trusts. */
-interface Certificates {
+export interface Certificates {
   readonly cert?: Pem;
   readonly ca?: Pem | readonly Pem[];
 }
