@@ -3,7 +3,9 @@
  * is one small change to the production source code. Fault injection runs must find every one of them; otherwise a run
  * without findings would prove nothing.
  */
+
 import { type RegisterAnswer, RegisterMachine } from '@synod/testing/simulation';
+import type { RunOptions } from '../simulation.js';
 import { bugNamed, bugsIn, inRaft, type PlantedBug, type SourceChange } from './planted-bug.js';
 import { flowBugs, leaseBugs, memberBugs } from './raft-extension-bugs.js';
 
@@ -132,6 +134,16 @@ const sessionBugs: readonly PlantedBug[] = [
     () => new ExpiringMachine(),
   ),
 ];
+
+/** Runs for the bugs that need a rare combination of faults. The default runs do not find them within a minute. */
+const focusedRuns: Readonly<Record<string, Partial<RunOptions>>> = {
+  'stale-accept': {
+    nodes: 5,
+    ticks: 400,
+    faults: ['triggered', 'echo', 'partition', 'isolate', 'transfer', 'delay', 'slowDisk'],
+  },
+  'transfer-never-ends': { nodes: 3, ticks: 600, faults: ['transfer', 'wipe', 'isolate', 'cut'] },
+};
 
 /** All planted bugs for Raft. */
 export const bugBank: readonly PlantedBug[] = [
@@ -377,7 +389,7 @@ export const bugBank: readonly PlantedBug[] = [
   ...snapshotBugs,
   ...sessionBugs,
   ...flowBugs,
-];
+].map((bug) => ({ ...bug, options: { ...bug.options, ...focusedRuns[bug.name] } }));
 
 /** Returns a bug by its name, or throws an error that lists all names. */
 export function findBug(name: string): PlantedBug {
