@@ -18,7 +18,7 @@ import { PeerProblems } from './waiting-report.js';
  * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as
  * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
  *
- * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or {@link PeersMismatchError} when the
+ * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or PeersMismatchError when the
  * storage belongs to another node or cluster; the errors of the transport's start; and a SynodError with the code
  * `JOIN_FAILED` when the address in `join` does not answer within 15 seconds. The platform is closed in all these cases.
  *

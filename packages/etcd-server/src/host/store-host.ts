@@ -9,7 +9,7 @@ import type { TransportLimits } from '@synod/transport-ws';
 import { EtcdServer, type OpenStore } from '../etcd-server.js';
 import { startingError } from '../http/rest-errors.js';
 import { type KvResult, KvStateMachine } from '../kv/index.js';
-import type { LmdbBlocks } from '../kv/lmdb.js';
+import { LmdbBlocks } from '../kv/lmdb.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { fitQuota, sizeLimits } from '../settings.js';
 import { ClientPort, type ClientPortOptions } from './client-port.js';
@@ -158,7 +158,7 @@ export class StoreHost {
       throw new InvalidArgumentError(
         'store is lmdb, but this node has no data directory: use the store memory',
       );
-    const lmdb = await import('../kv/lmdb.js').catch((error: unknown) => {
+    const lmdb = await import('lmdb').catch((error: unknown) => {
       throw new InvalidArgumentError(
         `the store lmdb needs the npm package lmdb: install it beside Synod (${describeThrown(error)})`,
       );
@@ -169,7 +169,7 @@ export class StoreHost {
         'storeFileFailed',
         `${file} cannot be written, so new values stay in memory: ${describeThrown(error)}`,
       );
-    return new lmdb.LmdbBlocks({ file, onWriteError });
+    return new LmdbBlocks(lmdb, { file, onWriteError });
   }
 
   /** The program prints its events. An application gets a warning of the process. */

@@ -7,7 +7,7 @@
 
 import { rmSync } from 'node:fs';
 import { CallbackGuard, invariant, parseKnown } from '@synod/core/toolkit';
-import { open, type RootDatabase } from 'lmdb';
+import type * as Lmdb from 'lmdb';
 import { type Block, type BlockStore, memoryBlocks } from './versions/segment.js';
 
 /** Options of {@link LmdbBlocks}. */
@@ -27,7 +27,7 @@ export interface LmdbOptions {
  *
  * @example
  * ```ts
- * const blocks = new LmdbBlocks({ file: 'data/store.mdb' });
+ * const blocks = new LmdbBlocks(await import('lmdb'), { file: 'data/store.mdb' });
  * const machine = new KvStateMachine({ blocks });
  * // After the replica is closed:
  * await blocks.close();
@@ -35,7 +35,7 @@ export interface LmdbOptions {
  */
 export class LmdbBlocks implements BlockStore {
   readonly #file: string;
-  readonly #database: RootDatabase<Uint8Array, number>;
+  readonly #database: Lmdb.RootDatabase<Uint8Array, number>;
   readonly #guard: CallbackGuard;
   /** Blocks to remove with the next write. */
   #freed: number[] = [];
@@ -43,8 +43,11 @@ export class LmdbBlocks implements BlockStore {
   #lastId = 0;
   #isFailing = false;
 
-  /** @throws Error of the file system or of LMDB when the file cannot be created. */
-  constructor(options: LmdbOptions) {
+  /**
+   * @param lmdb - The package. The caller imports it on demand, so that an application can be bundled without it.
+   * @throws Error of the file system or of LMDB when the file cannot be created.
+   */
+  constructor(lmdb: Pick<typeof Lmdb, 'open'>, options: LmdbOptions) {
     const { file, onWriteError } = parseKnown(options, 'options', ['file', 'onWriteError']);
     this.#file = file;
     this.#guard = new CallbackGuard(({ error }) => onWriteError?.(error));
@@ -52,7 +55,7 @@ export class LmdbBlocks implements BlockStore {
     // The map reserves only virtual address space. A small map would have to be enlarged often, and each old mapping
     // counts as resident memory.
     const mapSize = 2 ** 36;
-    this.#database = open({ mapSize, path: file, noSubdir: true, noSync: true, encoding: 'binary' });
+    this.#database = lmdb.open({ mapSize, path: file, noSubdir: true, noSync: true, encoding: 'binary' });
   }
 
   /** Stores a block. Called by the state machine. */

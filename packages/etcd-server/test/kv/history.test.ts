@@ -1,7 +1,9 @@
 /** Long histories, the space that compactions free, and loading existing versions. */
+
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
+import * as lmdb from 'lmdb';
 import { describe, expect, it } from 'vitest';
 import { type BlockStore, type KvContents, KvStateMachine } from '../../src/kv/index.js';
 import { LmdbBlocks } from '../../src/kv/lmdb.js';
@@ -87,7 +89,7 @@ describe.each(blockStores)('with blocks in %s', (_, open) => {
 it('the LMDB file replaces a damaged one, reuses freed space, and is removed at the end', async () => {
   const file = temporaryFile();
   writeFileSync(file, 'left by a crash');
-  const blocks = new LmdbBlocks({ file });
+  const blocks = new LmdbBlocks(lmdb, { file });
   for (let count = 0; count < 300; count++) blocks.write(new Uint8Array(65_000)).release?.();
   expect(statSync(file).size).toBeLessThan(2_000_000);
   await blocks.close();
@@ -96,7 +98,7 @@ it('the LMDB file replaces a damaged one, reuses freed space, and is removed at 
 
 it('blocks that LMDB cannot write stay in memory, and the failure is reported once', async () => {
   const errors: unknown[] = [];
-  const blocks = new LmdbBlocks({ file: temporaryFile(), onWriteError: (error) => errors.push(error) });
+  const blocks = new LmdbBlocks(lmdb, { file: temporaryFile(), onWriteError: (error) => errors.push(error) });
   await blocks.close();
   for (const byte of [1, 2])
     expect(blocks.write(Uint8Array.of(0, byte)).read(1, 2)).toEqual(Uint8Array.of(byte));

@@ -15,8 +15,7 @@ export async function readMachineKind(directory: string): Promise<string | undef
   try {
     return (await readFile(join(directory, name), 'utf8')).trim();
   } catch (error) {
-    if (error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR'))
-      return undefined;
+    if (['ENOENT', 'ENOTDIR'].includes(Object(error).code)) return undefined;
     throw error;
   }
 }

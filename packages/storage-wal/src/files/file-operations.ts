@@ -65,7 +65,8 @@ export async function listIfExists(fileSystem: FileSystem, directory: string): P
   try {
     return [...(await fileSystem.list(directory))].sort();
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    // Under Jest, the errors of Node.js are not instances of the global Error.
+    if (Object(error).code === 'ENOENT') return [];
     throw error;
   }
 }

@@ -1,7 +1,9 @@
 /** The block stores, for tests that must pass with each of them. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as lmdb from 'lmdb';
 import { onTestFinished } from 'vitest';
 import type { BlockStore } from '../../../src/kv/index.js';
 import { LmdbBlocks } from '../../../src/kv/lmdb.js';
@@ -13,7 +15,7 @@ export const blockStores: readonly [string, () => BlockStore][] = [
   [
     'lmdb',
     () => {
-      const blocks = new LmdbBlocks({ file: temporaryFile() });
+      const blocks = new LmdbBlocks(lmdb, { file: temporaryFile() });
       onTestFinished(() => blocks.close());
       return blocks;
     },
