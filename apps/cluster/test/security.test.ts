@@ -134,7 +134,8 @@ describe('a cluster with certificates and tokens', () => {
       expect((await get(`${url}/v1/health`)).status).toBe(200);
       const text = (await get(`${url}/metrics`, bearer)).body;
       expect(text).toMatch(/^synod_client_refusals_total\{reason="UNAUTHORIZED"\} [45]$/m);
-      expect((await get(`${url}/metrics`)).status).toBe(401);
+      for (const route of ['/metrics', '/readyz/linearizable_read'])
+        expect((await get(url + route)).status, route).toBe(401);
     }
     expect((await status()).clients.refusals.UNAUTHORIZED).toBeGreaterThanOrEqual(4);
   });
