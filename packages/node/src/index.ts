@@ -11,7 +11,6 @@ export type { CallOptions } from './calls/call-table.js';
 export type { PeerCallHandler, PeerCalls } from './calls/peer-calls.js';
 export type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
-export { isOverLimit } from './calls/retries.js';
 export type { CloseOptions, ClusterNode } from './cluster-node.js';
 export { type EngineChoice, formatTerm, withEngine } from './engines.js';
 export {

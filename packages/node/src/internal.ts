@@ -1,5 +1,6 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
+export { isOverLimit } from './calls/retries.js';
 export { timingOf } from './node-options.js';
 export { closePlatform } from './platform.js';
 export {

@@ -118,7 +118,8 @@ async function readSecurity(
   const given = findTlsFlag(flags, side);
   if (given !== undefined && addresses.some((each) => has(each, 'http'))) {
     const problem = `${spell(given)} does not protect the ${side} URLs without TLS: anyone can connect to them`;
-    if (flags.program === 'node') throw new InvalidArgumentError(`${problem}. Use https in all of them`);
+    if (flags.program === 'node' && ca !== undefined)
+      throw new InvalidArgumentError(`${problem}. Use https in all of them`);
     flags.notes.push(problem);
   }
   if (!addresses.some((each) => has(each, 'https'))) return { tokens };

@@ -124,9 +124,12 @@ describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
         await readFlags(program, [], { [variableOf(name)]: text }),
         await readFlags(program, ['--config-file', file]),
         await readFlags(program, [`${alias}=${etcdText}`]),
-        await readFlags('etcd', [], { [etcdVariable]: etcdText }),
       ])
         expect(flags.settings[name], name).toEqual(value);
+      const { settings, isGiven } = await readFlags('etcd', [], { [etcdVariable]: etcdText });
+      if (name in settingTable.store || settingTable.program[name].etcd)
+        expect(settings[name], name).toEqual(value);
+      else expect(isGiven(name), name).toBe(false);
     }
   });
 

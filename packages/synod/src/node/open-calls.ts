@@ -7,7 +7,8 @@
 
 import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
-import { ClosedError, isOverLimit, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { isOverLimit } from '@synod/node/internal';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
