@@ -382,6 +382,21 @@ test('without a quorum, a restarted synod node serves its state only if its log 
   }
 });
 
+test('synod node with an id keeps more than 16 MiB of history with --keeps-history', async () => {
+  start(
+    `node --id n23 --cluster c --peers n23=ws://127.0.0.1:${base + 73} --client-listen ${base + 23} --data ${root}/n23 --keeps-history`,
+  );
+  await healthy(clientUrl(23));
+  await waitFor('the setting in the log', async () =>
+    /history/i.test(await (await fetch(`${clientUrl(23)}/v1/log`)).text()),
+  );
+  for (let count = 0; count < 24; count++)
+    await post(23, 'kv/put', { key: 'YQ==', value: Buffer.alloc(2 ** 20, count).toString('base64') });
+  expect(await post(23, 'kv/range', { key: 'YQ==', revision: 2, keys_only: true })).toMatchObject({
+    count: '1',
+  });
+});
+
 test('without a leader, root gets the diagnosis and no data with a password or an earlier token', async () => {
   const numbers = [23, 24];
   // With frequent snapshots, the restarted member knows the users before it has applied any entry.

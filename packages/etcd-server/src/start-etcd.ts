@@ -1,7 +1,7 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Membership, NodeId } from '@synod/core';
+import { InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { parseInteger, parseString } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
@@ -13,7 +13,7 @@ import {
   type SettingOptions,
   type StoreSettings,
 } from '@synod/node';
-import { parseSettings } from '@synod/node/internal';
+import { checkEffects, parseSettings } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import type { OpenStore } from './etcd-server.js';
 import { directChannel } from './host/direct-channel.js';
@@ -72,8 +72,6 @@ export interface EtcdNode {
 }
 
 const loopback = '127.0.0.1';
-/** The default of `synod etcd`, because each client and each JSON watch keeps a connection open. */
-const connectionsMax = 16_384;
 const leaderTimeoutMs = 10_000;
 
 /**
@@ -91,13 +89,13 @@ const leaderTimeoutMs = 10_000;
  */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   const settings = parseSettings(options, 'store', { others: ['nodes', 'port'] });
+  for (const name of ['memoryAlarm', 'commonNameAuth'] as const)
+    if (options[name]) throw new InvalidArgumentError(`${name} has no effect in startEtcd: use embed`);
+  checkEffects({ ...options, clientListen: true });
   const { nodes = 1, port = 0 } = options;
   parseInteger(nodes, 'nodes', 1, 9);
   parseInteger(port, 'port', 0, 65_536 - nodes);
-  const cluster = new Cluster(nodes, port, {
-    ...settings,
-    connectionsMax: options.connectionsMax ?? connectionsMax,
-  });
+  const cluster = new Cluster(nodes, port, settings);
   try {
     await cluster.open();
     return cluster;

@@ -4,6 +4,7 @@ export { isOverLimit } from './calls/retries.js';
 export { timingOf } from './node-options.js';
 export { closePlatform } from './platform.js';
 export {
+  checkEffects,
   kebabCase,
   parseSettings,
   pickSettings,

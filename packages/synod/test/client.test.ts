@@ -201,7 +201,7 @@ it('a client that does not read its answers is disconnected', async () => {
 });
 
 it('idle connections are limited, and do not keep the node from closing', async () => {
-  const node = await open({ machine: config, id: 'n1', directory, serve: { port, connectionsMax: 1 } });
+  const node = await open({ machine: config, id: 'n1', directory, serve: { port }, connectionsMax: 1 });
   const idle = createConnection(port, '127.0.0.1');
   await once(idle, 'connect');
   await expect(rawSocket()).rejects.toThrow();
@@ -323,7 +323,8 @@ it.runIf(process.platform === 'linux')('one address cannot take all connections'
     machine: numbers,
     id: 'n1',
     directory,
-    serve: { port, ...offer, connectionsMax: 2 },
+    serve: { port, ...offer },
+    connectionsMax: 2,
   });
   for (let count = 0; count < 2; count++)
     await once(new WebSocket(`ws://127.0.0.1:${port}`, { localAddress: '127.0.0.2' }), 'open');

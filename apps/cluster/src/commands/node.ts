@@ -89,7 +89,12 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
     say(
       `Synod ${version} starts member ${id} of cluster ${cluster} with ${settings.engine}, data in ${data}`,
     );
-  if (flags.program === 'node' && options.names === undefined) return await corruption;
+  if (flags.program === 'node' && options.names === undefined) {
+    // Such a member does not call `publish`, which would apply the setting.
+    const warn = (error: unknown) => log.say('warn', id, 'keepsHistoryFailed', describeError(error));
+    if (settings.keepsHistory) node.host.opened().server.ready().catch(warn);
+    return await corruption;
+  }
   // Scripts and etcd's own tests wait for these lines.
   say(`listening for peers on ${new URL(node.peerUrl).host}`);
   const { advertiseClientUrls } = flags.settings;

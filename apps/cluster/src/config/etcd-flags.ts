@@ -5,7 +5,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice } from '@synod/core/toolkit';
 import type { SettingName } from '@synod/node';
-import { type FlagValue, itemsOf, parseBoolean, parseDurationMs } from './flag-values.js';
+import { type FlagValue, itemsOf, offerValue, parseBoolean, parseDurationMs } from './flag-values.js';
 
 /** Flags that are translated into settings or only checked, with their descriptions. */
 export const translatedFlags = {
@@ -14,7 +14,7 @@ export const translatedFlags = {
   'feature-gates': 'Features as NAME=true,…, such as InitialCorruptCheck and LeaseCheckpoint.',
   'corrupt-check-time': "Longest time between comparisons of the members' states, at least 10s.",
   'compact-hash-check-time': 'The same as --corrupt-check-time.',
-  logger: 'capnslog for lines of text, or zap for JSON. --log-format has precedence.',
+  logger: 'capnslog for lines of text, or zap for JSON. It sets --log-format.',
   'enable-log-rotation': 'Refused if --log-outputs names a file, because files are not rotated.',
   version: 'Prints the version.',
   help: 'Prints the help.',
@@ -193,27 +193,20 @@ export function canonicalFlag(name: string): string {
 }
 
 /**
- * Adds the settings that the flags of this file stand for, and notes the flags that have no effect.
+ * Adds the settings that the flags of this file stand for, each with its flag's rank, and notes those without effect.
  *
  * @param values - The given values, by setting or flag.
  * @throws InvalidArgumentError for a flag that promises more than the node does.
  */
 export function translateOtherFlags(values: Map<string, FlagValue>, notes: string[]): void {
   const set = (name: SettingName, from: FlagValue, text: string) =>
-    values.set(name, values.get(name) ?? { ...from, text });
-  const [gates, logger, retention, mode] = [
-    'feature-gates',
-    'logger',
-    'auto-compaction-retention',
-    'auto-compaction-mode',
-  ].map((name) => values.get(name));
-  if (gates !== undefined) for (const [name, value] of readGates(gates)) values.set(name, value);
-  if (logger !== undefined)
-    set(
-      'logFormat',
-      logger,
-      parseChoice(logger.text, logger.subject, ['capnslog', 'zap']) === 'zap' ? 'json' : 'text',
-    );
+    offerValue(values, name, { ...from, text });
+  const gates = values.get('feature-gates');
+  if (gates !== undefined) for (const [name, value] of readGates(gates)) offerValue(values, name, value);
+  const logger = values.get('logger');
+  const isJson = logger && parseChoice(logger.text, logger.subject, ['capnslog', 'zap']) === 'zap';
+  if (logger !== undefined) set('logFormat', logger, isJson ? 'json' : 'text');
+  const [retention, mode] = [values.get('auto-compaction-retention'), values.get('auto-compaction-mode')];
   const isByRevision = mode && parseChoice(mode.text, mode.subject, ['periodic', 'revision']) === 'revision';
   if (retention !== undefined && isByRevision) set('autoCompactionRevisions', retention, retention.text);
   else if (retention !== undefined) {

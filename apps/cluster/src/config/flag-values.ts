@@ -11,6 +11,8 @@ export interface FlagValue {
   readonly subject: string;
   /** Whether the name is etcd's, so that etcd's syntax applies. */
   readonly isEtcds: boolean;
+  /** Precedence of the place where it was written. The highest rank wins. */
+  readonly rank: number;
 }
 
 const unitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 3.6e6 };
@@ -43,6 +45,11 @@ export function parseFlagValue({ type, range, etcdSyntax }: Setting, value: Flag
   return items;
 }
 
+/** Sets the value of a setting or flag, unless it has one of the same or a higher rank. */
+export function offerValue(values: Map<string, FlagValue>, name: string, value: FlagValue): void {
+  if (value.rank > (values.get(name)?.rank ?? 0)) values.set(name, value);
+}
+
 /** Returns the items of a list that is separated by commas. */
 export function itemsOf(text: string): readonly string[] {
   return text
@@ -59,7 +66,7 @@ export function parseBoolean({ text, subject }: FlagValue): boolean {
 }
 
 /** Parses a duration in Go's syntax, such as `1h30m`, to milliseconds, rounded up. */
-export function parseDurationMs({ text, subject }: Omit<FlagValue, 'isEtcds'>): number {
+export function parseDurationMs({ text, subject }: Pick<FlagValue, 'text' | 'subject'>): number {
   const parts = [...text.matchAll(/(\d*\.?\d+)(ns|us|ms|s|m|h)/g)];
   if (text !== '0' && (text === '' || parts.map(([part]) => part).join('') !== text))
     throw new InvalidArgumentError(

@@ -1,5 +1,127 @@
-import { describe, expect, it } from 'vitest';
-import { readFlags } from './flags.js';
+import * as fs from 'node:fs/promises';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import type { ProgramSettings } from '@synod/node';
+import { afterAll, describe, expect, it } from 'vitest';
+import { type Flags, readFlags } from './flags.js';
+
+const root = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-precedence-'));
+afterAll(() => fs.rm(root, { recursive: true }));
+
+/** The places of a value, from the lowest precedence to the highest. */
+const places = ['file', 'ETCD_', 'SYNOD_', 'flag'] as const;
+type Place = (typeof places)[number];
+
+/** Reads values such as `log-level=warn`, which are separated by spaces, from each place. */
+async function readPlaces(given: { readonly [Name in Place]?: string }): Promise<Flags> {
+  const entriesOf = (place: Place) =>
+    [...(given[place] ?? '').matchAll(/([\w-]+)=(\S*)/g)].map(([, name = '', text]) => [name, text] as const);
+  const variables = (['ETCD_', 'SYNOD_'] as const).flatMap((prefix) =>
+    entriesOf(prefix).map(([name, text]) => [prefix + name.replaceAll('-', '_').toUpperCase(), text]),
+  );
+  const args = entriesOf('flag').map(([name, text]) => `--${name}=${text}`);
+  if (given.file !== undefined) {
+    const file = path.join(root, 'etcd.yml');
+    await fs.writeFile(file, JSON.stringify(Object.fromEntries(entriesOf('file'))));
+    args.push(`--config-file=${file}`);
+  }
+  return await readFlags('etcd', args, Object.fromEntries(variables));
+}
+
+/** Ways to write one choice, with their results. Those of Synod also exist as `SYNOD_` variables. */
+type Spelling = readonly [owner: 'etcd' | 'synod' | 'both', written: string, result: unknown];
+
+const choices: [string, (settings: ProgramSettings) => unknown, readonly Spelling[]][] = [
+  [
+    'an alias',
+    ({ snapshotEntries }) => snapshotEntries,
+    [
+      ['synod', 'snapshot-entries=1', 1],
+      ['etcd', 'snapshot-count=2', 2],
+      ['etcd', 'experimental-snapshot-count=3', 3],
+    ],
+  ],
+  [
+    'a feature gate',
+    ({ checksAtStart }) => checksAtStart,
+    [true, false].flatMap((isOn): Spelling[] => [
+      ['synod', `checks-at-start=${isOn}`, isOn],
+      ['etcd', `initial-corrupt-check=${isOn}`, isOn],
+      ['etcd', `feature-gates=InitialCorruptCheck=${isOn}`, isOn],
+      ['etcd', `feature-gates=AllAlpha=${isOn}`, isOn],
+    ]),
+  ],
+  [
+    'the compaction',
+    ({ autoCompactionMs, autoCompactionRevisions }) => [autoCompactionMs, autoCompactionRevisions],
+    [
+      ['synod', 'auto-compaction-ms=1', [1, 0]],
+      ['synod', 'auto-compaction-revisions=2', [0, 2]],
+      ['etcd', 'auto-compaction-mode=periodic auto-compaction-retention=3s', [3000, 0]],
+      ['etcd', 'auto-compaction-mode=revision auto-compaction-retention=4', [0, 4]],
+      ['etcd', 'auto-compaction-retention=0', [0, 0]],
+    ],
+  ],
+  [
+    'the format of the log',
+    ({ logFormat }) => logFormat,
+    [
+      ['both', 'log-format=auto', 'auto'],
+      ['etcd', 'logger=zap', 'json'],
+      ['etcd', 'logger=capnslog', 'text'],
+    ],
+  ],
+  [
+    'the level of the log',
+    ({ verbose, logLevel }) => (verbose ? 'debug' : logLevel),
+    [
+      ['both', 'log-level=warn', 'warn'],
+      ['synod', 'verbose=true', 'debug'],
+      ['etcd', 'debug=true', 'debug'],
+    ],
+  ],
+];
+
+describe('precedence in synod etcd', () => {
+  const pairs = places.flatMap((low, at) => places.slice(at + 1).map((high) => [high, low] as const));
+
+  describe.each(choices)('%s', (_choice, resultOf, spellings) => {
+    const spellingsIn = (place: Place) =>
+      spellings.filter(([owner]) =>
+        place === 'SYNOD_' ? owner !== 'etcd' : place !== 'ETCD_' || owner !== 'synod',
+      );
+
+    it.each(pairs)('%s overrides %s in every spelling', async (high, low) => {
+      for (const [, winner, result] of spellingsIn(high))
+        for (const [, loser] of spellingsIn(low)) {
+          const { settings } = await readPlaces({ [high]: winner, [low]: loser });
+          expect(resultOf(settings), `${winner} over ${loser}`).toEqual(result);
+        }
+    });
+  });
+
+  it.each([
+    [
+      { ETCD_: 'auto-compaction-mode=revision', flag: 'auto-compaction-retention=7' },
+      { autoCompactionRevisions: 7 },
+    ],
+    [
+      { flag: 'checks-at-start=false feature-gates=AllAlpha=true' },
+      { checksAtStart: false, checkpointsLeases: true },
+    ],
+    [{ ETCD_: 'log-level=warn', flag: 'debug=false' }, { logLevel: 'warn' }],
+    [{ file: 'trusted-ca-file=ca.pem', flag: 'trusted-ca-file=' }, { clientCa: 'ca.pem' }],
+  ])('%o gives %o', async (given, settings) => {
+    expect((await readPlaces(given)).settings).toMatchObject(settings);
+  });
+
+  it('warns about a variable that etcd would ignore beside a file', async () => {
+    const { notes } = await readPlaces({ file: 'data-dir=a', ETCD_: 'data-dir=b', flag: 'engine=paxos' });
+    expect(notes).toEqual([
+      expect.stringMatching(/^ETCD_DATA_DIR has precedence over .*etcd would ignore it/),
+    ]);
+  });
+});
 
 describe('--skip-commands', () => {
   it('specifies commands by index and term', async () => {

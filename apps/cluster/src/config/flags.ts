@@ -9,7 +9,7 @@ import type { ProgramSettings, SettingName } from '@synod/node';
 import { kebabCase, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
 import { describeError } from '../exit-codes.js';
 import { canonicalFlag, fileSections, otherFlags, translateOtherFlags } from './etcd-flags.js';
-import { type FlagValue, parseFlagValue } from './flag-values.js';
+import { type FlagValue, offerValue, parseFlagValue } from './flag-values.js';
 
 /** The two commands that run a node. They differ in their defaults and in the layout of their log. */
 export type NodeCommand = 'node' | 'etcd';
@@ -44,6 +44,16 @@ export const settingNames = Object.keys(settingTable.program) as readonly Settin
 /** Variables of the client commands, and those that Kubernetes sets for a service. */
 const foreignVariables = /^SYNOD_(ENDPOINT|USER|CLIENT_(CERT|KEY|TOKEN_FILE))$|_(PORT|SERVICE)(_|$)/;
 
+/** Ranks of the places where a value can be written. */
+const ranks = { file: 1, etcdVariable: 2, variable: 3, flag: 4 };
+
+/** Settings that decide the same thing. The first is dropped if the second has a higher rank. */
+const rivals: readonly (readonly [SettingName, SettingName])[] = [
+  ['autoCompactionMs', 'autoCompactionRevisions'],
+  ['autoCompactionRevisions', 'autoCompactionMs'],
+  ['verbose', 'logLevel'],
+];
+
 const knownFlags = new Map<string, KnownFlag>();
 for (const name of settingNames) {
   const { type, etcd } = settingTable.program[name];
@@ -54,8 +64,8 @@ for (const name of settingNames) {
 for (const [name, isBoolean] of otherFlags) knownFlags.set(name, { name, isBoolean, isEtcds: true });
 
 /**
- * Reads the flags. The command line has precedence over the environment, and both over the configuration file. But in
- * `synod etcd`, as in etcd, that file replaces etcd's flags and variables.
+ * Reads the flags. In any spelling, the command line has precedence over Synod's variables, these over etcd's, and all over
+ * the configuration file.
  *
  * @param args - The command line, without the command.
  * @throws InvalidArgumentError for an unknown flag, a wrong value, or an unsupported flag that must not be ignored.
@@ -66,27 +76,29 @@ export async function readFlags(
   environment: NodeJS.ProcessEnv = {},
 ): Promise<Flags> {
   const notes: string[] = [];
-  const values = new Map([
-    ...(program === 'etcd' ? readEtcdVariables(environment, notes) : []),
-    ...readVariables(environment, notes),
-    ...readArguments(args),
-  ]);
+  const values = new Map<string, FlagValue>();
+  const add = (place: keyof typeof ranks, found: Iterable<NamedValue>): void => {
+    for (const [name, value] of new Map(found)) {
+      // etcd treats an empty value as absent.
+      const isAbsent = program === 'etcd' && value.isEtcds && value.text === '';
+      if (!isAbsent) offerValue(values, name, { ...value, rank: ranks[place] });
+    }
+  };
+  if (program === 'etcd') add('etcdVariable', readEtcdVariables(environment, notes));
+  add('variable', readVariables(environment, notes));
+  add('flag', readArguments(args));
   const request = (['help', 'version'] as const).find((name) => values.delete(name));
   const file = values.get('configFile')?.text;
   if (file) {
-    for (const [name, { subject, isEtcds }] of values) {
-      if (program !== 'etcd' || !isEtcds || name === 'configFile') continue;
-      notes.push(`${subject} has no effect: only ${file} is read`);
-      values.delete(name);
-    }
+    for (const [name, { subject, isEtcds }] of values)
+      if (program === 'etcd' && isEtcds && name !== 'configFile')
+        notes.push(`${subject} has precedence over ${file}, although etcd would ignore it`);
     const onUnknown = (problem: string) => (program === 'etcd' ? notes.push(problem) : refuse(problem));
-    for (const [name, value] of new Map(readConfiguration(await readYaml(file), file, onUnknown)))
-      if (!values.has(name)) values.set(name, value);
+    add('file', readConfiguration(await readYaml(file), file, onUnknown));
   }
-  // etcd treats an empty value as absent.
-  for (const [name, { text, isEtcds }] of values)
-    if (program === 'etcd' && isEtcds && text === '') values.delete(name);
   translateOtherFlags(values, notes);
+  for (const [name, rival] of rivals)
+    if ((values.get(rival)?.rank ?? 0) > (values.get(name)?.rank ?? 0)) values.delete(name);
   const given = settingNames.map((name) => {
     const value = values.get(name);
     return [name, value && parseFlagValue(settingTable.program[name], value)];
@@ -116,7 +128,7 @@ export function isFlagOfEtcd(word: string): boolean {
   return knownFlags.get(flag)?.isEtcds === true && flag !== 'help' && flag !== 'version';
 }
 
-type NamedValue = [name: string, value: FlagValue];
+type NamedValue = [name: string, value: Omit<FlagValue, 'rank'>];
 
 function* readArguments(args: readonly string[]): Generator<NamedValue> {
   const rest = args.at(-1) === '--' ? args.slice(0, -1) : [...args];

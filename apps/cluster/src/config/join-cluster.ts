@@ -29,15 +29,15 @@ export async function findCluster({ settings, spell }: Flags, ports: NodePorts):
   const { join, cluster, engine, advertise } = settings;
   const id = parseNodeId(settings.id, spell('id'));
   const scheme = ports.peerSecurity.tls === undefined ? 'ws' : 'wss';
+  const urls =
+    settings.clientUrls === undefined
+      ? []
+      : parseNodeAddresses(settings.clientUrls, spell('clientUrls'), 'http', 'https');
+  const clientUrls = new Map(urls.map((address) => [address.id, address.url]));
   if (join === undefined) {
     if (cluster === undefined)
       throw new InvalidArgumentError('--cluster is missing: set it to the same name on all nodes');
     const peers = parseNodeAddresses(settings.peers ?? '', spell('peers'), scheme);
-    const urls =
-      settings.clientUrls === undefined
-        ? []
-        : parseNodeAddresses(settings.clientUrls, spell('clientUrls'), 'http', 'https');
-    const clientUrls = new Map(urls.map((address) => [address.id, address.url]));
     return { id, cluster, engine, peers, clientUrls, founders: peers.map((peer) => peer.id) };
   }
   if (settings.peers !== undefined || cluster !== undefined)
@@ -47,6 +47,7 @@ export async function findCluster({ settings, spell }: Flags, ports: NodePorts):
   const peer = addressOf(scheme, ports.peer, spell('listen'), advertise);
   const client =
     settings.advertiseClientUrls[0] ??
+    clientUrls.get(id) ??
     addressOf(ports.clientSecurity.tls ? 'https' : 'http', ports.client, spell('clientListen'), advertise);
   const found = await askCluster(
     id,
@@ -54,7 +55,7 @@ export async function findCluster({ settings, spell }: Flags, ports: NodePorts):
     { ...settings, join, data: ports.data },
     ports.peerSecurity,
   );
-  return { id, peers: [{ id, url: peer }], clientUrls: new Map([[id, client]]), ...found };
+  return { id, peers: [{ id, url: peer }], clientUrls: clientUrls.set(id, client), ...found };
 }
 
 /**

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { writeMemberFile } from '@synod/node/system';
 import { afterAll, expect, test } from 'vitest';
 import { readFlags } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';
@@ -42,7 +43,7 @@ test("flags have Go's syntax and precedence over variables", async () => {
   expect(options.notes).toMatch(/ETCD_NAEM.*--name\n--enable-v2 has no effect/);
 });
 
-test('a configuration file replaces the flags', async () => {
+test('a configuration file adds to the flags', async () => {
   const file = path.join(data, 'etcd.yml');
   await fs.writeFile(
     file,
@@ -57,7 +58,7 @@ client-transport-security:
   );
   const options = await read(`--name a --config-file ${file}`);
   expect(options).toMatchObject({
-    names: [{ name: 'default' }],
+    names: [{ name: 'a' }],
     client: { port: 80, schemes: ['http', 'https'] },
   });
   expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');
@@ -206,6 +207,55 @@ test("synod node ignores etcd's variables, and its flags have precedence over th
   });
   await fs.writeFile(file, 'token-fil: tokens');
   await expect(readNode(`${founder} --config-file ${file}`)).rejects.toThrow('similar flag is --token-file');
+});
+
+const certificate = ['cert', 'key'].map((name) => path.join(data, 'fixtures', 'client', `${name}.pem`));
+const member = '--name a --client-listen http://localhost:80';
+
+test.each(
+  [
+    '--cipher-suites TLS_AES_128_GCM_SHA256',
+    '--tls-min-version TLS1.3',
+    '--tls-max-version TLS1.2',
+    '--self-signed-cert-validity 2',
+    `--auth-token-ttl 5 --auth-token jwt,sign-method=HS256,priv-key=${certificate[1]}`,
+    `--auto-tls --client-listen https://localhost:80 --cert ${certificate[0]} --key ${certificate[1]}`,
+    `--peer-auto-tls --listen https://localhost:81 --peer-cert ${certificate[0]} --peer-key ${certificate[1]}`,
+  ].map((line) => [line.split(' ')[0], line]),
+)('where %s has no effect, synod node refuses it and synod etcd warns', async (flag, line) => {
+  // Generates the certificate.
+  await read('--listen-client-urls https://localhost:80 --auto-tls');
+  const [all, problem] = [
+    `${member} --listen http://localhost:81 ${line} --initial-advertise-peer-urls http://a:1`,
+    `${flag} has no effect`,
+  ];
+  await expect(readNode(all)).rejects.toMatchObject({
+    code: 'INVALID_ARGUMENT',
+    message: expect.stringContaining(problem),
+  });
+  expect((await read(all)).notes).toContain(problem);
+});
+
+test.each(['--advertise db1', '--record-bytes-max 5000'])('both commands refuse %s alone', async (line) => {
+  for (const command of [read, readNode])
+    await expect(command(`${founder} --client-listen 80 ${line}`)).rejects.toThrow('has no effect without');
+});
+
+test('--client-urls applies with --join', async () => {
+  const directory = await fs.mkdtemp(path.join(data, 'joined-'));
+  const members = [{ id: 'n4', address: 'ws://127.0.0.1:81', clientUrl: 'http://d:4' }];
+  await writeMemberFile(directory, {
+    id: 'n4',
+    cluster: 'c',
+    engine: 'raft',
+    founders: ['n1'],
+    index: 1,
+    members,
+  });
+  const { clientUrls } = await readNode(
+    `--id n4 --join http://127.0.0.1:1 --data ${directory} --listen 81 --client-listen 80 --client-urls n1=http://a:1,n4=http://d:4`,
+  );
+  expect(Object.fromEntries(clientUrls)).toEqual({ n1: 'http://a:1', n4: 'http://d:4' });
 });
 
 test.each([

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server/internal';
 import type { ListenAddress } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
-import { pickSettings } from '@synod/node/internal';
+import { checkEffects, pickSettings } from '@synod/node/internal';
 import { parseHostPort, parseNodeAddresses } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import type { Flags } from './flags.js';
@@ -53,6 +53,8 @@ export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
   const metrics = listenAddresses(flags, 'listenMetricsUrls');
   const clientSecurity = await readClientPortSecurity(flags, [...clients, ...http], metrics, data);
   const peerSecurity = await readPeerSecurity(flags, peers, data);
+  const given = Object.entries(settings).filter(([setting]) => flags.isGiven(setting as SettingName));
+  flags.notes.push(...checkEffects({ ...Object.fromEntries(given), clientListen: client }, flags));
   for (const url of settings.advertiseClientUrls) parseEtcdUrl(url, spell('advertiseClientUrls'));
   const ports = { data, client, peer, clientSecurity, peerSecurity };
   const { engine, ...members } = await (id === undefined ? findEtcdCluster : findCluster)(flags, ports);
@@ -66,6 +68,7 @@ export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
     additional: { clients: clients.slice(1), peers: peers.slice(1), http, metrics },
     clientUrls: new Map([...members.clientUrls, ...advertised.map((url) => [members.id, url] as const)]),
     settings: { ...pickSettings(settings, 'store'), engine },
+    catchesUpFirst: settings.catchesUpFirst,
     recording: record === undefined ? undefined : { directory: record, bytesMax: settings.recordBytesMax },
   };
 }

@@ -8,7 +8,8 @@ import * as path from 'node:path';
 import { embed, startEtcd } from '@synod/etcd-server';
 import { EtcdServer, storeOf } from '@synod/etcd-server/internal';
 import type { ClusterNode, Program, SettingName } from '@synod/node';
-import { parseSettings, settingTable, spellSetting } from '@synod/node/internal';
+import { checkEffects, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { machine, open } from 'synod';
 import { openCluster } from 'synod/testing';
 import { afterAll, describe, expect, it, vi } from 'vitest';
@@ -52,13 +53,25 @@ function sampleOf(name: SettingName, program?: Program): readonly [unknown, stri
   return [word, word ?? ''];
 }
 
-/** Returns samples of all settings of a scope, in two sets, because the two kinds of compaction exclude each other. */
+/** Returns samples of all settings of a scope, in two sets, because some exclude each other. */
 function samplesOf(scope: 'node' | 'store', program?: Program): readonly Record<string, unknown>[] {
   const entries = namesOf(scope).map((name) => [name, sampleOf(name, program)[0]] as const);
-  return ['autoCompactionMs', 'autoCompactionRevisions'].map((without) =>
-    Object.fromEntries(entries.filter(([name]) => name !== without)),
-  );
+  return [
+    ['autoCompactionMs', 'jwt'],
+    ['autoCompactionRevisions', 'authTokenTtlSeconds'],
+  ].map((without) => Object.fromEntries(entries.filter(([name]) => !without.includes(name))));
 }
+
+const authority = createAuthority({ name: 'settings', days: 1 });
+const { cert, key } = issueCertificate(authority, { dnsNames: ['localhost'], days: 1 });
+/** A client port on which every setting has an effect. */
+const serve = { port: 0, tls: { cert, key, ca: authority.cert } };
+const tlsFlags = await Promise.all(
+  Object.entries({ cert, key, 'client-ca': authority.cert }).map(async ([flag, pem]) => {
+    await fs.writeFile(path.join(root, flag), pem);
+    return `--${flag}=${path.join(root, flag)}`;
+  }),
+);
 
 const hosts = {
   open: async (options: object) =>
@@ -91,23 +104,63 @@ describe.each([
 ] as const)('%s', (host, scope, program) => {
   it('passes every setting on', async () => {
     for (const sample of samplesOf(scope, program)) {
-      // A store without a directory can only be in memory.
-      const settings = host === 'startEtcd' ? { ...sample, store: 'memory' } : sample;
-      await expectToReach(settings, () => hosts[host](settings));
+      // It has no directory and no TLS.
+      const settings = host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
+      await expectToReach(settings, () => hosts[host]({ ...settings, ...(host === 'embed' && { serve }) }));
+    }
+  });
+
+  const refused = (options: object, text: string) =>
+    expect(hosts[host](options)).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(text),
+    });
+
+  it('refuses every other row of the table', async () => {
+    for (const name of settingNames.filter((each) => !(each in settingTable[scope]))) {
+      const isOption = settingTable.program[name].option === name || name === 'connectionsMax';
+      if (!isOption || program !== 'library') await refused({ [name]: sampleOf(name)[0] }, `"${name}"`);
     }
   });
 
   it('refuses a wrong value of every setting, and suggests names', async () => {
-    const refused = (options: object, text: string) =>
-      expect(hosts[host](options)).rejects.toMatchObject({
-        code: 'INVALID_ARGUMENT',
-        message: expect.stringContaining(text),
-      });
     for (const name of namesOf(scope))
       for (const wrong of [-1, null, 'x']) await refused({ [name]: wrong }, `${name} is`);
     await refused({ electionTimeout: 100 }, 'did you mean electionTimeoutMs');
     await refused({ timing: { heartbeatMs: 10 } }, 'write heartbeatMs directly');
   });
+});
+
+it.each([
+  ['open', 'connectionsMax', { connectionsMax: 5 }],
+  ['embed', 'connectionsMax', { connectionsMax: 5 }],
+  ['embed', 'streamsMax', { streamsMax: 5 }],
+  ['embed', 'servesJson', { servesJson: true }],
+  ['embed', 'commonNameAuth', { commonNameAuth: true, serve: { port: 0, tls: { cert, key } } }],
+  ['embed', 'authTokenTtlSeconds', { authTokenTtlSeconds: 5, jwt: sampleOf('jwt')[0] }],
+  ['startEtcd', 'authTokenTtlSeconds', { authTokenTtlSeconds: 5, jwt: sampleOf('jwt')[0] }],
+  ['startEtcd', 'commonNameAuth', { commonNameAuth: true }],
+  ['startEtcd', 'memoryAlarm', { memoryAlarm: true }],
+] as const)('%s refuses %s where it has no effect', async (host, name, options) => {
+  await expect(hosts[host](options)).rejects.toMatchObject({
+    code: 'INVALID_ARGUMENT',
+    message: expect.stringContaining(`${name} has no effect`),
+  });
+});
+
+it('checks every condition of the table', () => {
+  for (const name of settingNames) {
+    const { needs = [], excludes } = settingTable.program[name];
+    // A row has one kind of condition, because the message names one.
+    if (excludes !== undefined) expect(needs, name).toEqual([]);
+    for (const other of excludes === undefined ? needs : [excludes]) {
+      expect(settingNames).toContain(other);
+      const [alone, both] = [{ [name]: true }, { [name]: true, [other]: true }];
+      const [accepted, refused] = excludes === undefined ? [both, alone] : [alone, both];
+      expect(checkEffects(accepted)).toEqual([]);
+      expect(() => checkEffects(refused)).toThrow(`${spellSetting(name)} has no effect`);
+    }
+  }
 });
 
 describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
@@ -152,7 +205,8 @@ describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
         '--id=n1',
         '--cluster=c',
         '--peers=n1=ws://127.0.0.1:0',
-        '--client-listen=http://127.0.0.1:0',
+        '--client-listen=https://127.0.0.1:0',
+        ...tlsFlags,
       ];
       const flags = await readFlags(program, [...args, ...own, '--data', await newDirectory()]);
       await expectToReach(settings, async () => (await startNode(await readNodeOptions(flags))).host);
@@ -186,7 +240,8 @@ describe('the generated files', async () => {
       return text === '' ? 'none' : `\`${text}\``;
     };
     const rowOf = (name: SettingName) => {
-      const { range, option } = settingTable.program[name];
+      const { range, needs, excludes } = settingTable.program[name];
+      const flagOf = (other: string) => `\`${spellSetting(other as SettingName, 'node')}\``;
       const isOption = Object.hasOwn(settingTable.store, name);
       const [flag, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
       const names = [isOption ? name : [], flag].flat().map((each) => `\`${each}\``);
@@ -195,7 +250,9 @@ describe('the generated files', async () => {
         .filter(([, value]) => value !== defaultOf(name));
       return [
         [...names, ...(alias === flag ? [] : [`etcd: \`${alias}\``])].join('<br>'),
-        descriptions[name] + (option === undefined ? '' : ` In an application: \`${option}\`.`),
+        descriptions[name] +
+          (needs ? ` Needs ${needs.map(flagOf).join(' or ')}.` : '') +
+          (excludes ? ` Not with ${flagOf(excludes)}.` : ''),
         /^[A-Z]+\b|=/.test(range) ? `\`${range}\`` : range,
         [defaultOf(name), ...others.map((each) => each.join(': '))].join('<br>'),
       ];
@@ -216,6 +273,13 @@ describe('the generated files', async () => {
         'Other flags of etcd',
         ['flag', 'meaning'],
         Object.entries(translatedFlags).map(([name, text]) => [`\`--${name}\``, text]),
+      ),
+      table(
+        'Options that correspond to flags',
+        ['flag', 'option'],
+        settingNames
+          .filter((name) => settingTable.program[name].option !== undefined)
+          .map((name) => [spellSetting(name, 'node'), spellSetting(name)].map((each) => `\`${each}\``)),
       ),
     ];
     await expect(page.join('\n')).toMatchFileSnapshot('../../../../docs/generated/settings.md');

@@ -53,7 +53,7 @@ export const nodesMax = 9;
 export const sharedSettings: readonly SettingName[] = [
   ...(Object.keys(settingTable.store) as SettingName[]),
   ...securityFileFlags,
-  ...(['insecureAllowAnyClient', 'record', 'recordBytesMax'] as const),
+  ...(['catchesUpFirst', 'insecureAllowAnyClient', 'record', 'recordBytesMax'] as const),
 ];
 /** The settings that are chosen for each node. */
 const ownSettings = ['id', 'directory', 'cluster', 'peers', 'clientListen', 'clientUrls'] as const;

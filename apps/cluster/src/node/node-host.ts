@@ -50,6 +50,7 @@ export async function startNode(
       http: additional.http,
       metrics: additional.metrics,
       security: options.clientSecurity,
+      catchesUpFirst: options.catchesUpFirst,
       routes: [
         ...keyRoutes(() => host.opened().server.backend, observer).map(traced),
         ...logLevelRoutes(threshold),

@@ -35,6 +35,8 @@ export interface NodeOptions {
   /** Data directory. */
   readonly data: string;
   readonly settings: StoreSettings;
+  /** The setting of that name. Default `false`. */
+  readonly catchesUpFirst?: boolean;
   /** Default: no recording. */
   readonly recording?: RecordOptions | undefined;
   readonly peerSecurity: PeerSecurity;

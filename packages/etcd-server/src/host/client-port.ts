@@ -28,6 +28,8 @@ export interface ClientPortOptions {
   /** Addresses that serve only the routes for `anyone` and for a `monitor`. */
   readonly metrics?: readonly ListenAddress[];
   readonly security: ClientPortSecurity;
+  /** The program's setting of that name. Default `false`. */
+  readonly catchesUpFirst?: boolean | undefined;
   /** Routes in addition to those of etcd and of the observer. */
   readonly routes?: readonly HttpRoute[];
   /** Extends the observer's interceptor of calls, for traces. */
@@ -70,7 +72,7 @@ export class ClientPort {
     this.#id = id;
     this.#options = options;
     this.budget = nodeConnections(Math.max(peers, peersMin), undefined, settings.connectionsMax);
-    this.login = new RootLogin(id, settings.catchesUpFirst);
+    this.login = new RootLogin(id, options.catchesUpFirst ?? false);
     const routes = [
       ...(settings.servesJson ? this.#jsonRoutes() : []),
       ...probeRoutes(() => this.#opened().server.backend),

@@ -6,6 +6,7 @@ import { createClient } from '@synod/etcd-client/wire';
 import { parseUrls } from '@synod/node';
 import {
   applicationOptionNames,
+  checkEffects,
   loadTls,
   parseSettings,
   prepareApplicationNode,
@@ -40,6 +41,7 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   const others = [...applicationOptionNames, 'serve', 'client'];
   const settings = parseSettings(options, 'store', { program: 'library', others });
   const { id, cluster = 'synod', serve, monitoring } = options;
+  checkEffects({ ...options, clientListen: serve, clientCa: serve?.tls?.ca });
   const observer = new StoreObserver({ id, cluster, record: monitoring?.record, traces: monitoring?.traces });
   const host = new StoreHost({
     id,

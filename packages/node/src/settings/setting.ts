@@ -32,6 +32,10 @@ export interface SettingDetails<Value> {
   readonly etcd?: string | true;
   /** How a value under etcd's name is written, if that differs. */
   readonly etcdSyntax?: 'count' | 'duration' | 'quota' | 'urls' | 'word';
+  /** Names of settings. This one has no effect unless one of them is set. */
+  readonly needs?: readonly string[];
+  /** Name of a setting beside which this one has no effect. */
+  readonly excludes?: string;
   /** The flag that messages name, if it is not the name in kebab case. */
   readonly flag?: string;
   /** The option of `open` and `embed` for a setting that the program takes as text or as a file. */

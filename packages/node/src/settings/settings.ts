@@ -84,6 +84,25 @@ export function parseSettings<Scope extends keyof SettingScopes>(
   return settings;
 }
 
+/**
+ * Throws an InvalidArgumentError for a setting that is switched on, but has no effect by its `needs` or `excludes`.
+ *
+ * @returns The problems that are only warnings in `synod etcd`, because etcd accepts them.
+ */
+export function checkEffects(
+  given: { readonly [Name in SettingName]?: unknown },
+  { program, spell = spellSetting }: SettingsCaller = {},
+): string[] {
+  const isOn = (name = '') => Boolean(Reflect.get(given, name));
+  return Object.entries<Setting>(settingTable.program).flatMap(([name, { needs, excludes, etcd }]) => {
+    if (!isOn(name) || (!isOn(excludes) && (needs?.some(isOn) ?? true))) return [];
+    const [own, ...others] = [name, needs ?? excludes].flat().map((each) => spell(each as SettingName));
+    const problem = `${own} has no effect ${needs ? 'without' : 'with'} ${others.join(' or ')}`;
+    if (program === 'etcd' && etcd !== undefined) return [problem];
+    throw new InvalidArgumentError(`${problem}: change one of them`);
+  });
+}
+
 /** Returns the settings of a scope from an object that has more, such as those of the node from those of the store. */
 export function pickSettings<Scope extends keyof SettingScopes>(
   settings: SettingScopes[Scope],

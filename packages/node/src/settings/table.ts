@@ -24,6 +24,8 @@ const failoverOfEtcd = ({ given }: BaseSettings) => given.electionTimeoutMs ?? 1
 const offExceptInEtcd = { defaults: { library: false, node: false } };
 const onInEtcd = { defaults: { etcd: true } };
 const asInEtcd = { etcd: true } as const;
+const ofClientPort = { needs: ['clientListen'] };
+const ofTls = { ...asInEtcd, needs: ['cert', 'peerCert', 'autoTls', 'peerAutoTls'] };
 
 /** Settings of every node, whatever its state machine. */
 export const nodeSettings = {
@@ -76,7 +78,7 @@ export const storeSettings = {
   requestBytesMax: integer(1.5 * mebibyte, [64, 32 * mebibyte], { etcd: 'max-request-bytes' }),
   /** Maximum length of each list in a transaction. */
   transactionOperationsMax: integer(128, [1, 4096], { etcd: 'max-txn-ops' }),
-  /** Whether only compaction discards history. Otherwise the store keeps the latest 16 MiB of it. */
+  /** Whether only compaction discards history. Otherwise the latest 16 MiB are kept. Once on, it stays on in the cluster. */
   keepsHistory: boolean(true, offExceptInEtcd),
   /** Compacts the history that is older than this many milliseconds; 0 for never. */
   autoCompactionMs: integer(0, [0]),
@@ -100,59 +102,58 @@ export const storeSettings = {
   checkpointsLeases: boolean(false, { etcd: 'enable-lease-checkpoint' }),
   /** Whether a diverged node raises the alarm `CORRUPT`, which stops the whole cluster. Otherwise it stops only itself. */
   corruptAlarm: boolean(true, offExceptInEtcd),
-  /** Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. */
+  /** Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. Not in `startEtcd`. */
   memoryAlarm: boolean(true, {
     // The memory may be the application's. One process must not stop the writes of all others for that.
     defaults: { library: false },
   }),
   /** Whether a starting member compares its data with the other members' before it serves clients. */
   checksAtStart: boolean(false, { etcd: 'initial-corrupt-check' }),
-  /** Whether the node must catch up after every start before the program's own HTTP routes serve its local state. */
-  catchesUpFirst: boolean(false, onInEtcd),
   /** Whether `MemberAdd` refuses to add a voter while another voter is disconnected. */
   strictReconfigCheck: boolean(true, asInEtcd),
   /** Maximum number of learners up to which `MemberAdd` adds another. */
   learnersMax: integer(1, [0], { etcd: 'max-learners' }),
-  /** Maximum number of client connections. Keep it below the limit on open files, because the log needs some too. */
-  connectionsMax: integer(1024, [1], {
-    // Each etcd client and each JSON watch keeps a connection open.
-    defaults: { library: 1000, etcd: 16_384 },
+  /** Maximum number of client connections, also in `open`. Keep it below the limit on open files: the log needs some too. */
+  connectionsMax: integer(16_384, [1], {
+    ...ofClientPort,
+    // The general default is high, because each etcd client and each JSON watch keeps a connection open.
+    defaults: { library: 1000, node: 1024 },
   }),
   /** Maximum number of open calls on one client connection. */
-  streamsMax: integer(2 ** 32 - 1, [1, 2 ** 32 - 1], { etcd: 'max-concurrent-streams' }),
+  streamsMax: integer(2 ** 32 - 1, [1, 2 ** 32 - 1], { ...ofClientPort, etcd: 'max-concurrent-streams' }),
   /** Whether etcd's JSON gateway is served under `/v3`. */
-  servesJson: boolean(true, { etcd: 'enable-grpc-gateway' }),
+  servesJson: boolean(true, { ...ofClientPort, etcd: 'enable-grpc-gateway' }),
   /** The version of etcd that the server reports. Clients use it to select features. */
   reportedVersion: matching('3.6.6', /^3\.[4-6]\.\d+$/, 'a version of etcd 3.4, 3.5 or 3.6, such as 3.5.24'),
   /** Cost factor of password hashes. */
   bcryptCost: integer(10, [4, 31], asInEtcd),
-  /** Time from the last use of a user's token to its expiry, in seconds. Does not apply with `jwt`. */
-  authTokenTtlSeconds: integer(300, [1], { etcd: 'auth-token-ttl' }),
+  /** Time from the last use of a user's token to its expiry, in seconds. */
+  authTokenTtlSeconds: integer(300, [1], { etcd: 'auth-token-ttl', excludes: 'jwt' }),
   /** Signs the tokens of users with your own keys. They then expire at a fixed time after the login. */
   jwt: jwt({ etcd: 'auth-token' }),
   /** Whether the common name of a client certificate is used as the user name. */
-  commonNameAuth: boolean(false, { etcd: 'client-cert-auth' }),
+  commonNameAuth: boolean(false, { etcd: 'client-cert-auth', needs: ['clientCa'] }),
 };
 
 /** Settings that only the program takes in this form: addresses, files and the log. */
 export const programSettings = {
-  /** YAML file whose keys are flags without the dashes. In `synod etcd`, it replaces etcd's flags and variables. */
+  /** YAML file whose keys are flags without the dashes. Flags and variables have precedence over it. */
   configFile: text('FILE', asInEtcd),
   /** Data directory of this node. The default of `synod etcd` is NAME.etcd. */
-  directory: text('DIR', { flag: 'data', etcd: 'data-dir' }),
+  directory: text('DIR', { flag: 'data', etcd: 'data-dir', option: 'directory' }),
   /** Id of this node. A node that replaces a lost one needs a new id. Without it, the id is derived as in etcd. */
-  id: text('ID'),
+  id: text('ID', { option: 'id' }),
   /** With `--id`: name of the cluster, the same on every node. */
-  cluster: text('NAME'),
+  cluster: text('NAME', { option: 'cluster' }),
   /** With `--id`: the founding members of the cluster, including this node. */
-  peers: text('ID=ws://HOST:PORT,…'),
+  peers: text('ID=ws://HOST:PORT,…', { option: 'peers' }),
   /** With `--id`: client addresses of the nodes, to direct clients to the leader. */
   clientUrls: text('ID=http://HOST:PORT,…'),
   /** With `--id`: address of a node or gateway of the running cluster to join. Replaces `--cluster` and `--peers`. */
-  join: text('URL'),
-  /** With `--join`: host name or address at which other nodes reach this machine. */
-  advertise: text('HOST'),
-  /** Certificate authorities of the nodes' client ports, in PEM, for `--join` and for a gateway. */
+  join: text('URL', { option: 'join' }),
+  /** Host name or address at which other nodes reach this machine. */
+  advertise: text('HOST', { option: 'address', needs: ['join'] }),
+  /** Certificate authorities of the nodes' client ports, in PEM, for a gateway and for `--join`. A founder does not need it. */
   cacert: text('FILE'),
   /** Without `--id`: name of this member. */
   name: text('NAME', { defaults: { etcd: 'default' }, etcd: true }),
@@ -165,12 +166,13 @@ export const programSettings = {
   /** Without `--id`: URLs at which other members reach this one. */
   initialAdvertisePeerUrls: list('URL', asInEtcd),
   /** URLs at which clients reach this node. The default is the addresses on which it listens. */
-  advertiseClientUrls: list('URL', asInEtcd),
+  advertiseClientUrls: list('URL', { etcd: true, option: 'serve.url' }),
   /** Addresses to listen on for peers. With `--peers`, the default is this node's address there. */
   listen: list('HOST:PORT or URL', {
     defaults: { etcd: ['http://localhost:2380'] },
     etcd: 'listen-peer-urls',
     etcdSyntax: 'urls',
+    option: 'listen',
   }),
   /** Addresses to listen on for clients. */
   clientListen: list('HOST:PORT or URL', {
@@ -185,6 +187,8 @@ export const programSettings = {
   listenMetricsUrls: list('URL', asInEtcd),
   /** Host names that requests without TLS may use, as a protection against DNS rebinding; `*` for all. */
   hostWhitelist: list('HOST', { defaults: { node: ['*'], etcd: ['*'] }, etcd: true }),
+  /** Whether the node must catch up after every start before the REST routes serve its local state. */
+  catchesUpFirst: boolean(false, onInEtcd),
   /** Tokens, one per line. Clients must send one of them. */
   tokenFile: text('FILE', { option: 'serve.token' }),
   /** Certificate for clients, in PEM. */
@@ -200,13 +204,13 @@ export const programSettings = {
   /** Common names, one of which a client certificate must have. */
   clientCertAllowedCn: list('NAME', asInEtcd),
   /** Generates a certificate for clients. */
-  autoTls: boolean(false, asInEtcd),
+  autoTls: boolean(false, { etcd: true, excludes: 'cert' }),
   /** Beyond loopback, lets anyone who can connect read and change everything. */
   insecureAllowAnyClient: boolean(false, { ...onInEtcd, option: 'serve.insecureAllowAnyClient' }),
   /** Secrets that all nodes share, one per line. The first is used, and all are accepted. */
   peerTokenFile: text('FILE', { option: 'token' }),
   /** Certificate for connections between nodes, in PEM. With `--id`, it must have the id as a DNS name. */
-  peerCert: text('FILE', { etcd: 'peer-cert-file', option: 'tls' }),
+  peerCert: text('FILE', { etcd: 'peer-cert-file', option: 'tls.cert' }),
   /** Private key of the certificate for connections between nodes, in PEM. */
   peerKey: text('FILE', { etcd: 'peer-key-file', option: 'tls.key' }),
   /** Certificate authorities of the other nodes, in PEM. */
@@ -220,21 +224,24 @@ export const programSettings = {
   /** Common names, one of which the certificate of a node must have. */
   peerCertAllowedCn: list('NAME', asInEtcd),
   /** Generates a certificate for connections between nodes. It encrypts, but does not authenticate. */
-  peerAutoTls: boolean(false, asInEtcd),
+  peerAutoTls: boolean(false, { etcd: true, excludes: 'peerCert' }),
   /** Beyond loopback, lets anyone who can connect join the cluster, read all data and remove all members. */
-  insecureAllowAnyPeer: boolean(false, onInEtcd),
+  insecureAllowAnyPeer: boolean(false, { ...onInEtcd, option: 'insecureAllowAnyPeer' }),
   /** Years for which generated certificates are valid. */
-  selfSignedCertValidity: integer(1, [1, 100], asInEtcd),
+  selfSignedCertValidity: integer(1, [1, 100], { etcd: true, needs: ['autoTls', 'peerAutoTls'] }),
   /** Allowed cipher suites, by their IANA names. */
-  cipherSuites: list('NAME', asInEtcd),
+  cipherSuites: list('NAME', ofTls),
   /** Lowest version of TLS. */
-  tlsMinVersion: choice(['TLS1.2', 'TLS1.3'], asInEtcd),
+  tlsMinVersion: choice(['TLS1.2', 'TLS1.3'], ofTls),
   /** Highest version of TLS. */
-  tlsMaxVersion: choice(['TLS1.3', 'TLS1.2'], asInEtcd),
+  tlsMaxVersion: choice(['TLS1.3', 'TLS1.2'], ofTls),
   /** Directory for a recording of the most recent steps, for `synod replay` and the dashboard. */
   record: text('DIR', { option: 'monitoring.record.directory' }),
   /** Size of a node's recording at which its oldest files are deleted, in bytes. */
-  recordBytesMax: integer(256 * mebibyte, [4096], { option: 'monitoring.record.bytesMax' }),
+  recordBytesMax: integer(256 * mebibyte, [4096], {
+    option: 'monitoring.record.bytesMax',
+    needs: ['record'],
+  }),
   /** Lowest level that is logged. etcd's levels `panic` and `fatal` stand for `error`. */
   logLevel: choice(['info', 'debug', 'warn', 'error'], { etcd: true, etcdSyntax: 'word' }),
   /** The same as `--log-level debug`. */

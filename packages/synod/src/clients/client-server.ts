@@ -41,12 +41,6 @@ export interface ServeOptions<Commands, Views> {
    */
   readonly origins?: readonly string[];
   /**
-   * Maximum number of connections. Keep it below the limit on open files, because the log also needs file descriptors.
-   * At the limit, a client from an address with fewer connections replaces one from the address with the most. Default
-   * 1000.
-   */
-  readonly connectionsMax?: number;
-  /**
    * Decides whether a client may connect, for example by checking a cookie, or a token in the query of `request.url`.
    *
    * @param request - The HTTP request that opens the connection.
@@ -90,11 +84,11 @@ export class ClientServer {
   #stopListening: () => unknown = () => undefined;
   #unsentBytes = 0;
 
-  private constructor(node: ServedNode, options: ServeOptions<never, never>) {
+  private constructor(node: ServedNode, options: ServeOptions<never, never>, connectionsMax: number) {
     const { origins = [], authorize = () => true } = options;
     parseFunction(authorize, 'serve.authorize');
     parseArray(origins, 'serve.origins');
-    this.#connectionsMax = parseInteger(options.connectionsMax ?? 1000, 'serve.connectionsMax', 1);
+    this.#connectionsMax = connectionsMax;
     this.#offer = {
       node,
       commands: pick(node.machine.commands, options.commands ?? [], 'serve.commands'),
@@ -126,19 +120,22 @@ export class ClientServer {
    * @throws InvalidArgumentError when an option is wrong or the port cannot be used, and a SynodError with the code
    * `UNPROTECTED` when other machines could connect without authorization.
    */
-  static async open(node: ServedNode, options: ServeOptions<never, never>): Promise<ClientServer> {
+  static async open(
+    node: ServedNode,
+    options: ServeOptions<never, never>,
+    connectionsMax: number,
+  ): Promise<ClientServer> {
     const place = options?.server === undefined ? ['port', 'host'] : ['server', 'path'];
     parseKnown(options, 'serve', [
       ...place,
       'commands',
       'views',
       'origins',
-      'connectionsMax',
       'authorize',
       'insecureAllowAnyClient',
     ]);
     checkProtection(options);
-    const served = new ClientServer(node, options);
+    const served = new ClientServer(node, options, connectionsMax);
     if (options.server === undefined) await served.#listen(options);
     else served.#mount(options.server, options.path);
     served.#timer = setInterval(() => {

@@ -154,9 +154,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /** Offers commands and views to clients. */
-  async serve(options: ServeOptions<never, never>): Promise<void> {
+  async serve(options: ServeOptions<never, never>, connectionsMax: number): Promise<void> {
     const node = { machine: this.#parts.machine, calls: this.#calls, reads: this.#reads };
-    this.#server = await ClientServer.open(node, options);
+    this.#server = await ClientServer.open(node, options, connectionsMax);
     if (this.#isClosed) await this.#server.close();
   }
 

@@ -2,6 +2,7 @@
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   applicationOptionNames,
+  checkEffects,
   parseSettings,
   prepareApplicationNode,
   warn,
@@ -22,6 +23,8 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
    * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
    */
   readonly serve?: ServeOptions<Commands, Views>;
+  /** Maximum number of connections to `serve`. Keep it below the limit on open files: the log needs some too. Default 1000. */
+  readonly connectionsMax?: number;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
   readonly monitoring?: MonitoringOptions;
 }
@@ -30,9 +33,12 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
 export async function openMachine<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
 ): Promise<Node<State, Commands>> {
-  const others = ['machine', ...applicationOptionNames, 'serve'];
+  const others = ['machine', ...applicationOptionNames, 'serve', 'connectionsMax'];
   const settings = parseSettings(options, 'node', { program: 'library', others });
   const { machine, serve, id, directory, monitoring } = options;
+  const given = { connectionsMax: options.connectionsMax };
+  const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });
+  checkEffects({ ...given, clientListen: serve });
   parseMachine(machine);
   const setup = setupOf(machine);
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
@@ -55,7 +61,7 @@ export async function openMachine<State, Commands, Views>(
     warn(`${id} has stopped: ${message}${advice}`);
   });
   try {
-    if (serve !== undefined) await node.serve(serve);
+    if (serve !== undefined) await node.serve(serve, connectionsMax);
     return node;
   } catch (error) {
     await node.stop();
