@@ -99,12 +99,17 @@ export class Gateway {
     this.#samples = new ClusterSamples(this.directory, () => this.#traffic.document());
     this.#proxy = new NodeProxy(this.directory, this.#balancer, this.#samples);
     this.#server = new HttpServer(
-      [...pages, ...this.#routes().map((each) => traced(this.#withLogin(each)))],
+      [...pages, ...this.#apiRoutes().map((each) => traced(this.#withLogin(each)))],
       { connectionsMax: clients },
       security,
       this.#traffic,
     );
     this.#stopFollowing = followNodes(this.directory, this.events);
+  }
+
+  /** Returns all routes of the port, in the order in which they are matched. */
+  get routes(): readonly HttpRoute[] {
+    return this.#server.routes;
   }
 
   /** Opens the port. */
@@ -136,7 +141,7 @@ export class Gateway {
   }
 
   /** The gateway answers only what concerns itself or all nodes together. The last routes pass everything else on. */
-  #routes(): readonly HttpRoute[] {
+  #apiRoutes(): readonly HttpRoute[] {
     const explain = explainer(() => this.#observe());
     const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
     return [

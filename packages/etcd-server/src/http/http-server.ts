@@ -29,7 +29,7 @@ const storePaths = /^\/(v1\/kv|v3)/;
 
 /** An HTTP server with a list of routes. */
 export class HttpServer {
-  readonly #routes: readonly HttpRoute[];
+  readonly routes: readonly HttpRoute[];
   readonly #limits: HttpLimits;
   readonly #budget: BodyBudget;
   readonly #access: ClientAccess;
@@ -65,7 +65,7 @@ export class HttpServer {
     traffic?: RecentTraffic,
   ) {
     this.#traffic = traffic;
-    this.#routes = routes;
+    this.routes = routes;
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security);
@@ -245,7 +245,7 @@ export class HttpServer {
     this.#traffic?.request(address);
     outgoing.once('close', this.#connections.startRequest(incoming.socket));
     try {
-      const found = findRoute(this.#routes, incoming);
+      const found = findRoute(this.routes, incoming);
       request = new HttpRequest(outgoing, found, this.#budget);
       this.#access.check(request, found.route.access);
       // With TLS, the certificate prevents DNS rebinding.

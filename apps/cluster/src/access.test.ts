@@ -1,0 +1,190 @@
+/**
+ * Who may call what: every route that the program's node and the gateway declare, against every kind of caller.
+ * etcd's authentication is enabled.
+ */
+import { once } from 'node:events';
+import * as fs from 'node:fs/promises';
+import * as http from 'node:http';
+import * as os from 'node:os';
+import * as path from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { HttpRoute } from '@synod/etcd-server/internal/http';
+import { parseSettings } from '@synod/node/internal';
+import { expect, it, onTestFinished } from 'vitest';
+import { startGateway } from './gateway/gateway.js';
+import { startNode } from './node/node-host.js';
+
+const token = 'the-token-of-all-clients';
+
+/** The port's token alone, with the login of a user who may use the key `a`, and with that of root. */
+const anyone = 'nobody token user root';
+const withToken = 'token user root';
+
+/** By route: the accepted callers, and a target and a body with which the request gets as far as the last check. */
+type Table = Readonly<Record<string, readonly [callers: string, target?: string, body?: object]>>;
+
+/** A gateway must accept the same callers for each route that it does not answer itself. */
+const nodeTable: Table = {
+  'POST /v3*': ['user root', '/v3/kv/range', { key: btoa('a') }],
+  'GET /v3*': [withToken, '/v3/watch'],
+  'GET /version': [withToken],
+  'GET /health': [anyone],
+  'GET /livez': [anyone],
+  'GET /livez/*': [withToken, '/livez/serializable_read'],
+  'GET /readyz': [anyone],
+  'GET /readyz/*': [withToken, '/readyz/linearizable_read'],
+  'GET /v1/kv': ['root'],
+  'POST /v1/kv/*/compare-and-set': ['user root', '/v1/kv/a/compare-and-set', { absent: true, value: '' }],
+  'GET /v1/kv/*': ['user root', '/v1/kv/a?consistency=stale'],
+  'PUT /v1/kv/*': ['user root', '/v1/kv/a'],
+  'DELETE /v1/kv/*': ['root', '/v1/kv/b'],
+  'GET /v1/history': ['user root', '/v1/history?key=a'],
+  'GET /v1/changes': ['root'],
+  'GET /v1/leases': ['root'],
+  'GET /v1/log-level': ['root', '/v1/log-level?node=n1'],
+  'PUT /v1/log-level': ['root', '/v1/log-level?node=n1'],
+  'GET /v1/status': [withToken],
+  'GET /v1/health': [anyone],
+  'GET /metrics': [withToken],
+  'GET /v1/explain': ['root'],
+  'GET /v1/log': ['root'],
+  'GET /v1/events': ['root'],
+  'GET /v1/members': ['root'],
+  'PUT /v1/members/*': ['root'],
+  'DELETE /v1/members/*': ['root'],
+  'POST /v1/transfer-leadership': ['root', '/v1/transfer-leadership?node=n1'],
+  'PUT /v1/frozen': ['root'],
+  'DELETE /v1/frozen': ['root'],
+  'POST /v1/resync': ['root', '/v1/resync?node=n1'],
+  'GET /v1/backup': ['root'],
+  'GET /v1/recording': ['root'],
+};
+
+/** A gateway with a token asks for no login itself. One without a token requires the role root for two routes. */
+const gatewayTable = (hasToken: boolean): Table => ({
+  'GET /': [withToken],
+  'GET /v1/cluster': [withToken],
+  'GET /v1/cluster/log': ['root'],
+  'GET /v1/cluster/samples': [withToken],
+  'GET /v1/cluster/events': [withToken],
+  'GET /v1/explain': [hasToken ? withToken : 'root'],
+  'POST /v1/balancer': [hasToken ? withToken : 'root'],
+  'GET /v1/faults': [withToken],
+  'POST /v1/faults': [withToken],
+  'DELETE /v1/faults': [withToken],
+  'DELETE /v1/faults/*': [withToken],
+  'POST /v1/faults/*': [withToken],
+  'POST /v1/kv/*': [withToken],
+  'GET /*': [withToken, '/unknown'],
+  'PUT /*': [withToken, '/unknown'],
+  'POST /*': [withToken, '/unknown'],
+  'DELETE /*': [withToken, '/unknown'],
+});
+
+/** Sends the target as it is, which `fetch` would normalize. The body of a stream is not read. */
+async function send(url: string, method: string, target: string, headers: object, body?: object) {
+  const request = http.request(url, { method, path: target, headers: { ...headers }, agent: false });
+  const response: http.IncomingMessage = (await once(request.end(JSON.stringify(body)), 'response'))[0];
+  const isStream = response.statusCode === 200 && method === 'GET';
+  const answer = { status: response.statusCode, body: isStream ? '' : await text(response) };
+  request.destroy();
+  return answer;
+}
+
+/** Starts a node with two users, and a gateway in front of it. */
+async function start(hasToken: boolean) {
+  const data = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-access-'));
+  onTestFinished(() => fs.rm(data, { recursive: true }));
+  const address = { host: '127.0.0.1', port: 0 };
+  const security = hasToken ? { tokens: [token] } : {};
+  const { host, clientUrls } = await startNode({
+    ...{ program: 'node', id: 'n1', cluster: 'test', data, founders: ['n1'], peers: [] },
+    ...{ peer: address, client: address, clientUrls: new Map(), peerSecurity: {}, clientSecurity: security },
+    additional: { clients: [], http: [], peers: [], metrics: [] },
+    settings: parseSettings({ bcryptCost: 4 }, 'store'),
+  });
+  onTestFinished(() => host.close());
+  await host.publish('n1', clientUrls);
+  const [url = ''] = clientUrls;
+  const callers = await enableAuthentication(url, hasToken ? { authorization: `Bearer ${token}` } : {});
+  const gateway = await startGateway({
+    ...address,
+    nodes: [{ id: 'n1', url }],
+    strategy: 'round-robin',
+    dashboardDirectory: path.join(data, 'missing'),
+    faults: { active: () => [], apply: () => {}, kill: async () => {}, restart: async () => {} },
+    security,
+    nodeSecurity: hasToken ? { token } : {},
+  });
+  onTestFinished(() => gateway.close());
+  await expect.poll(() => gateway.directory.leader()?.status?.needsLogin, { timeout: 60_000 }).toBe(true);
+  return { node: { url, routes: host.port?.web.routes ?? [] }, gateway, callers };
+}
+
+/** Returns the headers of each caller. */
+async function enableAuthentication(url: string, headers: object): Promise<Record<string, object>> {
+  const call = async (name: string, body: object) =>
+    JSON.parse((await send(url, 'POST', `/v3/auth/${name}`, headers, body)).body);
+  for (const name of ['root', 'user']) {
+    await call('user/add', { name, password: name });
+    await call('role/add', { name });
+    await call('user/grant', { user: name, role: name });
+  }
+  await call('role/grant', { name: 'user', perm: { permType: 'READWRITE', key: btoa('a') } });
+  await call('enable', {});
+  const login = async (name: string) => ({
+    ...headers,
+    'grpc-metadata-token': (await call('authenticate', { name, password: name })).token,
+  });
+  return { nobody: {}, token: headers, user: await login('user'), root: await login('root') };
+}
+
+function namesOf(routes: readonly HttpRoute[]): Set<string> {
+  return new Set(routes.map(({ method, path }) => `${method} ${path}`));
+}
+
+it.each([
+  ['node', true],
+  ['node', false],
+  ['gateway', true],
+  ['gateway', false],
+] as const)('the %s accepts only the listed callers (token: %s)', async (server, hasToken) => {
+  const { node, gateway, callers } = await start(hasToken);
+  const table = server === 'node' ? nodeTable : { ...nodeTable, ...gatewayTable(hasToken) };
+  const declared = namesOf(server === 'node' ? node.routes : [...node.routes, ...gateway.routes]);
+  expect(new Set(Object.keys(table))).toEqual(declared);
+  const { url } = server === 'node' ? node : gateway;
+  for (const [route, [listed, target, body]] of Object.entries(table)) {
+    const [method = '', pattern = ''] = route.split(' ');
+    const accepted: string[] = [];
+    for (const [name, headers] of Object.entries(callers)) {
+      const answer = await send(url, method, target ?? pattern.replace('*', ''), headers, body);
+      // etcd's JSON API refuses a request without a login with the status 400.
+      if (answer.status !== 401 && answer.status !== 403 && !answer.body.includes('user name is empty'))
+        accepted.push(name);
+    }
+    expect.soft(accepted.join(' '), route).toBe(!hasToken && listed === withToken ? anyone : listed);
+  }
+});
+
+// The gateway adds its own token to what it passes on, so a node would serve whatever such a request reaches.
+it("the gateway's routes for anyone lead to no other route", async () => {
+  const { gateway } = await start(true);
+  const open = gateway.routes.filter(({ access }) => access === 'anyone').map(({ path }) => path);
+  expect(open).toEqual(['/v1/health', '/health', '/livez', '/readyz']);
+  const suffixes = [
+    '/',
+    '/serializable_read',
+    '/../metrics',
+    '/%2e%2e/metrics',
+    '%2f..%2fmetrics',
+    '#/',
+    ';/',
+  ];
+  for (const target of open.flatMap((path) => suffixes.map((suffix) => path + suffix)))
+    for (const method of ['GET', 'HEAD'])
+      expect.soft((await send(gateway.url, method, target, {})).status, `${method} ${target}`).toBe(401);
+  for (const target of open)
+    for (const method of ['PUT', 'POST', 'DELETE'])
+      expect.soft((await send(gateway.url, method, target, {})).status, `${method} ${target}`).toBe(401);
+});
