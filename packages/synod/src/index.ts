@@ -31,9 +31,6 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
-// Binds the real timers now. A test may have replaced them by the time that `open` or `embed` loads the node.
-import 'node:timers';
-
 export { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 export {
   type Change,

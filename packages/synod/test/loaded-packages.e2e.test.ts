@@ -46,16 +46,20 @@ it('the store does not load the runtime of machines', async () => {
 
 it('a node works after the first one was opened under fake timers', async () => {
   const loaded = await loadedBy(`const { mock } = await import('node:test');
+    const { syncBuiltinESMExports } = await import('node:module');
     async function use() {
       const opened = await synod.open({ ...node, machine });
       for (let round = 0; round < 50; round++) await Promise.all(Array.from({ length: 20 }, () => opened.commands.add()));
       await opened.close();
     }
     mock.timers.enable({ apis: ['setImmediate'] });
+    // Also replaces the names that modules have imported from node:timers.
+    syncBuiltinESMExports();
     const ticker = setInterval(() => mock.timers.tick(1), 1);
     await use();
     clearInterval(ticker);
     mock.timers.reset();
+    syncBuiltinESMExports();
     await use();`);
   expect(loaded).toContain('node');
 });

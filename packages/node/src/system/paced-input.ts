@@ -1,15 +1,21 @@
 /** The scheduler of the process, and the pacing of HTTP/1.1 and WebSocket input with it. */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { setImmediate } from 'node:timers';
+import { scheduler as eventLoop } from 'node:timers/promises';
 import { Scheduler } from '../scheduler.js';
 import { systemClock } from './system-clock.js';
 
 /**
- * The scheduler of all real platforms and sockets, because they share one thread. It does not use the global
- * `setImmediate`, whose callbacks are lost when a test removes its fake timers.
+ * The scheduler of all real platforms and sockets, because they share one thread.
+ *
+ * One lost callback would stop it for the rest of the process, and fake timers drop their callbacks when a test removes
+ * them. They replace `setImmediate` in `node:timers` too, possibly before this file is loaded. `yield` waits in the same
+ * queue of the event loop, and they do not replace it.
  */
-export const systemScheduler: Scheduler = new Scheduler(systemClock, setImmediate);
+export const systemScheduler: Scheduler = new Scheduler(
+  systemClock,
+  (callback) => void eventLoop.yield().then(callback),
+);
 
 /** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
 const sliceBytes = 2048;
