@@ -1,5 +1,12 @@
 import { library } from '../../.config/tsup.preset.ts';
 
 export default library({
-  entry: ['src/index.ts', 'src/http/index.ts', 'src/internal.ts', 'src/http/internal.ts', 'src/main.ts'],
+  entry: [
+    'src/index.ts',
+    'src/http/index.ts',
+    'src/internal.ts',
+    'src/http/internal.ts',
+    'src/host/embedded-store.ts',
+    'src/main.ts',
+  ],
 });

@@ -18,6 +18,6 @@ import type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
  * ```
  */
 export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
-  const server = await import('@synod/etcd-server');
-  return await server.embed(options);
+  const { openEmbeddedStore } = await import('@synod/etcd-server/internal/embed');
+  return await openEmbeddedStore(options);
 }

@@ -4,8 +4,8 @@ import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);
 
-/** Runs code that has the package as `synod`, and returns the names of the packages that were loaded. */
-async function loadedBy(code: string): Promise<string[]> {
+/** Runs code that has the package as `synod`, and returns the URLs of the files that were loaded, one in each line. */
+async function filesLoadedBy(code: string): Promise<string> {
   const program = `
     import { Session } from 'node:inspector';
     const synod = await import('synod');
@@ -17,7 +17,12 @@ async function loadedBy(code: string): Promise<string[]> {
     session.on('Debugger.scriptParsed', ({ params }) => console.log(params.url));
     session.post('Debugger.enable');`;
   const command = [process.execPath, '--input-type=module', '-e', program];
-  const urls = await new Subprocess(command, { cwd: new URL('..', import.meta.url) }).result();
+  return await new Subprocess(command, { cwd: new URL('..', import.meta.url) }).result();
+}
+
+/** Like {@link filesLoadedBy}, but returns the names of the packages. */
+async function loadedBy(code: string): Promise<string[]> {
+  const urls = await filesLoadedBy(code);
   const names = urls.matchAll(/\/packages\/([\w-]+)\/dist\/|.*\/node_modules\/([@\w-]+)\//g);
   return [...new Set(Array.from(names, ([, ours, other]) => String(ours ?? other)))].sort();
 }
@@ -42,6 +47,12 @@ it('the store does not load the runtime of machines', async () => {
     await store.close();`);
   expect(loaded).toContain('etcd-server');
   expect(loaded).not.toContain('msgpackr');
+});
+
+it('the store does not load the main entry point of its package, which has startEtcd', async () => {
+  const urls = await filesLoadedBy('await (await synod.embed(node)).close();');
+  expect(urls).toContain('/etcd-server/dist/host/embedded-store.js');
+  expect(urls).not.toContain('/etcd-server/dist/index.js');
 });
 
 it('a node works after the first one was opened under fake timers', async () => {

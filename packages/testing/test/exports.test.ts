@@ -11,6 +11,7 @@ const packages = fileURLToPath(new URL('../..', import.meta.url));
 const internalEntries = [
   './internal',
   './internal/backup',
+  './internal/embed',
   './internal/http',
   './toolkit',
   './engine-parts',
