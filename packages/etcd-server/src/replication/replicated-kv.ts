@@ -46,6 +46,7 @@ export interface WriteOptions {
 interface Pending {
   readonly metadataVersion: number;
   readonly fences: readonly string[];
+  /** The node limits the retries and the wait for the commit, but not the wait until this node applies the command. */
   readonly deadlineMs: number;
   readonly bytes: number;
   readonly resolve: (result: KvResult) => void;
