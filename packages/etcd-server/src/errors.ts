@@ -65,7 +65,7 @@ const errors = {
 /** Name of an error of etcd's API. */
 export type EtcdErrorName = keyof typeof errors;
 
-/** Maps error codes of the store, the replica and the transport to the equivalent etcd errors. */
+/** Maps error codes of the store, the node and the transport to the equivalent etcd errors. */
 const equivalents: Readonly<Record<string, EtcdErrorName>> = {
   KEY_EMPTY: 'emptyKey',
   KEY_NOT_FOUND: 'keyNotFound',

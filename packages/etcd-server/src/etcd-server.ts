@@ -117,7 +117,7 @@ export class EtcdServer {
 
   /**
    * Waits, without a time limit, until there is a leader and this node has caught up. Also applies the setting
-   * `keepsHistory`. Rejects when the server is closed or the replica fails.
+   * `keepsHistory`. Rejects when the server is closed or the node fails.
    */
   async ready(): Promise<void> {
     const { kv, machine, settings } = this.backend;

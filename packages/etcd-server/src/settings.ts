@@ -6,7 +6,7 @@ import { defaultTransportLimits, type TransportLimits } from '@synod/transport-w
 interface SizeLimits {
   /** Maximum size of a request message, for the client port. */
   readonly messageBytesMax: number;
-  /** Maximum size of a command, for the replica. */
+  /** Maximum size of a command, for the node. */
   readonly commandBytesMax: number;
   /** Limits for the transport. */
   readonly transport: Partial<TransportLimits>;

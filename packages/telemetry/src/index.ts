@@ -1,6 +1,6 @@
 /**
  * Status, Prometheus metrics, diagnosis, recordings and traces for a node. A {@link NodeObserver} collects them, and
- * `@synod/etcd-server/http` serves them. The meters also work with a replica alone.
+ * `@synod/etcd-server/http` serves them. The meters also work without an observer.
  *
  * @packageDocumentation
  * @mergeModuleWith <project>

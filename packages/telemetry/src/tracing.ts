@@ -72,7 +72,7 @@ const method = 'trace.entry';
  * engine messages, log entries and recordings contain no trace data.
  */
 export class WriteTracer<Message extends EngineMessage> {
-  /** The wrapped engine that the replica must use. Return it from `createEngine`. */
+  /** The wrapped engine that the node must use. Return it from the option `wrapEngine`. */
   readonly engine: ConsensusEngine<Message>;
   /** Stops accepting traces from peers. */
   readonly close: () => void;

@@ -65,7 +65,7 @@ const statusByCode: ReadonlyMap<string, number> = new Map(
 );
 
 /**
- * Errors that are permanent for callers in the same process, because a closed or failed replica stays closed. A client
+ * Errors that are permanent for callers in the same process, because a closed or failed node stays closed. A client
  * of the REST interface can retry on another node, or on this one after a restart.
  */
 const finalHereOnly: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STORAGE_CLOSED'];

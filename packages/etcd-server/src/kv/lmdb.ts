@@ -29,7 +29,7 @@ export interface LmdbOptions {
  * ```ts
  * const blocks = new LmdbBlocks(await import('lmdb'), { file: 'data/store.mdb' });
  * const machine = new KvStateMachine({ blocks });
- * // After the replica is closed:
+ * // After the node is closed:
  * await blocks.close();
  * ```
  */

@@ -52,7 +52,7 @@ const spareFactorMax = 2;
 const sparesMax = 2;
 /**
  * Maximum number of bytes that may wait for disk space. Further writes are refused, so that a
- * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The replica runtime stops submitting
+ * caller that ignores {@link StorageSpace.isFull} cannot exhaust the memory. The node stops submitting
  * writes before it reaches this limit.
  */
 const waitingBytesMax = 48 * 1024 * 1024;

@@ -310,7 +310,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const error = this.#parts.replay?.applied(index, this.#machine);
     if (error === undefined) return;
     this.#fail(error);
-    // Also stops the replica, so that it never takes a snapshot of this state.
+    // Also stops the node, so that it never takes a snapshot of this state.
     throw error;
   }
 

@@ -16,7 +16,7 @@ export class Monitoring {
   readonly #options: ObserverOptions;
   /** The observer, once it is loaded. */
   #loaded: NodeObserver | undefined;
-  /** Present if the observer is loaded after the node was opened. */
+  /** The load that the first use has started, which concurrent uses share. Unset if an option has loaded the observer. */
   #loading: Promise<NodeObserver> | undefined;
   #stopWaiting: (() => void) | undefined;
   #isClosed = false;
