@@ -102,13 +102,16 @@ describe('bounded reads on three replicas', () => {
     /** Time at which each total was first returned to its writer. */
     const answeredMs: number[] = [performance.now()];
     const outcomes = { local: 0, fresh: 0, refused: 0 };
-    for (let round = 1; round <= 5000 && outcomes.refused < 5; round++) {
-      if (round === 90) cluster.network.partition([reader.id], others);
+    const partitionRound = 90;
+    for (let round = 1; round <= partitionRound || outcomes.refused < 5; round++) {
+      if (round === partitionRound) cluster.network.partition([reader.id], others);
       await leader.node.propose(add(1));
       answeredMs[round] = performance.now();
       const calledMs = performance.now();
+      // Only reads that cannot succeed get a short timeout.
+      const timeoutMs = round < partitionRound ? 30_000 : 10;
       await reader.node
-        .readBounded(() => reader.counter.total, { maxStalenessMs: 25, timeoutMs: 10 })
+        .readBounded(() => reader.counter.total, { maxStalenessMs: 25, timeoutMs })
         .then(({ value, stalenessMs }) => {
           expect(stalenessMs).toBeLessThanOrEqual(25);
           const least = answeredMs.findLastIndex((atMs) => atMs < calledMs - stalenessMs);

@@ -22,10 +22,10 @@ beforeEach(async () => {
 
 afterEach(cleanUp);
 
-/** Starts the writer, kills it a while after it has recovered, and returns the lines that it printed. */
-async function runWriter(forMs: number): Promise<readonly string[]> {
+/** Starts the writer, kills it `forMs` after it has acknowledged some writes, and returns the lines that it printed. */
+async function runWriter(writes: number, forMs: number): Promise<readonly string[]> {
   const writer = new Subprocess([process.execPath, program, directory]);
-  await writer.printed('ready\n');
+  await writer.printed(new RegExp(`ready\n(\\d+\n){${writes}}`));
   await sleep(forMs);
   const { signal, stdout, stderr } = await writer.stop();
   expect(signal, `the writer exited by itself: ${stderr}`).toBe('SIGKILL');
@@ -37,8 +37,9 @@ it(`${kills} kills lose no acknowledged write and produce none that was not subm
   let acknowledged = 0;
   let writes = 0;
   for (let start = 1; start <= kills; start++) {
-    const forMs = random.integer(0, 60);
-    for (const line of await runWriter(forMs)) {
+    // Some kills come early, so that they can hit the first write. The others wait for writes, however slow the disk is.
+    const writesBefore = start % 4 === 0 ? 0 : random.integer(2, 30);
+    for (const line of await runWriter(writesBefore, random.integer(0, 60))) {
       const [word = '', ...numbers] = line.split(' ');
       if (word === 'found') {
         const [discarded = 0, last = 0] = numbers.map(Number);
