@@ -1,13 +1,11 @@
 /** WebSocket connections of the JSON gateway (RFC 6455), as streams of text. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { createWebSocketStream, WebSocketServer } from 'ws';
+import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
 import type { CallHost } from './server-call.js';
 
 /** Pings get no answer while the client has left this many bytes unread. */
 const unreadBytesMax = 64 * 1024;
-/** Size of a client's ping without its payload. */
-const controlHeaderBytes = 6;
 
 /** Returns whether a request asks for a WebSocket. */
 export function isWebSocket({ method, headers }: IncomingMessage): boolean {
@@ -46,20 +44,16 @@ export function acceptWebSocket(
     // An incomplete message counts against the memory for requests. So do the pings between its fragments, because a
     // fragment keeps the whole buffer in which it arrived.
     const holder = { reset: () => void socket.destroy() };
-    let [bytes, pingBytes] = [0, 0];
+    let bytes = 0;
     socket.on('close', () => requests.release(holder));
-    socket.prependListener('data', (chunk: Buffer) => {
-      bytes += chunk.length;
-    });
-    socket.on('data', () => {
+    socket.on('data', (chunk: Buffer) => {
+      bytes = isWithinMessage(webSocket) ? bytes + chunk.length : 0;
       if (!requests.hold(holder, bytes)) holder.reset();
     });
     webSocket.on('message', () => {
-      [bytes, pingBytes] = [0, 0];
+      bytes = 0;
     });
     webSocket.on('ping', (data) => {
-      pingBytes += controlHeaderBytes + data.length;
-      if (pingBytes >= bytes) [bytes, pingBytes] = [0, 0];
       if (webSocket.bufferedAmount < unreadBytesMax) webSocket.pong(data);
     });
     const stream = createWebSocketStream(webSocket, { decodeStrings: false }).on('error', holder.reset);
@@ -67,4 +61,10 @@ export function acceptWebSocket(
       webSocket.send(chunk, { binary: false, fin: typeof chunk === 'string' }, onWritten);
     onOpen(stream);
   });
+}
+
+/** Returns whether a message has begun and not ended. `ws` has no event for fragments, so this reads its parser's state. */
+function isWithinMessage(webSocket: WebSocket): boolean {
+  const { _receiver } = webSocket as { readonly _receiver?: { readonly _totalPayloadLength?: number } };
+  return _receiver?._totalPayloadLength !== 0;
 }

@@ -214,6 +214,9 @@ test('pings count against the memory only between the fragments of a message, wh
     });
   for (const socket of sockets) socket.send('{}');
   expect(await Promise.all(pingAll())).not.toContain('closed');
+  // Clients may send pongs as heartbeats (RFC 6455 §5.5.3).
+  for (const socket of sockets) for (let count = 0; count < 200; count++) socket.pong(Buffer.alloc(125));
+  expect(await Promise.all(pingAll())).not.toContain('closed');
   for (const socket of sockets) socket.send('{', { fin: false });
   expect(await Promise.all(pingAll())).toContain('closed');
 });
