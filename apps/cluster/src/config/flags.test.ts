@@ -91,11 +91,14 @@ describe('precedence in synod etcd', () => {
         place === 'SYNOD_' ? owner !== 'etcd' : place !== 'ETCD_' || owner !== 'synod',
       );
 
-    it.each(pairs)('%s overrides %s in every spelling', async (high, low) => {
-      for (const [, winner, result] of spellingsIn(high))
-        for (const [, loser] of spellingsIn(low)) {
-          const { settings } = await readPlaces({ [high]: winner, [low]: loser });
-          expect(resultOf(settings), `${winner} over ${loser}`).toEqual(result);
+    it.each(pairs)("%s overrides %s in every spelling, but a file replaces etcd's", async (high, low) => {
+      for (const [owner, higher, higherResult] of spellingsIn(high))
+        for (const [, lower, lowerResult] of spellingsIn(low)) {
+          const { settings } = await readPlaces({ [high]: higher, [low]: lower });
+          const isReplaced = low === 'file' && high !== 'SYNOD_' && owner !== 'synod';
+          expect(resultOf(settings), `${higher} and ${lower}`).toEqual(
+            isReplaced ? lowerResult : higherResult,
+          );
         }
     });
   });
@@ -115,11 +118,14 @@ describe('precedence in synod etcd', () => {
     expect((await readPlaces(given)).settings).toMatchObject(settings);
   });
 
-  it('warns about a variable that etcd would ignore beside a file', async () => {
-    const { notes } = await readPlaces({ file: 'data-dir=a', ETCD_: 'data-dir=b', flag: 'engine=paxos' });
-    expect(notes).toEqual([
-      expect.stringMatching(/^ETCD_DATA_DIR has precedence over .*etcd would ignore it/),
-    ]);
+  it("uses the file's data directory, and warns about etcd's variable", async () => {
+    const { settings, notes } = await readPlaces({
+      file: 'data-dir=a',
+      ETCD_: 'data-dir=b',
+      flag: 'engine=paxos',
+    });
+    expect(settings).toMatchObject({ directory: 'a', engine: 'paxos' });
+    expect(notes).toEqual([expect.stringMatching(/^ETCD_DATA_DIR has no effect: only .* is read/)]);
   });
 });
 

@@ -65,7 +65,7 @@ for (const [name, isBoolean] of otherFlags) knownFlags.set(name, { name, isBoole
 
 /**
  * Reads the flags. In any spelling, the command line has precedence over Synod's variables, these over etcd's, and all over
- * the configuration file.
+ * the configuration file. But in `synod etcd`, as in etcd, that file replaces etcd's flags and variables.
  *
  * @param args - The command line, without the command.
  * @throws InvalidArgumentError for an unknown flag, a wrong value, or an unsupported flag that must not be ignored.
@@ -84,15 +84,23 @@ export async function readFlags(
       if (!isAbsent) offerValue(values, name, { ...value, rank: ranks[place] });
     }
   };
-  if (program === 'etcd') add('etcdVariable', readEtcdVariables(environment, notes));
-  add('variable', readVariables(environment, notes));
-  add('flag', readArguments(args));
-  const request = (['help', 'version'] as const).find((name) => values.delete(name));
-  const file = values.get('configFile')?.text;
+  const etcdVariables = program === 'etcd' ? [...readEtcdVariables(environment, notes)] : [];
+  const variables = [...readVariables(environment, notes)];
+  const flags = [...readArguments(args)];
+  const outsideFile = new Map([...etcdVariables, ...variables, ...flags]);
+  const request = (['help', 'version'] as const).find((name) => outsideFile.has(name));
+  const file = outsideFile.get('configFile')?.text;
+  // Service files set variables such as ETCD_DATA_DIR, and rely on a configuration file to replace them.
+  const applies = ([name, { subject, isEtcds }]: NamedValue): boolean => {
+    if (name === 'help' || name === 'version') return false;
+    if (!file || program !== 'etcd' || !isEtcds || name === 'configFile') return true;
+    notes.push(`${subject} has no effect: only ${file} is read`);
+    return false;
+  };
+  add('etcdVariable', etcdVariables.filter(applies));
+  add('variable', variables);
+  add('flag', flags.filter(applies));
   if (file) {
-    for (const [name, { subject, isEtcds }] of values)
-      if (program === 'etcd' && isEtcds && name !== 'configFile')
-        notes.push(`${subject} has precedence over ${file}, although etcd would ignore it`);
     const onUnknown = (problem: string) => (program === 'etcd' ? notes.push(problem) : refuse(problem));
     add('file', readConfiguration(await readYaml(file), file, onUnknown));
   }

@@ -43,7 +43,7 @@ test("flags have Go's syntax and precedence over variables", async () => {
   expect(options.notes).toMatch(/ETCD_NAEM.*--name\n--enable-v2 has no effect/);
 });
 
-test('a configuration file adds to the flags', async () => {
+test('a configuration file replaces the flags', async () => {
   const file = path.join(data, 'etcd.yml');
   await fs.writeFile(
     file,
@@ -58,7 +58,7 @@ client-transport-security:
   );
   const options = await read(`--name a --config-file ${file}`);
   expect(options).toMatchObject({
-    names: [{ name: 'a' }],
+    names: [{ name: 'default' }],
     client: { port: 80, schemes: ['http', 'https'] },
   });
   expect(options.clientSecurity.policy?.protocol.ciphers).toBe('ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA');
