@@ -35,7 +35,7 @@ describe('files of a certificate', () => {
     };
     const read = () => readTlsFiles(files, ['--cert', '--key', '--ca']) ?? expect.unreachable();
     const stop = followFiles(
-      [files.cert, files.key],
+      read().source ?? expect.unreachable(),
       () => take(read()),
       (reason) => refused.push(reason),
     );
@@ -55,5 +55,17 @@ describe('files of a certificate', () => {
     stop();
     vi.advanceTimersByTime(5 * renewalMs);
     expect(refused).toHaveLength(3);
+  });
+
+  it('are taken if they changed after they were read, but before they were followed', () => {
+    const files = { cert: path.join(folder, 'a.pem'), key: path.join(folder, 'a.key') };
+    for (const file of Object.values(files)) fs.writeFileSync(file, 'old');
+    const source = readTlsFiles(files, ['--cert', '--key'])?.source ?? expect.unreachable();
+    fs.writeFileSync(files.cert, 'renewed');
+    const renew = vi.fn();
+    const stop = followFiles(source, renew, () => {});
+    vi.advanceTimersByTime(2 * renewalMs);
+    stop();
+    expect(renew).toHaveBeenCalledOnce();
   });
 });

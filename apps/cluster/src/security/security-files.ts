@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
-import type { TlsMaterial } from '@synod/node/internal';
+import { readFiles, type TlsMaterial } from '@synod/node/internal';
 
 /** Paths of a certificate and the files that belong to it. */
 export interface TlsFiles {
@@ -54,7 +54,7 @@ export function readTlsFiles(
     key: readSecurityFile(key, keyOption),
     ...(ca !== undefined && { ca: readSecurityFile(ca, caOption) }),
   });
-  return { ...read(), source: { files: [cert, key, ca ?? []].flat(), read } };
+  return readFiles([cert, key, ca ?? []].flat(), read);
 }
 
 /**

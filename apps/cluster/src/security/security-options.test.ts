@@ -54,7 +54,11 @@ describe('the options of certificates and tokens', () => {
     expect(readClientSecurity({ cacert: file('ca'), tokenFile: file('tokens') })).toEqual({
       ca: Buffer.from(pem.ca),
       token: '0123456789abcdef',
-      source: { files: [file('ca'), file('tokens')], read: expect.any(Function) },
+      source: {
+        files: [file('ca'), file('tokens')],
+        versions: expect.any(String),
+        read: expect.any(Function),
+      },
     });
   });
 

@@ -1,6 +1,6 @@
 /** TLS and token options of the command line. */
 import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
-import type { FileSource, TlsMaterial } from '@synod/node/internal';
+import { type FileSource, readFiles, type TlsMaterial } from '@synod/node/internal';
 import { readSecurityFile, readTlsFiles, readTokens } from './security-files.js';
 
 /** The options that name certificates and tokens. `cert`, `key` and `tokenFile` are those of a client or a client port. */
@@ -37,12 +37,11 @@ export interface ClientSecurity extends Partial<Omit<TlsMaterial, 'source'>> {
  */
 export function readClientSecurity(flags: SecurityFlags): ClientSecurity {
   const { cacert, cert, key, tokenFile } = flags;
-  const own = readTlsFiles({ cert, key }, ['--cert', '--key']);
   const files = [cacert, cert, key, tokenFile].filter((file) => file !== undefined);
-  return {
-    ...own,
-    ...(files.length > 0 && { source: { files, read: () => readClientSecurity(flags) } }),
+  const read = (): ClientSecurity => ({
+    ...readTlsFiles({ cert, key }, ['--cert', '--key']),
     ...(cacert !== undefined && { ca: readSecurityFile(cacert, '--cacert') }),
     token: tokenFile === undefined ? undefined : readTokens(tokenFile, '--token-file')[0],
-  };
+  });
+  return files.length === 0 ? read() : readFiles(files, read);
 }

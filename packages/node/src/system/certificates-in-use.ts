@@ -19,6 +19,8 @@ export interface TlsMaterial {
 export interface FileSource<Content> {
   /** Paths of the files. */
   readonly files: readonly string[];
+  /** Identifies the versions of the files before they were first read, so that no later change is missed. */
+  readonly versions: string;
   /** Reads the files. Throws if one cannot be used. */
   read(): Content;
 }
@@ -90,15 +92,15 @@ export class CertificatesInUse {
     );
     this.#checkExpiry();
     if (content.source === undefined || take === undefined) return;
-    const { files, read } = content.source;
+    const { source } = content;
     const renew = (): void => {
-      const next = read();
+      const next = source.read();
       take(next);
       this.follow(use, next);
       this.#onEvent({ type: 'certificateRenewed', use });
     };
     const failed = (reason: string): void => this.#onEvent({ type: 'certificateRefused', use, reason });
-    this.#stopRenewals.push(followFiles(files, renew, failed));
+    this.#stopRenewals.push(followFiles(source, renew, failed));
   }
 
   /** Returns the monitored certificates with their expiry times. */
@@ -178,7 +180,21 @@ export function loadTls<Tls extends object>(
     throw new InvalidArgumentError(`${name}.${field} is neither PEM nor the path of a readable PEM file`);
   };
   const read = (): Tls => ({ ...tls, ...Object.fromEntries(paths.map(contentOf)) });
-  return paths.length === 0 ? tls : { ...read(), source: { files: paths.map(([, file]) => file), read } };
+  return paths.length === 0
+    ? tls
+    : readFiles(
+        paths.map(([, file]) => file),
+        read,
+      );
+}
+
+/** Calls `read`, and adds to its result the `source` from which it can be read again. */
+export function readFiles<Content extends object>(
+  files: readonly string[],
+  read: () => Content,
+): Content & { readonly source: FileSource<Content> } {
+  const source = { files, versions: versionsOf(files), read };
+  return { ...read(), source };
 }
 
 function describe(use: string, expiresAtMs: number, isReloaded: boolean): string {
@@ -211,13 +227,13 @@ export const renewalMs = 5_000;
  * @param onFailed - Called when the new contents cannot be used. The previous contents stay in use.
  */
 export function followFiles(
-  files: readonly string[],
+  { files, versions }: FileSource<unknown>,
   renew: () => void,
   onFailed: (reason: string) => void,
 ): () => void {
-  let known = files.map(stateOf).join(' ');
+  let known = versions;
   const timer = setInterval(() => {
-    const state = files.map(stateOf).join(' ');
+    const state = versionsOf(files);
     if (state === known) return;
     known = state;
     try {
@@ -230,6 +246,10 @@ export function followFiles(
     }
   }, renewalMs).unref();
   return () => clearInterval(timer);
+}
+
+function versionsOf(files: readonly string[]): string {
+  return files.map(stateOf).join(' ');
 }
 
 function stateOf(file: string): string {
