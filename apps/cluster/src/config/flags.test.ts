@@ -129,6 +129,23 @@ describe('precedence in synod etcd', () => {
   });
 });
 
+describe('a configuration file', () => {
+  const read = async (yaml: string) => {
+    const file = path.join(root, 'node.yml');
+    await fs.writeFile(file, yaml);
+    return (await readFlags('node', ['--config-file', file])).settings;
+  };
+
+  it('keeps names that look like numbers as they are written', async () => {
+    const settings = await read('cluster: 1.10\nid: 010\nquota-bytes: 1e9\nkeeps-history: True\nwal-dir:\n');
+    expect(settings).toMatchObject({ cluster: '1.10', id: '010', quotaBytes: 1e9, keepsHistory: true });
+  });
+
+  it("refuses one of Synod's keys without a value", async () => {
+    await expect(read('token-file:\n')).rejects.toThrow(/token-file in .* is empty/);
+  });
+});
+
 describe('--skip-commands', () => {
   it('specifies commands by index and term', async () => {
     expect((await readFlags('node', [])).settings.skipCommands).toEqual([]);

@@ -189,7 +189,8 @@ function* readEtcdVariables(environment: NodeJS.ProcessEnv, notes: string[]): Ge
 async function readYaml(file: string): Promise<unknown> {
   const { parse } = await import('yaml');
   try {
-    return parse(await readFile(file, 'utf8'), { intAsBigInt: true });
+    // Numbers remain text, as in a flag. Otherwise the name 1.10 would become 1.1.
+    return parse(await readFile(file, 'utf8'), { schema: 'failsafe', customTags: ['null', 'bool'] });
   } catch (error) {
     return refuse(`--config-file cannot be read: ${describeError(error)}`);
   }
@@ -201,17 +202,20 @@ function* readConfiguration(
   onUnknown: (problem: string) => void,
 ): Generator<NamedValue> {
   for (const [key, value] of entriesOf(document, file)) {
+    // etcd's sample file has keys without values. For Synod's own keys, a missing value must not switch a protection off.
+    if (value === null && findFlag(kebabCase(key))?.isEtcds !== false) continue;
     const prefix = fileSections.get(key);
     if (prefix === undefined) {
       const flag = findFlag(kebabCase(key));
       // In etcd's file, a duration can be an integer number of nanoseconds, as in Go.
-      const unit = typeof value === 'bigint' && /-(check-time|notify-interval)$/.test(key) ? 'ns' : '';
+      const unit = /^\d+$/.test(String(value)) && /-(check-time|notify-interval)$/.test(key) ? 'ns' : '';
       const subject = `${key} in ${file}`;
       if (flag === undefined) onUnknown(`${subject} is unknown; ${suggest(key)}`);
-      else yield [flag.name, { text: String(value) + unit, subject, isEtcds: flag.isEtcds }];
+      else yield [flag.name, { text: String(value ?? '') + unit, subject, isEtcds: flag.isEtcds }];
       continue;
     }
     for (const [inner, text] of entriesOf(value, key)) {
+      if (text === null) continue;
       const subject = `${key}.${inner} in ${file}`;
       const { name, isEtcds } =
         findFlag(prefix + inner) ??
@@ -225,7 +229,7 @@ function* readConfiguration(
 function entriesOf(mapping: unknown, subject: string): readonly [string, unknown][] {
   if (typeof mapping !== 'object' || Array.isArray(mapping))
     refuse(`--config-file: ${subject} must consist of lines such as "name: value"`);
-  return Object.entries(mapping ?? {}).filter(([, value]) => value !== null);
+  return Object.entries(mapping ?? {});
 }
 
 function findFlag(given: string): KnownFlag | undefined {
