@@ -1,9 +1,10 @@
 /** Tests the command line and the demo with real processes. These tests do not depend on the engine. */
+import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
 import { cleanUp, isAlive, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { ClusterProcess, Program, runSynod } from './cluster-process.js';
 
 afterEach(cleanUp);
@@ -160,11 +161,35 @@ describe('the command line', () => {
   });
 });
 
+describe('moving data', () => {
+  it('refuses to export into a missing directory before it freezes the store', async () => {
+    const file = path.join(await temporaryDirectory('export'), 'missing', 'etcd.db');
+    const { code, stdout, stderr } = await runSynod(['export', file, '--freeze']);
+    expect([code, stdout]).toEqual([2, '']);
+    expect(stderr).toContain('cannot be created');
+  });
+
+  it('removes its copy of the data after Ctrl-C', async () => {
+    const [temporary, data] = [await temporaryDirectory('restore-home'), await temporaryDirectory('restore')];
+    const [port, silent] = [await reservePorts(), net.createServer((socket) => socket.resume())];
+    await once(silent.listen(port, '127.0.0.1'), 'listening');
+    onTestFinished(() => void silent.close());
+    const restore = new Program(['restore', `http://127.0.0.1:${port}`, '--data', path.join(data, 'new')], {
+      env: { TMPDIR: temporary },
+    });
+    await once(silent, 'connection');
+    expect(await fs.readdir(temporary)).toHaveLength(1);
+    expect(await restore.stop('SIGINT')).toMatchObject({ signal: 'SIGINT' });
+    expect(await fs.readdir(temporary)).toEqual([]);
+  });
+});
+
 describe('the demo', () => {
   it('checks the store and the workers with --smoke, and removes its data', async () => {
     const temporary = await temporaryDirectory('demo-home');
     const { code, stdout } = await runSynod(['demo', '--smoke', '--port', '0'], {
-      env: { TMPDIR: temporary },
+      // Neither an empty variable nor one for a single node concerns the demo.
+      env: { TMPDIR: temporary, SYNOD_HEARTBEAT_MS: '', SYNOD_NAME: 'x' },
     });
     expect(code).toBe(0);
     expect(stdout).toMatch(/wrote +greeting = "hello from synod-\w+" +\(revision 2, committed by n\d\)/);

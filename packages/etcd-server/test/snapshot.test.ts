@@ -126,7 +126,9 @@ test('few snapshots stream at once, and abandoned ones make room', async () => {
   const stalled = rawClient(url, { settings: { initialWindowSize: 0 } });
   for (let n = 0; n < 4; n++) await once(stalled.open('Maintenance/Snapshot').end(framed()), 'response');
   expect(await stalled.call('Maintenance/Snapshot', framed())).toBe(status.resourceExhausted);
-  await expect(copyFromEtcd({ url })).rejects.toMatchObject({ code: 'ETCD_CALL_FAILED' });
+  await expect(copyFromEtcd({ url }, directory)).rejects.toMatchObject({ code: 'ETCD_CALL_FAILED' });
   stalled.session.destroy();
-  await eventually(async () => expect(summaryOf(await copyFromEtcd({ url }))).toEqual(summaryOf(machine)));
+  await eventually(async () =>
+    expect(summaryOf(await copyFromEtcd({ url }, directory))).toEqual(summaryOf(machine)),
+  );
 });

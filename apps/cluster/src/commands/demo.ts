@@ -11,7 +11,7 @@ import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
 import type { WorkersDocument } from '../api/rest-documents.js';
 import { addSettingFlags } from '../config/shared-flags.js';
-import { exitCodes } from '../exit-codes.js';
+import { exitCodes, exitUsage } from '../exit-codes.js';
 import { strategyNames } from '../gateway/node-balancer.js';
 import type { DemoWorkers } from '../local/demo-workers.js';
 import {
@@ -152,9 +152,9 @@ async function waitForLeader(cluster: LocalCluster): Promise<string> {
 
 /** Returns an error with the exit reason of a stopped node, because that reason tells the user what to fix. */
 function tooFewNodes(exits: readonly (number | undefined)[]): Error {
-  const code = Object.keys(exitCodes).find(
-    (name) => exitCodes[name] !== undefined && exits.includes(exitCodes[name]),
-  );
+  const code = exits.includes(exitUsage)
+    ? 'INVALID_ARGUMENT'
+    : Object.keys(exitCodes).find((name) => exits.includes(exitCodes[name]));
   return failure(
     code ?? 'NO_LEADER',
     'too few nodes are running to elect a leader: the output above says why each node exited',

@@ -1,8 +1,8 @@
 /** `synod export`: copies or moves the data of the store to etcd. */
 import * as fs from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
 import {
   copyToEtcd,
   createEtcdSnapshot,
@@ -24,6 +24,7 @@ import {
   parseEtcd,
   withClient,
 } from './endpoint.js';
+import { withTemporaryDirectory } from './temporary-directory.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface ExportFlags extends EndpointFlags, EtcdFlags {
@@ -80,7 +81,7 @@ async function exportToEtcd(target: string | undefined, flags: ExportFlags): Pro
       'the target is missing: use synod export FILE, or synod export URL_OF_ETCD',
     );
   const etcd = parseEtcd(target, flags);
-  if (etcd === undefined) await checkAbsent(target);
+  if (etcd === undefined) await checkNewFile(target);
   if (flags.freeze === true) await freeze(flags, etcd);
   const machine =
     flags.data === undefined
@@ -96,6 +97,16 @@ async function exportToEtcd(target: string | undefined, flags: ExportFlags): Pro
   );
   if (flags.freeze !== true && flags.data === undefined)
     printLine('  the store still accepts writes, which are not copied: --freeze prevents them');
+}
+
+/** Refuses a file that cannot be created, before the store is frozen. */
+async function checkNewFile(file: string): Promise<void> {
+  await checkAbsent(file);
+  await fs.access(path.dirname(file), fs.constants.W_OK).catch((error: unknown) => {
+    throw new InvalidArgumentError(
+      `${file} cannot be created (${describeThrown(error)}): choose another directory`,
+    );
+  });
 }
 
 async function freeze(flags: EndpointFlags, etcd: EtcdEndpoint | undefined): Promise<void> {
@@ -119,9 +130,8 @@ async function setFrozen(flags: EndpointFlags, frozen: boolean): Promise<void> {
 }
 
 /** Refuses a minority of the disks, because it can lack acknowledged writes and the latest fencing tokens. */
-async function loadDisks(data: string): Promise<KvStateMachine> {
-  const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-export-'));
-  try {
+function loadDisks(data: string): Promise<KvStateMachine> {
+  return withTemporaryDirectory(async (directory) => {
     const file = path.join(directory, 'backup');
     const { confirmed, unreadable } = await makeOfflineBackup({ data, file, nowMs: Date.now() });
     if (confirmed) return (await loadBackup(readBackupFile(file))).machine;
@@ -130,7 +140,5 @@ async function loadDisks(data: string): Promise<KvStateMachine> {
       `--data: ${data} does not have the disks of a majority${reasons}, so acknowledged writes could be lost: ` +
         'copy the data directories of all nodes into one directory, or start the nodes and use --endpoint',
     );
-  } finally {
-    await fs.rm(directory, { recursive: true, force: true });
-  }
+  });
 }

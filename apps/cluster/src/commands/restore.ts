@@ -10,6 +10,7 @@ import { parseIds } from '../addresses.js';
 import { nodesMax } from '../local/local-cluster.js';
 import { describeStore, type LoadStore, loadBackup, restoreCluster } from '../offline/store-backup.js';
 import { addEtcdFlags, type EtcdFlags, parseEtcd } from './endpoint.js';
+import { withTemporaryDirectory } from './temporary-directory.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface RestoreFlags extends EtcdFlags {
@@ -102,7 +103,10 @@ function parseNewCluster(flags: RestoreFlags): NewCluster {
 /** Returns a function that loads the key-value store from the source, or `undefined` for the backup of an application. */
 async function storeIn(source: string, flags: EtcdFlags): Promise<LoadStore | undefined> {
   const etcd = parseEtcd(source, flags);
-  if (etcd !== undefined) return async () => ({ machine: await copyFromEtcd(etcd) });
+  if (etcd !== undefined)
+    return async () => ({
+      machine: await withTemporaryDirectory((directory) => copyFromEtcd(etcd, directory)),
+    });
   if (await isEtcdSnapshot(source)) return async () => ({ machine: await readEtcdSnapshot(source) });
   if ((await readBackupHeader(source)).machineKind === applicationKind) return undefined;
   return () => loadBackup(readBackupFile(source));

@@ -19,7 +19,9 @@ export function addSettingFlags(command: Command, names: readonly SettingName[])
       type === 'boolean' ? '[boolean]' : `<${/^[A-Z]+$/.test(range) ? range.toLowerCase() : 'value'}>`;
     const option = new Option(`${spellSetting(name, 'node')} ${value}`, describeSetting(name, 'node'));
     const isOfStore = Object.hasOwn(settingTable.store, name) && !Object.hasOwn(settingTable.node, name);
-    command.addOption(option.env(variableOf(name)).hideHelp(isOfStore));
+    // As for `synod node`, an empty variable is not set.
+    if (process.env[variableOf(name)] !== '') option.env(variableOf(name));
+    command.addOption(option.hideHelp(isOfStore));
   }
   return command;
 }

@@ -13,7 +13,7 @@ import type { SettingName } from '@synod/node';
 import { settingTable } from '@synod/node/internal';
 import { parseHostPort, type Scheme } from '../addresses.js';
 import type { ActiveFault } from '../api/rest-documents.js';
-import { type FlagValues, formatFlags, readFlags } from '../config/flags.js';
+import { type FlagValues, formatFlags, readFlags, settingNames, variableOf } from '../config/flags.js';
 import { readGatewaySecurity } from '../config/shared-flags.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
 import type { FaultControl } from '../gateway/gateway-options.js';
@@ -57,6 +57,8 @@ export const sharedSettings: readonly SettingName[] = [
 ];
 /** The settings that are chosen for each node. */
 const ownSettings = ['id', 'directory', 'cluster', 'peers', 'clientListen', 'clientUrls'] as const;
+/** The nodes get all their settings as flags. A variable such as `SYNOD_NAME` is meant for a single node. */
+const withoutVariables = Object.fromEntries(settingNames.map((name) => [variableOf(name), undefined]));
 
 /** A running cluster. */
 export interface LocalCluster {
@@ -103,7 +105,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   for (const [at, id] of nodes.entries()) {
     const own = { id, directory: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
-    processes.set(id, new NodeProcess(id, argumentsOf(all), output));
+    processes.set(id, new NodeProcess(id, argumentsOf(all), output, withoutVariables));
   }
   const workers =
     workerCount === 0

@@ -1,7 +1,6 @@
 /** Copies data from and to a running etcd. */
 
 import * as fs from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
@@ -18,20 +17,16 @@ const writesInFlight = 1000;
 const compactionRevisions = 100_000;
 
 /**
- * Loads the data of a running etcd into a new store, through a snapshot in the temporary directory. The store contains
- * every write that was acknowledged before the call.
+ * Loads the data of a running etcd into a new store, through a snapshot. The store contains every write that was
+ * acknowledged before the call.
  *
+ * @param directory - Where the snapshot is written. The caller removes it.
  * @throws SynodError `ETCD_CALL_FAILED` when etcd is unreachable or refuses.
  */
-export async function copyFromEtcd(endpoint: EtcdEndpoint): Promise<KvStateMachine> {
-  const directory = await fs.mkdtemp(path.join(tmpdir(), 'synod-import-'));
-  try {
-    const file = path.join(directory, 'snapshot.db');
-    await withEtcd(endpoint, (etcd) => fs.writeFile(file, download(etcd)));
-    return await readEtcdSnapshot(file);
-  } finally {
-    await fs.rm(directory, { recursive: true, force: true });
-  }
+export async function copyFromEtcd(endpoint: EtcdEndpoint, directory: string): Promise<KvStateMachine> {
+  const file = path.join(directory, 'snapshot.db');
+  await withEtcd(endpoint, (etcd) => fs.writeFile(file, download(etcd)));
+  return await readEtcdSnapshot(file);
 }
 
 async function* download(etcd: Connection): AsyncGenerator<Uint8Array> {

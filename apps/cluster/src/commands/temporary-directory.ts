@@ -1,0 +1,27 @@
+/** Temporary directories of commands. They hold a copy of all data, so they must not stay behind. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import * as path from 'node:path';
+
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Runs a function with a new directory, which is removed afterwards, and also when a signal ends the process. */
+export async function withTemporaryDirectory<Result>(
+  use: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = mkdtempSync(path.join(tmpdir(), 'synod-copy-'));
+  const remove = (): void => {
+    for (const signal of signals) process.off(signal, end);
+    rmSync(directory, { recursive: true, force: true });
+  };
+  const end = (signal: NodeJS.Signals): void => {
+    remove();
+    process.kill(process.pid, signal);
+  };
+  for (const signal of signals) process.on(signal, end);
+  try {
+    return await use(directory);
+  } finally {
+    remove();
+  }
+}
