@@ -76,10 +76,18 @@ export function paceInput(socket: Socket): void {
       socket.pause().unshift(chunk.subarray(sliceBytes));
       socket.resume();
     }
-    return Reflect.apply(emit, socket, [event, chunk.subarray(0, sliceBytes)]);
+    return Reflect.apply(emit, socket, [event, firstSlice(chunk)]);
   };
   // Node's HTTP parser bypasses the socket's events unless they have another listener.
   socket.on('data', ignore);
+}
+
+/** Copies a slice of a larger buffer, because a parser that keeps one byte of it would keep the whole buffer. */
+function firstSlice(chunk: Buffer): Buffer {
+  if (chunk.buffer.byteLength <= sliceBytes) return chunk;
+  const slice = Buffer.allocUnsafeSlow(Math.min(chunk.length, sliceBytes));
+  chunk.copy(slice);
+  return slice;
 }
 
 /** Reverts {@link paceInput}. */
