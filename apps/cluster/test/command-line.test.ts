@@ -162,12 +162,17 @@ describe('the command line', () => {
 });
 
 describe('moving data', () => {
-  it('refuses to export into a missing directory before it freezes the store', async () => {
-    const file = path.join(await temporaryDirectory('export'), 'missing', 'etcd.db');
-    const { code, stdout, stderr } = await runSynod(['export', file, '--freeze']);
-    expect([code, stdout]).toEqual([2, '']);
-    expect(stderr).toContain('cannot be created');
-  });
+  it.each(['missing/etcd.db', 'missing/', 'file/etcd.db'])(
+    'refuses to export to %s before it freezes the store',
+    async (name) => {
+      const directory = await temporaryDirectory('export');
+      await fs.writeFile(path.join(directory, 'file'), '');
+      const file = path.join(directory, name);
+      const { code, stdout, stderr } = await runSynod(['export', file, '--freeze']);
+      expect([code, stdout]).toEqual([2, '']);
+      expect(stderr).toContain('cannot be created');
+    },
+  );
 
   it('removes its copy of the data after Ctrl-C', async () => {
     const [temporary, data] = [await temporaryDirectory('restore-home'), await temporaryDirectory('restore')];

@@ -102,7 +102,8 @@ async function exportToEtcd(target: string | undefined, flags: ExportFlags): Pro
 /** Refuses a file that cannot be created, before the store is frozen. */
 async function checkNewFile(file: string): Promise<void> {
   await checkAbsent(file);
-  await fs.access(path.dirname(file), fs.constants.W_OK).catch((error: unknown) => {
+  // The suffixes make the check fail if the target ends with a slash, or if its parent is not a directory.
+  await fs.access(`${path.dirname(`${file}.partial`)}/.`, fs.constants.W_OK).catch((error: unknown) => {
     throw new InvalidArgumentError(
       `${file} cannot be created (${describeThrown(error)}): choose another directory`,
     );

@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -22,6 +23,9 @@ export async function withTemporaryDirectory<Result>(
   try {
     return await use(directory);
   } finally {
+    // A signal that came during synchronous work is delivered at the next poll for I/O, and lost without its listener.
+    await nextTurn();
+    await nextTurn();
     remove();
   }
 }

@@ -141,6 +141,13 @@ describe('a configuration file', () => {
     expect(settings).toMatchObject({ cluster: '1.10', id: '010', quotaBytes: 1e9, keepsHistory: true });
   });
 
+  it("reads YAML's numbers under etcd's names", async () => {
+    const settings = await read(
+      'experimental-watch-progress-notify-interval: 0x12A05F200\nsnapshot-count: 0x0\n',
+    );
+    expect(settings.progressIntervalMs).toBe(5_000);
+  });
+
   it("refuses one of Synod's keys without a value", async () => {
     await expect(read('token-file:\n')).rejects.toThrow(/token-file in .* is empty/);
   });

@@ -187,10 +187,18 @@ function* readEtcdVariables(environment: NodeJS.ProcessEnv, notes: string[]): Ge
 }
 
 async function readYaml(file: string): Promise<unknown> {
-  const { parse } = await import('yaml');
+  const { isScalar, parseDocument, visit } = await import('yaml');
   try {
-    // Numbers remain text, as in a flag. Otherwise the name 1.10 would become 1.1.
-    return parse(await readFile(file, 'utf8'), { schema: 'failsafe', customTags: ['null', 'bool'] });
+    const document = parseDocument(await readFile(file, 'utf8'), { intAsBigInt: true });
+    if (document.errors.length > 0) throw document.errors[0];
+    visit(document, {
+      // Under Synod's names a number remains text, as in a flag. Otherwise the name 1.10 would become 1.1.
+      Pair(_, { key, value }) {
+        if (!isScalar(value) || !['number', 'bigint'].includes(typeof value.value)) return;
+        if (findFlag(kebabCase(String(key)))?.isEtcds === false) value.value = value.source;
+      },
+    });
+    return document.toJS();
   } catch (error) {
     return refuse(`--config-file cannot be read: ${describeError(error)}`);
   }
@@ -208,7 +216,7 @@ function* readConfiguration(
     if (prefix === undefined) {
       const flag = findFlag(kebabCase(key));
       // In etcd's file, a duration can be an integer number of nanoseconds, as in Go.
-      const unit = /^\d+$/.test(String(value)) && /-(check-time|notify-interval)$/.test(key) ? 'ns' : '';
+      const unit = typeof value === 'bigint' && /-(check-time|notify-interval)$/.test(key) ? 'ns' : '';
       const subject = `${key} in ${file}`;
       if (flag === undefined) onUnknown(`${subject} is unknown; ${suggest(key)}`);
       else yield [flag.name, { text: String(value ?? '') + unit, subject, isEtcds: flag.isEtcds }];
