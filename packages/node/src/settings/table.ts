@@ -137,7 +137,7 @@ export const storeSettings = {
 
 /** Settings that only the program takes in this form: addresses, files and the log. */
 export const programSettings = {
-  /** YAML file whose keys are flags without the dashes. Flags and variables have precedence over it. */
+  /** YAML file whose keys are flags without the dashes. In `synod etcd`, it replaces etcd's flags and variables. */
   configFile: text('FILE', asInEtcd),
   /** Data directory of this node. The default of `synod etcd` is NAME.etcd. */
   directory: text('DIR', { flag: 'data', etcd: 'data-dir', option: 'directory' }),
