@@ -30,6 +30,12 @@ export type LogIndex = number;
  */
 export type Incarnation = string;
 
+/**
+ * Identifies one history of a cluster, such as `1-9f2c41d07be3a658`: the number of recoveries that have led to it, and a
+ * random part. Founding, restoring or recovering a cluster starts a new epoch. Nodes of two epochs never work together.
+ */
+export type Epoch = string;
+
 /** Index of an entry together with its term or ballot. */
 export interface LogPosition {
   /** Index of the entry; 0 for the start of the log. */

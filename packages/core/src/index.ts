@@ -109,6 +109,7 @@ export {
 } from './errors.js';
 export {
   type EngineKind,
+  type Epoch,
   type Incarnation,
   isIncarnation,
   isNodeId,

@@ -6,6 +6,7 @@ import {
   ByteReader,
   ByteWriter,
   type EngineKind,
+  type Epoch,
   isSynodError,
   type LogIndex,
   type Membership,
@@ -141,6 +142,11 @@ export class ClusterNode<Result> {
   /** Lifecycle state. */
   get state(): NodeState {
     return this.#loop.state;
+  }
+
+  /** The epoch of the cluster; `undefined` until a new node has learned it. A new founder first has the epoch `0`. */
+  get epoch(): Epoch | undefined {
+    return this.#loop.incarnations.identity.epoch;
   }
 
   /** The leader as far as this node knows; it can be this node. */

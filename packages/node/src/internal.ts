@@ -1,6 +1,7 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
 export { isOverLimit } from './calls/retries.js';
+export { nextEpoch, recoveriesOf } from './identity/epoch.js';
 export { timingOf } from './node-options.js';
 export { closePlatform } from './platform.js';
 export {

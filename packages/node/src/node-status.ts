@@ -1,5 +1,5 @@
 /** What a node reports about itself. */
-import type { EngineStatus, LogIndex, NodeId, SnapshotMeta } from '@synod/core';
+import type { EngineStatus, Epoch, LogIndex, NodeId, SnapshotMeta } from '@synod/core';
 import { copyMembership } from './calls/proposals.js';
 import type { AdmissionStatus } from './identity/admission.js';
 import type { PeerMismatch } from './identity/peer-identities.js';
@@ -40,6 +40,8 @@ export interface NodeStatus {
   readonly receivingSnapshotFrom: NodeId | undefined;
   /** The founding voters of the cluster. */
   readonly founders: readonly NodeId[];
+  /** The epoch of the cluster; `undefined` until a new node has learned it. */
+  readonly epoch: Epoch | undefined;
   /** Which peers have accepted or refused the disk of this node. */
   readonly admission: AdmissionStatus;
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
@@ -104,6 +106,7 @@ export function statusOf(loop: NodeLoop): LoopStatus {
     savesInFlight: loop.savesInFlight,
     receivingSnapshotFrom: loop.receiver.peer,
     founders: incarnations.identity.founders,
+    epoch: incarnations.identity.epoch,
     admission: incarnations.admission.status(),
     mismatches: loop.identities.mismatches,
     connected: loop.transport.connected(),

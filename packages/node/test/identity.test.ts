@@ -116,7 +116,11 @@ describe('a joining node', () => {
     await nodes.ended(Promise.all(founders.map(({ node }) => node.waitForLeader())));
     const { node } = await nodes.start('n4');
     await nodes.ended(node.admitted);
-    expect(node.platform.storage.incarnations.identity).toEqual({ id: 'n4', founders: ids });
+    expect(node.platform.storage.incarnations.identity).toEqual({
+      id: 'n4',
+      founders: ids,
+      epoch: founders[0]?.node.epoch,
+    });
     await stop(founders);
     await node.stop();
   });

@@ -8,7 +8,7 @@
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
-import type { EngineKind, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
+import type { EngineKind, Epoch, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
 
 /** Identifies one {@link DurableWrite}, so that an engine can match a completed write to its request. */
 export interface SaveReceipt {
@@ -121,7 +121,7 @@ export interface SnapshotReader {
 }
 
 /**
- * Records which node owns a storage, and which nodes founded its cluster. Written once, when the node is first admitted
+ * Records which node owns a storage, and which nodes founded its cluster. Written when the node is first admitted
  * to vote. Every later start must match this record, because the log is valid only for this node id and these founding
  * members.
  */
@@ -135,6 +135,8 @@ export interface NodeIdentity {
   readonly founders: readonly NodeId[];
   /** Name of the cluster, if the transport has one. */
   readonly clusterId?: string;
+  /** Epoch of the cluster. */
+  readonly epoch?: Epoch;
 }
 
 /**

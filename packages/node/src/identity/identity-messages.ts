@@ -3,6 +3,7 @@ import {
   ByteReader,
   ByteWriter,
   DecodeError,
+  type Epoch,
   type Incarnation,
   type LogIndex,
   membersMax,
@@ -20,6 +21,8 @@ export interface Introduction {
   readonly processId: number;
   /** The founding voters of its cluster. */
   readonly founders: readonly NodeId[];
+  /** The epoch of its cluster, if it knows one. */
+  readonly epoch?: Epoch | undefined;
   /** The current voters as far as the node knows, and the index of the entry that contains them. */
   readonly voters: readonly NodeId[];
   readonly index: LogIndex;
@@ -76,6 +79,7 @@ export function writeIdentityMessage(message: IdentityMessage): Uint8Array {
       writer.varint(texts.length);
       for (const text of texts) writer.string(text);
     }
+    writer.string(message.epoch ?? '');
   } else if (message.type === 'writes') {
     writer.varint(message.processId);
     writer.varint(message.writes);
@@ -119,5 +123,6 @@ function readIntroduction(reader: ByteReader): Introduction {
   const [founders, voters] = [readIds(), readIds()];
   const length = reader.count(2 * settingsMax, 'names and values of settings') / 2;
   const settings = Object.fromEntries(Array.from({ length }, () => [reader.string(), reader.string()]));
-  return { type: 'introduction', version, processId, index, seen, founders, voters, settings };
+  const epoch = reader.string() || undefined;
+  return { type: 'introduction', version, processId, index, seen, founders, epoch, voters, settings };
 }

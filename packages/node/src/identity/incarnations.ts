@@ -3,6 +3,7 @@
  * admission, and stops the node for good when its disk turns out to lack data.
  */
 import {
+  type Epoch,
   type HelloRefusal,
   type LogIndex,
   type NodeId,
@@ -17,14 +18,17 @@ import { isStorageFull } from '../disk/marks.js';
 import { DataLostError, IncarnationLostError } from '../errors.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
+import { epochsDiffer, foundingEpoch, incompleteEpoch } from './epoch.js';
 
 interface Loop extends LoopCore {
   readonly marks: Marks;
+  readonly identities: { introduceAgain(): void };
 }
 
 /** The incarnations of one node and its peers. */
 export class Incarnations {
-  readonly identity: NodeIdentity;
+  /** Until the admission, its epoch is the one that this node has heard of, if any. */
+  identity: NodeIdentity;
   readonly admission: Admission;
   readonly corrections: IncarnationCorrections;
   readonly #admitted = deferred();
@@ -130,6 +134,16 @@ export class Incarnations {
     if (!this.admission.admitted) this.admission.votersAre(voters, index);
   }
 
+  /** Adopts the epoch of the cluster from a member, unless this node knows it already. */
+  learnEpoch(epoch: Epoch | undefined): void {
+    const own = this.identity.epoch;
+    if (epoch === undefined || epoch === own || epochsDiffer(own, epoch)) return;
+    if (own !== undefined && own !== incompleteEpoch) return;
+    this.identity = { ...this.identity, epoch };
+    this.#loop.identities.introduceAgain();
+    if (this.admission.admitted) this.#saveEpoch();
+  }
+
   /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */
   acceptedBy(peer: NodeId): void {
     this.admission.acceptedBy(peer);
@@ -159,6 +173,15 @@ export class Incarnations {
     this.loss = recordedLoss(loop.id, loop.marks);
   }
 
+  /** On a full disk, the node learns the epoch again after its next start. */
+  #saveEpoch(): void {
+    const { incarnations } = this.#loop.storage;
+    if (incarnations.identity?.epoch === this.identity.epoch) return;
+    incarnations.admit(this.identity).catch((cause: unknown) => {
+      if (!isStorageFull(cause)) this.#loop.failWith(cause);
+    });
+  }
+
   #latestVoters(): readonly NodeId[] {
     const { membership, index } = this.#loop.members;
     return index >= this.#reported.index ? votersOf(membership) : this.#reported.voters;
@@ -169,9 +192,15 @@ export class Incarnations {
     if (this.#delayMs > 0 || this.loss !== undefined) return;
     const loop = this.#loop;
     this.#isAdmitting = true;
-    loop.storage.incarnations.admit(this.identity).then(
+    const { incarnations } = loop.storage;
+    const { id, founders, epoch: heard = incompleteEpoch } = this.identity;
+    const epoch = heard === incompleteEpoch && id === founders[0] ? foundingEpoch(incarnations.own) : heard;
+    incarnations.admit({ ...this.identity, epoch }).then(
       () => {
         if (loop.hasEnded || this.loss !== undefined) return;
+        // The epoch is announced only when it is durable.
+        this.learnEpoch(epoch);
+        this.#saveEpoch();
         this.admission.admit();
         loop.events.emit({ type: 'admitted' });
         this.start();

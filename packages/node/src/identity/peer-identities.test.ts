@@ -19,7 +19,12 @@ function identities(voters = founders, payloadBytesMax = 1000) {
     transport: { payloadBytesMax, send },
     members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 },
     writeCounts: { processId: 1, of: () => seen, check: () => undefined },
-    incarnations: { learnVoters: () => undefined, acceptedBy: (peer: string) => matched.push(peer) },
+    incarnations: {
+      identity: { id: 'n1' },
+      learnEpoch: () => undefined,
+      learnVoters: () => undefined,
+      acceptedBy: (peer: string) => matched.push(peer),
+    },
     events: { emit: ({ refusal }: { refusal: { reason: string } }) => refused.push(refusal.reason) },
   };
   const peers = new PeerIdentities(loop as unknown as NodeLoop, founders, { engine: 'raft' });

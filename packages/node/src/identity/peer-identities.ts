@@ -9,6 +9,7 @@
  */
 import { type HelloRefusal, InvalidArgumentError, type NodeId, votersOf } from '@synod/core';
 import type { LoopCore } from '../loop/loop-core.js';
+import { epochRefusal } from './epoch.js';
 import { type IdentityMessage, type Introduction, writeIdentityMessage } from './identity-messages.js';
 import type { Incarnations } from './incarnations.js';
 import { type SharedSettings, settingsProblem } from './shared-settings.js';
@@ -94,6 +95,11 @@ export class PeerIdentities {
     if (peer.matches) this.#loop.incarnations.acceptedBy(id);
   }
 
+  /** Sends a changed introduction to the connected peers. */
+  introduceAgain(): void {
+    for (const [id, { isUp }] of this.#peers) if (isUp) this.#introduce(id);
+  }
+
   /** Processes the loss of a connection. The peer may return with other settings. */
   peerDown(id: NodeId): void {
     const peer = this.#peer(id);
@@ -135,21 +141,27 @@ export class PeerIdentities {
 
   #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
     const { processId } = this.#loop.writeCounts;
-    const own = { version, processId, founders: this.#founders, settings: this.#settings };
+    const { epoch } = this.#loop.incarnations.identity;
+    const own = { version, processId, epoch, founders: this.#founders, settings: this.#settings };
     return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
   }
 
   #introduced(id: NodeId, theirs: Introduction): void {
     const { incarnations, writeCounts } = this.#loop;
     const peer = this.#peer(id);
-    const foundersProblem = this.#foundersProblem(id, theirs.founders);
-    const missing = writeCounts.check(id, theirs.seen);
-    if (missing !== undefined) incarnations.recordLoss('lost', missing);
-    else if (foundersProblem === undefined) incarnations.learnVoters(theirs.voters, theirs.index);
-    const nodeProblem =
+    const clusterProblem =
       versionProblem(id, theirs.version) ??
-      foundersProblem ??
-      (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined);
+      this.#foundersProblem(id, theirs.founders) ??
+      epochRefusal(incarnations.identity, { id, epoch: theirs.epoch })?.reason;
+    // What a node of another cluster says about this node's disk is no evidence.
+    if (clusterProblem === undefined) {
+      incarnations.learnEpoch(theirs.epoch);
+      const missing = writeCounts.check(id, theirs.seen);
+      if (missing !== undefined) incarnations.recordLoss('lost', missing);
+      else incarnations.learnVoters(theirs.voters, theirs.index);
+    }
+    const nodeProblem =
+      clusterProblem ?? (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined);
     if (peer.processes.areTwoConfirmed) this.#send(id, { type: 'copied' });
     const problem = nodeProblem ?? settingsProblem(this.#loop.id, this.#settings, id, theirs.settings);
     const hadMatched = peer.matches;

@@ -17,6 +17,7 @@ import {
 } from '@synod/core';
 import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
 import type { Platform } from '../platform.js';
+import { incompleteEpoch } from './epoch.js';
 import { settingText } from './shared-settings.js';
 
 /**
@@ -46,7 +47,7 @@ export function nodeIdentityOf(
     throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
   if (listOf(founders) !== listOf(recorded.founders))
     throw new IdentityMismatchError('founders', listOf(recorded.founders), listOf(founders));
-  return identity;
+  return { ...identity, epoch: recorded.epoch ?? incompleteEpoch };
 }
 
 /**

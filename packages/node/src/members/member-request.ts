@@ -1,6 +1,7 @@
 /** Requests about members and their answer, as clients and other nodes send them. */
 import {
   type EngineKind,
+  type Epoch,
   type Incarnation,
   InvalidArgumentError,
   isNodeId,
@@ -31,6 +32,8 @@ export interface MemberList {
   readonly engine: EngineKind;
   /** Its founding members. */
   readonly founders: readonly NodeId[];
+  /** Its epoch, if the node that answered knows it. */
+  readonly epoch?: Epoch | undefined;
   /** The leader, if the node that answered knows one. */
   readonly leader?: NodeId;
   /** Log index of the membership entry; 0 for the founding members. */

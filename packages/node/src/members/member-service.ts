@@ -134,6 +134,7 @@ export class MemberService {
       cluster: transport.clusterId ?? '',
       engine: engine.kind,
       founders: incarnations.identity.founders,
+      epoch: incarnations.identity.epoch,
       ...(leader === undefined ? {} : { leader }),
       index: membershipIndex,
       members: membership.members.map(({ id, role }) => ({

@@ -11,7 +11,7 @@
  *     1    admitted, 0 or 1
  * varint   number of peers, then for each, in the order of names: name (string), incarnation (16 bytes)
  *     1    whether the node's identity follows, 0 or 1; if so: node (string), number of founders (varint), founders
- *          (strings), name of the cluster (string, empty without one)
+ *          (strings), name of the cluster (string, empty without one), epoch (string, absent without one)
  * ```
  */
 import {
@@ -80,6 +80,7 @@ function writeNode(writer: ByteWriter, node: NodeIdentity | undefined): void {
   writer.varint(node.founders.length);
   for (const founder of node.founders) writer.string(founder);
   writer.string(node.clusterId ?? '');
+  if (node.epoch !== undefined) writer.string(node.epoch);
 }
 
 function readNode(reader: ByteReader): NodeIdentity | undefined {
@@ -88,7 +89,8 @@ function readNode(reader: ByteReader): NodeIdentity | undefined {
   const count = reader.count(membersMax, 'founders');
   const founders = Array.from({ length: count }, () => readNodeId(reader));
   const clusterId = reader.string();
-  return { id, founders, ...(clusterId === '' ? {} : { clusterId }) };
+  const epoch = reader.remaining === 0 ? {} : { epoch: reader.string() };
+  return { id, founders, ...(clusterId === '' ? {} : { clusterId }), ...epoch };
 }
 
 function readIdentity(reader: ByteReader): Identity {

@@ -384,13 +384,19 @@ const registerCases: StorageCases = {
   },
 };
 
-const someIdentity: NodeIdentity = { id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'orders' };
+const someIdentity: NodeIdentity = {
+  id: 'n1',
+  founders: ['n1', 'n2', 'n3'],
+  clusterId: 'orders',
+  epoch: '1-0123456789abcdef',
+};
 
 function assertIdentity(found: NodeIdentity | undefined, when: string): void {
   const isSame =
     found?.id === someIdentity.id &&
     found.founders.join() === someIdentity.founders.join() &&
-    found.clusterId === someIdentity.clusterId;
+    found.clusterId === someIdentity.clusterId &&
+    found.epoch === someIdentity.epoch;
   assert(isSame, `it has the recorded identity ${when}, not ${JSON.stringify(found)}`);
 }
 

@@ -16,6 +16,7 @@ import {
   type Term,
 } from '@synod/core';
 import { createDirectory, openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import { nextEpoch } from '../../identity/epoch.js';
 import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, syncDirectory } from './backup-file.js';
 
@@ -125,13 +126,14 @@ async function createNodes(
 ): Promise<void> {
   const storages = new Map<NodeId, WalStorage>();
   const founders = [...nodes].sort();
+  const epoch = nextEpoch();
   try {
     for (const id of nodes) storages.set(id, await openWalDirectory(path.join(parent, id)));
     for (const [id, storage] of storages) {
       await storeState(storage, founders, engine, state);
       for (const [peer, { incarnations }] of storages)
         if (peer !== id) await storage.incarnations.record(peer, incarnations.own);
-      await storage.incarnations.admit({ id, founders, clusterId: cluster });
+      await storage.incarnations.admit({ id, founders, clusterId: cluster, epoch });
     }
   } finally {
     for (const storage of storages.values()) await storage.close();
