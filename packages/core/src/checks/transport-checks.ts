@@ -14,6 +14,8 @@ import { describeThrown, describeValue } from './describe-value.js';
 export const helloRefusalCodes: readonly HelloRefusalCode[] = [
   'VERSION_MISMATCH',
   'WRONG_CLUSTER',
+  'WRONG_EPOCH',
+  'WRONG_ADDRESS',
   'UNKNOWN_NODE',
   'WRONG_NODE',
   'WRONG_CERTIFICATE',

@@ -36,6 +36,10 @@ export type HelloRefusalCode =
   | 'VERSION_MISMATCH'
   /** The peer belongs to another cluster. */
   | 'WRONG_CLUSTER'
+  /** The peer belongs to another epoch: one of the clusters was restored or recovered, or they were founded separately. */
+  | 'WRONG_EPOCH'
+  /** The peer has another address than before, and its move was not announced. It may run on a copy of its storage. */
+  | 'WRONG_ADDRESS'
   /** The peer is not a known member. */
   | 'UNKNOWN_NODE'
   /** The peer expected another node at this address. */
