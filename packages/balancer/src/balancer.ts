@@ -113,6 +113,19 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   /**
+   * Reports that a good answer has begun, such as a stream that may stay open for hours. The endpoint's health is
+   * credited with a success at once, and the request stays in flight until {@link done}. Optional for short answers.
+   *
+   * @returns `false`, without any effect, when the pick was answered before, has ended, or belongs to another balancer.
+   */
+  answered(pick: Pick<E>): boolean {
+    checkPick(pick);
+    if (!pick.answer(this)) return false;
+    if (this.#table.rows[pick.slot]?.isListed) this.#health?.answered?.(pick.slot);
+    return true;
+  }
+
+  /**
    * Ends a request. Until this call, the request counts as in flight: an endpoint looks busy forever if `done` is never
    * called for its requests.
    *
@@ -122,10 +135,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * flight. Exceptions of a custom strategy or health policy are passed on after the pick has ended.
    */
   done(pick: Pick<E>, outcome: Outcome): boolean {
-    if (!(pick instanceof Pick))
-      throw new InvalidArgumentError(
-        `pick is ${describeValue(pick)}: it must be a result of pick() with the type "picked"`,
-      );
+    checkPick(pick);
     const { result } = parseObject(outcome, 'outcome');
     if (result !== 'success' && result !== 'failure' && result !== 'cancelled') {
       throw new InvalidArgumentError(
@@ -141,7 +151,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
     try {
       this.#strategy.ended?.(slot, result, latencyMs, nowMs);
     } finally {
-      this.#health?.ended?.(slot, result, latencyMs, nowMs);
+      this.#health?.ended?.(slot, result, latencyMs, nowMs, pick.isAnswered);
     }
     return true;
   }
@@ -203,6 +213,13 @@ export class Balancer<E extends Endpoint = Endpoint> {
     if (slots.some((slot) => this.#table.effectiveWeight(slot) > 0)) return none.excluded;
     return slots.every((slot) => this.#table.weight(slot) === 0) ? none.drained : none.unavailable;
   }
+}
+
+function checkPick(pick: unknown): void {
+  if (!(pick instanceof Pick))
+    throw new InvalidArgumentError(
+      `pick is ${describeValue(pick)}: it must be a result of pick() with the type "picked"`,
+    );
 }
 
 function checkContext({ key, excluded }: PickContext): void {

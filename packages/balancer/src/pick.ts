@@ -62,6 +62,7 @@ export class Pick<E extends Endpoint = Endpoint> {
   #slot: Slot = noSlot;
   #pickedAtMs = 0;
   #owner: object | undefined;
+  #isAnswered = false;
 
   /** Called by balancers. */
   constructor(endpoint: E) {
@@ -88,12 +89,29 @@ export class Pick<E extends Endpoint = Endpoint> {
     return this.#owner !== undefined;
   }
 
+  /** Whether `balancer.answered` was called for the request. */
+  get isAnswered(): boolean {
+    return this.#isAnswered;
+  }
+
   /** Starts a request. Called by balancers. */
   begin(owner: object, endpoint: E, slot: Slot, nowMs: number): void {
     this.#owner = owner;
     this.#endpoint = endpoint;
     this.#slot = slot;
     this.#pickedAtMs = nowMs;
+    this.#isAnswered = false;
+  }
+
+  /**
+   * Records the beginning of the answer. Called by balancers.
+   *
+   * @returns Whether the pick is in flight, belongs to this balancer, and had no answer yet.
+   */
+  answer(owner: object): boolean {
+    if (this.#owner !== owner || this.#isAnswered) return false;
+    this.#isAnswered = true;
+    return true;
   }
 
   /**

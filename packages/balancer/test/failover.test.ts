@@ -230,8 +230,10 @@ describe('a request is not retried', () => {
     await expect(client('/order', Object.assign(init, { dispatcher }))).rejects.toThrow('fetch failed');
     expect(orders).toBe(1);
   });
+});
 
-  it('if this machine has no file descriptors left, which does not count as a failure of the server', async () => {
+describe('a local error', () => {
+  it('such as a lack of file descriptors does not count as a failure of the server', async () => {
     const { client, failures } = await clientOf(2);
     const dispatcher = new MockAgent();
     dispatcher.disableNetConnect();

@@ -94,7 +94,8 @@ export function startAttempt(
         type: 'error',
         error,
         isServerFault: exchange.result === 'failure',
-        wasNeverSent: response === undefined && !observer.isRedirected && wasNeverSent(error),
+        wasNeverSent:
+          response === undefined && (observer.isUsed ? !observer.hasStarted : wasNeverSent(error)),
       };
     } finally {
       clearTimeout(timer);
@@ -128,6 +129,7 @@ function resultOf(
 ): AttemptResult {
   const isFromServer = !response.redirected || new URL(response.url).origin === origin;
   if (!observer.isUsed && isFromServer) exchange.statusReceived(response.status);
+  exchange.answered();
   observer.settled();
   // If the end of the body cannot be observed, the request counts as in flight only until the status line arrives.
   if (!observer.isUsed || response.body === null) exchange.ended('success');

@@ -128,7 +128,7 @@ function throwIfAborted({ signal, init: { body } }: OutgoingRequest): void {
 function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, last: AttemptResult): boolean {
   if (signal?.aborted === true || !isReplayable) return false;
   if (last.type === 'response') return isIdempotent;
-  return last.isServerFault && (isIdempotent || last.wasNeverSent);
+  return last.wasNeverSent || (last.isServerFault && isIdempotent);
 }
 
 /**

@@ -10,6 +10,9 @@ import type { Balancing } from './settings.js';
 /** How a request to a server ended: as {@link Outcome.result} defines it, or because the caller's time limit passed. */
 export type ExchangeEnd = Outcome['result'] | 'timeout';
 
+/** An answer that has been open for longer is a stream. How it ends says nothing about the server. In milliseconds. */
+const streamMs = 5000;
+
 /** A request to one server. It counts as in flight until {@link Exchange.ended}. */
 export class Exchange {
   readonly #pick: Pick<ServerEndpoint>;
@@ -45,6 +48,16 @@ export class Exchange {
     this.hasFailingStatus = this.#balancing.isFailure(status);
   }
 
+  /** Judges the server by the status, once that is final. The body may never end. Never throws, like {@link ended}. */
+  answered(): void {
+    if (this.hasFailingStatus) return this.ended('failure');
+    try {
+      if (this.latencyMs !== undefined) this.#balancing.balancer.answered(this.#pick);
+    } catch {
+      // The caller's health policy threw, which must not affect the request.
+    }
+  }
+
   /**
    * Ends the request. Only the first call has an effect. Never throws, because it is called from event handlers of the
    * runtime, where an exception would end the process.
@@ -76,6 +89,8 @@ export class Exchange {
     const { silentServers } = this.#balancing;
     const { id } = this.#pick.endpoint;
     const hasStatus = this.latencyMs !== undefined;
+    const isStream = hasStatus && nowMs - this.#startedAtMs - (this.latencyMs ?? 0) > streamMs;
+    if (isStream && end !== 'success' && !this.hasFailingStatus) return 'cancelled';
     if (this.hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
     if (end === 'success') silentServers.answered(id, this.latencyMs ?? 0);
     if (end === 'success' || (end === 'cancelled' && hasStatus)) return end;
@@ -142,8 +157,7 @@ export function isServerFault(error: unknown): boolean {
 }
 
 /**
- * Returns whether a request failed before any part of it was sent. Such a request can be retried regardless of its
- * method.
+ * Returns whether an error shows that no part of the request was sent. For requests that could not be observed.
  *
  * @param error - The error with which `fetch` rejected. The error of the connection is in its `cause`.
  */

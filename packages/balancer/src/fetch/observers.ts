@@ -27,6 +27,7 @@ export class FetchObserver {
   #requests = 0;
   /** How the latest request ended. */
   #end: ExchangeEnd | undefined;
+  #hasStarted = false;
   #isSettled = false;
 
   /**
@@ -46,9 +47,9 @@ export class FetchObserver {
     return this.#requests > 0;
   }
 
-  /** Whether a server has answered with a redirect. If so, that server has processed the request. */
-  get isRedirected(): boolean {
-    return this.#requests > 1;
+  /** Whether a part of the request may have been sent. If it is `false` when `fetch` has settled, nothing ever will be. */
+  get hasStarted(): boolean {
+    return this.#hasStarted || this.#requests > 1;
   }
 
   /**
@@ -86,7 +87,14 @@ export class FetchObserver {
       return handler;
     }
     return observeHandler(handler, {
+      starting: () => {
+        // The connection was established too late, and the request may have gone to another server meanwhile.
+        if (this.#isSettled && !this.#hasStarted)
+          throw new DOMException('the attempt was given up', 'AbortError');
+        this.#hasStarted = true;
+      },
       statusReceived: (status) => {
+        this.#hasStarted = true;
         if (request === this.#requests) this.#exchange.statusReceived(status);
       },
       ended: (end) => {
@@ -115,6 +123,8 @@ function isDispatcher(value: unknown): value is Dispatcher {
 
 /** Receives the events of a request. */
 interface Observer {
+  /** Called when a connection is ready, before the first byte is written. If it throws, nothing is written. */
+  starting?(): void;
   /** Called when a status line has arrived, including informational ones (1xx). */
   statusReceived(status: number): void;
   /** Called when the response has arrived completely or the request has failed. */
@@ -172,6 +182,7 @@ export function observeHandler(handler: object, observer: Observer): object {
   };
   const succeeded = (): void => observer.ended('success');
   const observed: Record<string, Callback> = {
+    onRequestStart: () => observer.starting?.(),
     onHeaders: (status) => observer.statusReceived(Number(status)),
     onUpgrade: succeeded,
     onComplete: succeeded,
@@ -187,6 +198,7 @@ export function observeHandler(handler: object, observer: Observer): object {
       abortedByCaller = true;
       return typeof abort === 'function' ? Reflect.apply(abort, undefined, [reason]) : undefined;
     };
+    observer.starting?.();
     return pass('onConnect', [abortAndRecord, ...rest]);
   };
   const isCurrent = typeof Reflect.get(handler, 'onRequestStart') === 'function';

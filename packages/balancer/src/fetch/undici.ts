@@ -68,6 +68,7 @@ export function balance(
         // Redirects use the same handler too, but need not avoid this server.
         if (status >= 200 && status < 400) triedBy.delete(handler);
         exchange.statusReceived(status);
+        exchange.answered();
       },
       // An error of the request's own body does not count against the server.
       ended: (end) => exchange.ended(end === 'failure' && hasFailed(request.body) ? 'cancelled' : end),

@@ -198,23 +198,38 @@ export class EndpointHealth implements Health {
     if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
   }
 
+  /** {@inheritDoc Health.answered} */
+  answered(slot: Slot): void {
+    const record = this.#records.get(slot);
+    if (record !== undefined) this.#succeeded(record);
+  }
+
   /** {@inheritDoc Health.ended} */
-  ended(slot: Slot, result: Outcome['result']): void {
+  ended(
+    slot: Slot,
+    result: Outcome['result'],
+    _latencyMs?: number,
+    _nowMs?: number,
+    wasAnswered = false,
+  ): void {
     const record = this.#records.get(slot);
     if (record === undefined) return;
-    if (record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
-    if (result === 'success') this.#succeeded(record);
+    if (!wasAnswered && record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
+    if (result === 'success') record.forgetBrokenAnswers();
+    if (result === 'failure' && wasAnswered) record.countBrokenAnswer();
+    if (result === 'success' && !wasAnswered) this.#succeeded(record);
     else if (result === 'failure') this.#failed(record);
     if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
   }
 
   #succeeded(record: EndpointRecord): void {
     record.successes++;
-    record.failuresInARow = 0;
+    record.failuresInARow = record.brokenAnswers;
     // The success of a request that was sent before the ejection does not end it.
     if (record.wasPickedWhileEjected) this.#recovered(record);
     if (!record.isOnTrial) return;
     record.isOnTrial = false;
+    record.trialInFlight = 0;
     this.#startSlowStart(record);
     this.#write(record);
   }
@@ -437,6 +452,8 @@ class EndpointRecord {
   startedAtMs: number | undefined;
   /** Failures in a row. */
   failuresInARow = 0;
+  /** Answers that broke off since the last complete one. The mere beginning of another answer does not end this series. */
+  brokenAnswers = 0;
   /** Successful requests in the current interval. */
   successes = 0;
   /** Failed requests in the current interval. */
@@ -457,6 +474,18 @@ class EndpointRecord {
   /** Whether the endpoint has failed and has not succeeded since. */
   get isSuspect(): boolean {
     return this.isOnTrial || this.failuresInARow > 0;
+  }
+
+  /** Takes back the success with which the beginning of an answer was credited. */
+  countBrokenAnswer(): void {
+    this.brokenAnswers++;
+    this.successes = Math.max(0, this.successes - 1);
+  }
+
+  /** Ends the series of broken answers, because one was complete. */
+  forgetBrokenAnswers(): void {
+    if (this.brokenAnswers > 0) this.failuresInARow = 0;
+    this.brokenAnswers = 0;
   }
 
   /** Ends the current interval: stores its success rate and resets its counters. */

@@ -72,10 +72,20 @@ export interface Health {
   /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 
+  /** Called when a good answer has begun, if the caller reports that. {@link Health.ended} follows, possibly much later. */
+  answered?(slot: Slot): void;
+
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
+   * @param wasAnswered - Whether the beginning of its answer was reported. A failure then means that the answer broke off.
    */
-  ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void;
+  ended?(
+    slot: Slot,
+    result: Outcome['result'],
+    latencyMs: number,
+    nowMs: number,
+    wasAnswered?: boolean,
+  ): void;
 }

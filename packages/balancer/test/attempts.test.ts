@@ -1,0 +1,140 @@
+/** An attempt is judged by what happened: whether a byte was sent, and how the answer began. */
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import { connect } from 'node:net';
+import { Agent, type buildConnector, fetch as undiciFetch } from 'undici';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { balancedFetch } from '../src/fetch/index.js';
+import { balance } from '../src/fetch/undici.js';
+import { EndpointHealth, RoundRobin } from '../src/index.js';
+import { startServers, status, type TestServer } from './servers.js';
+
+async function twoServers(): Promise<readonly [TestServer, TestServer]> {
+  const [a = expect.unreachable(), b = expect.unreachable()] = await startServers(2);
+  onTestFinished(async () => void (await Promise.all([a.stop(), b.stop()])));
+  return [a, b];
+}
+
+describe('a POST', () => {
+  /** Sends a POST, whose first attempt goes to a and connects with `connectToA`. */
+  async function post(connectToA: (done: buildConnector.Callback, a: TestServer) => void) {
+    const [a, b] = await twoServers();
+    const dispatcher = new Agent({
+      connect: ({ port }, done) => {
+        if (a.url.endsWith(port)) return connectToA(done, a);
+        const socket = connect(Number(port), '127.0.0.1', () => done(null, socket));
+      },
+    });
+    onTestFinished(() => dispatcher.destroy());
+    const client = balancedFetch([a.url, { url: b.url, priority: 1 }], { attemptTimeoutMs: 600_000 });
+    const init: RequestInit = { method: 'POST', body: 'x' };
+    const answer = await client('/', Object.assign(init, { dispatcher })).then(
+      (response) => response.text(),
+      (error: Error) => error.name,
+    );
+    return { a, answer };
+  }
+
+  /** Returns a function that lets the time limit of the first attempt pass. */
+  function controlTimeout(): () => void {
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => timers.mockRestore());
+    return () => timers.mock.calls.find(([, delayMs]) => delayMs === 600_000)?.[0]();
+  }
+
+  it.each(['ECONNRESET', 'CERT_HAS_EXPIRED', 'EADDRNOTAVAIL', 'EPERM'])(
+    'is retried after %s while connecting',
+    async (code) => {
+      const { answer } = await post((done) => done(Object.assign(new Error(code), { code }), null));
+      expect(answer).toBe('b');
+    },
+  );
+
+  it('is retried if connecting takes too long, and is not sent when the connection comes later', async () => {
+    const timeOut = controlTimeout();
+    let late: buildConnector.Callback = () => {};
+    const { a, answer } = await post((done) => {
+      late = done;
+      setImmediate(timeOut);
+    });
+    expect(answer).toBe('b');
+    const socket = connect(Number(new URL(a.url).port), '127.0.0.1');
+    await once(socket, 'connect');
+    late(null, socket);
+    await new Promise(setImmediate);
+    expect(socket.bytesWritten).toBe(0);
+  });
+
+  it('is not retried if the time passes after it was sent', async () => {
+    const timeOut = controlTimeout();
+    const { answer } = await post((done, a) => {
+      a.handler = timeOut;
+      const socket = connect(Number(new URL(a.url).port), '127.0.0.1', () => done(null, socket));
+    });
+    expect(answer).toBe('TimeoutError');
+  });
+});
+
+describe.each(['balancedFetch', 'the interceptor'])('an answer that stays open, with %s', (kind) => {
+  async function streaming() {
+    const [server] = await twoServers();
+    const clock = { ms: 0 };
+    const health = new EndpointHealth();
+    const options = { strategy: new RoundRobin(), health, nowMs: () => clock.ms };
+    const client =
+      kind === 'balancedFetch' ? balancedFetch([server.url], options) : balance([server.url], options);
+    const agent = new Agent();
+    onTestFinished(() => agent.destroy());
+    const get = () =>
+      'close' in client ? client('/') : undiciFetch('http://service', { dispatcher: agent.compose(client) });
+    /** Opens a stream. Returns a function that breaks it off. */
+    const open = async (code = 200) => {
+      let outgoing: ServerResponse | undefined;
+      server.handler = (_, response) => {
+        outgoing = response;
+        response.writeHead(code).write('data');
+      };
+      const ended = (await get()).text().catch(() => {});
+      return async () => {
+        outgoing?.destroy();
+        await ended;
+      };
+    };
+    const fail = async () => {
+      server.handler = status(503);
+      await (await get()).text();
+    };
+    const state = () => ({ ...health.status()[0], inFlight: client.balancer.status()[0]?.inFlight });
+    return { clock, open, fail, state };
+  }
+
+  it('ends a trial when it begins, and stays in flight', async () => {
+    const { clock, open, fail, state } = await streaming();
+    for (let count = 0; count < 5; count++) await fail();
+    expect(state()).toMatchObject({ state: 'ejected' });
+    clock.ms += 45_000;
+    await open();
+    expect(state()).toMatchObject({ state: 'fit', share: 1, inFlight: 1 });
+  });
+
+  it('is a failure at once if its status is one, and otherwise ends a series of failures', async () => {
+    const { open, state } = await streaming();
+    await open(503);
+    expect(state()).toMatchObject({ failuresInARow: 1 });
+    await open();
+    expect(state()).toMatchObject({ failuresInARow: 0 });
+  });
+
+  it.each([
+    [0, 'ejected'],
+    [60_000, 'fit'],
+  ])('and breaks off after %d ms, five times, leaves the server %s', async (openMs, expected) => {
+    const { clock, open, state } = await streaming();
+    for (let count = 0; count < 5; count++) {
+      const breakOff = await open();
+      clock.ms += openMs;
+      await breakOff();
+    }
+    expect(state()).toMatchObject({ state: expected, inFlight: 0 });
+  });
+});
