@@ -339,7 +339,7 @@ it("clients connect under a path of the application's server, beside its own rou
     machine: numbers,
     id: 'n1',
     directory,
-    serve: { server, path: '/state', ...offer },
+    serve: { server, path: '/state', ...offer, insecureAllowAnyClient: true },
   });
   await numbersClient(WebSocket, '/state').commands.append(1);
   expect(await (await fetch(`http://127.0.0.1:${port}/state`)).text()).toBe('page');

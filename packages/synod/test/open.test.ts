@@ -41,7 +41,12 @@ it('a node that other machines can reach needs a token for peers, and authorize 
   const everywhere = { host: '0.0.0.0', port: 0 };
   const refusal = (remedy: string) => ({ code: 'UNPROTECTED', message: expect.stringContaining(remedy) });
   await expect(opened({ listen: everywhere })).rejects.toMatchObject(refusal('set token'));
-  for (const serve of [everywhere, { server: createServer(), path: '/state' }])
+  // A reverse proxy may publish a server on loopback.
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  await expect(opened({ listen: { server, path: '/synod' } })).rejects.toMatchObject(refusal('set token'));
+  for (const serve of [everywhere, { server, path: '/state' }])
     await expect(opened({ serve })).rejects.toMatchObject(refusal('set serve.authorize'));
   for (const choice of [{ authorize: () => false }, { insecureAllowAnyClient: true }])
     await (await opened({ serve: { server: createServer(), path: '/state', ...choice } })).close();
@@ -54,13 +59,14 @@ it('peers, clients and operators share the server of the application', async () 
   onTestFinished(() => void server.close());
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const address = `ws://${host}/synod`;
-  const serve = { server, path: '/state', commands: ['acquire'] } as const;
+  const serve = { server, path: '/state', commands: ['acquire'], authorize: () => true } as const;
   await using first = await open({
     machine: locks,
     id: 'n1',
     directory: join(directory, 'n1'),
     address,
     listen: { server },
+    token,
     serve,
   });
   const operators = await first.requestHandler({ token, path: '/ops' });
@@ -75,6 +81,7 @@ it('peers, clients and operators share the server of the application', async () 
     directory: join(directory, 'a0'),
     address: own,
     join: address,
+    token,
   });
 
   const client = connect<typeof locks>(`ws://${host}/state`, { WebSocket });

@@ -79,6 +79,39 @@ it.each([
   expect(await text(response)).toBe(`application /${body}`);
 });
 
+const smuggled = 'DELETE /users HTTP/1.1\r\nHost: a\r\n\r\n';
+const offer = 'Host: a\r\nConnection: upgrade\r\nUpgrade: h2c\r\n';
+const many = 'a: b\r\n'.repeat(2100);
+const withLength = `Content-Length: ${smuggled.length}\r\n\r\n${smuggled}`;
+const chunked = `Transfer-Encoding: chunked\r\n\r\n${smuggled.length.toString(16)}\r\n${smuggled}\r\n0\r\n\r\n`;
+
+it.each([
+  ['a body', `POST / HTTP/1.1\r\n${offer}${withLength}`],
+  ['more headers than Node.js keeps', `POST / HTTP/1.1\r\n${offer}${many}${withLength}`],
+  ['many headers and chunks', `POST / HTTP/1.1\r\n${offer}${many}${chunked}`],
+  ['an expectation', `POST / HTTP/1.1\r\n${offer}Expect: 100-continue\r\n${withLength}`],
+  ['a request before it', `GET / HTTP/1.1\r\nHost: a\r\n\r\nPOST / HTTP/1.1\r\n${offer}${withLength}`],
+  ['the method CONNECT', `CONNECT a:1 HTTP/1.1\r\n${offer}\r\n`],
+])(
+  'the application sees the same with and without the transport: an offer to upgrade with %s',
+  async (_, bytes) => {
+    const seenBy = async (isShared: boolean) => {
+      const seen: unknown[] = [];
+      const server = createServer((incoming, response) => {
+        seen.push([incoming.method, incoming.rawHeaders]);
+        application(incoming, response);
+      });
+      server.on('connection', () => seen.push('connection'));
+      server.on('connect', (_, socket) => socket.end('tunnel'));
+      const port = await listen(server);
+      if (isShared) await startNode('b', { listen: { server, path: '/synod' } });
+      const answer = await text(connect(port, '127.0.0.1').end(bytes));
+      return { seen, answer: answer.replace(/Date: .*/g, '') };
+    };
+    expect(await seenBy(true)).toEqual(await seenBy(false));
+  },
+);
+
 it('shares a server that listens later with another transport, but not a path', async () => {
   const server = createServer();
   const b = await startNode('b', { listen: { server, path: '/b' }, peers });

@@ -35,8 +35,8 @@ export interface ApplicationOptions extends PeerCredentials, SettingOptions<Node
   readonly address?: string;
   /**
    * Where peers connect: a host and port, or the application's own HTTP server. A server is shared under the path of
-   * `address`, such as `ws://10.0.0.1:8080/synod`, and is never closed by the node. Default: the host and port of
-   * `address`.
+   * `address`, such as `ws://10.0.0.1:8080/synod`, and is never closed by the node. It needs `token` even on loopback,
+   * because a reverse proxy may publish it. Default: the host and port of `address`.
    */
   readonly listen?:
     | { readonly host: string; readonly port: number }
@@ -170,7 +170,11 @@ function parseMonitoring(
     throw new InvalidArgumentError(`monitoring.traces is ${describeValue(traces)}: it must be true or false`);
   const urls = parseUrls({ peer, client: typeof url === 'string' ? url.replace(/\/$/, '') : url }, id);
   // The transport answers all requests below its path.
-  if ('server' in listen && `${urls.client}/`.replace('http', 'ws').startsWith(`${peer}/`))
+  if (
+    'server' in listen &&
+    url !== undefined &&
+    `${urls.client}/`.replace('http', 'ws').startsWith(`${peer}/`)
+  )
     throw new InvalidArgumentError(
       `monitoring.url is ${url}, but peers connect at ${listen.path}: use a path outside of that one, such as /ops`,
     );

@@ -65,7 +65,7 @@ export interface SystemPlatform extends Platform {
 
 /** Other machines could reach the node, but it has neither a token nor certificates. Code `UNPROTECTED`. */
 export class UnprotectedNodeError extends SynodError {
-  /** The host name or address that is not loopback. */
+  /** The host name or address that is not loopback, or the place on a shared server. */
   readonly host: string;
 
   /** Creates the error for a host. */
@@ -192,19 +192,18 @@ function withoutSource({ source: _, ...tls }: TransportTls & { readonly source?:
   return tls;
 }
 
-/** Returns a host at which other machines could connect without credentials; `undefined` if there is none. */
+/** Returns a place at which other machines could connect without credentials; `undefined` if there is none. */
 function exposedHost({ listen, address, token, tls }: SystemPlatformOptions): string | undefined {
   const needsCertificate = tls !== undefined && tls.insecureSkipVerify !== true && tls.mutual !== false;
   if (token !== undefined || needsCertificate) return undefined;
-  const hosts = address === undefined ? [] : [parseAddress(address, 'address').host];
-  if ('server' in listen) {
-    // A server that does not listen yet may listen on any address later.
-    const bound = listen.server.address();
-    hosts.push(typeof bound === 'object' && bound !== null ? bound.address : 'the address of its server');
-  } else {
-    const { host = '127.0.0.1', additional = [] } = listen;
-    hosts.push(host, ...additional.map((each) => each.host));
-  }
+  // A reverse proxy can publish the application's server, wherever that listens.
+  if ('server' in listen) return `the path ${listen.path} of the application's server`;
+  const { host = '127.0.0.1', additional = [] } = listen;
+  const hosts = [
+    ...(address === undefined ? [] : [parseAddress(address, 'address').host]),
+    host,
+    ...additional.map((each) => each.host),
+  ];
   return hosts.find((host) => !isLoopback(host));
 }
 

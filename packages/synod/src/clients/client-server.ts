@@ -47,8 +47,8 @@ export interface ServeOptions<Commands, Views> {
    */
   readonly authorize?: (request: IncomingMessage) => boolean | Promise<boolean>;
   /**
-   * Allows a port or server that other machines can reach to run without `authorize`. Anyone who can connect to it can then
-   * use the listed commands and views. Default `false`.
+   * Allows `server`, or a port that other machines can reach, to run without `authorize`. Anyone who can connect to it can
+   * then use the listed commands and views. Default `false`.
    */
   readonly insecureAllowAnyClient?: boolean;
 }
@@ -247,16 +247,13 @@ function pick<Value>(from: unknown, names: readonly string[], option: string): R
 
 /** Refuses to serve other machines unless the application has decided who may connect. */
 function checkProtection(options: ServeOptions<never, never>): void {
-  const { server, authorize, insecureAllowAnyClient } = options;
-  let { host = '127.0.0.1' } = options;
-  if (server !== undefined) {
-    // A server that does not listen yet may listen on any address later.
-    const bound = parseFunctions(server, 'serve.server', ['emit', 'address']).address();
-    host = typeof bound === 'object' && bound !== null ? bound.address : 'the address of serve.server';
-  }
-  if (authorize !== undefined || insecureAllowAnyClient === true || isLoopback(host)) return;
+  const { server, authorize, insecureAllowAnyClient, host = '127.0.0.1' } = options;
+  if (server !== undefined) parseFunctions(server, 'serve.server', ['emit', 'address']);
+  // A reverse proxy can publish the application's server, wherever that listens.
+  const isLocal = server === undefined && isLoopback(host);
+  if (authorize !== undefined || insecureAllowAnyClient === true || isLocal) return;
   const message =
-    `other machines can reach ${host}, so anyone could use the commands and views in serve: set serve.authorize. ` +
+    `other machines can reach ${server === undefined ? host : 'serve.server'}, so anyone could use the commands and views in serve: set serve.authorize. ` +
     'If they are meant for everyone, set serve.insecureAllowAnyClient';
   throw new SynodError({ code: 'UNPROTECTED', message });
 }

@@ -4,7 +4,6 @@
  * which also covers listeners that the application adds later.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { Server as TlsServer } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
 import { parseFunctions, parseString } from '@synod/core/toolkit';
 import { parseServer } from '../options.js';
@@ -75,31 +74,46 @@ function wrapEmit(server: Server): Map<string, Mount> {
     const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
     const mount = mountFor(event, request);
     if (mount === undefined && (event === 'request' || hasOwnUpgrades())) return emit(event, ...values);
-    if (mount === undefined) ignoreUpgrade(server, request, head);
+    // Only on a runtime other than Node.js, where nobody else would answer.
+    if (mount === undefined) request.socket.destroy();
     else if (event === 'request') mount.respond?.(request, response);
     else mount.upgrade(request, head);
     return true;
   };
-  // Newer versions of Node.js ask before they treat a request as an upgrade, so `ignoreUpgrade` is not needed there.
-  const shouldUpgrade: unknown = Reflect.get(server, 'shouldUpgradeCallback');
-  if (typeof shouldUpgrade === 'function') {
-    const shouldUpgradeCallback = (request: IncomingMessage): boolean =>
-      mountFor('upgrade', request) !== undefined || (hasOwnUpgrades() && shouldUpgrade.call(server, request));
-    Object.assign(server, { shouldUpgradeCallback });
-  }
+  // A server without an `upgrade` listener answers an offer to upgrade like any other request (RFC 9110 §7.8), and some
+  // clients offer HTTP/2 with every request. That must stay so, although the mounts add a listener.
+  const ownDecision: unknown = Reflect.get(server, 'shouldUpgradeCallback');
+  const shouldUpgradeCallback = (request: IncomingMessage): boolean =>
+    mountFor('upgrade', request) !== undefined ||
+    (hasOwnUpgrades() && (typeof ownDecision !== 'function' || ownDecision.call(server, request)));
+  if (typeof ownDecision === 'function') Object.assign(server, { shouldUpgradeCallback });
+  else decideUpgrades(server, shouldUpgradeCallback);
   return mounts;
 }
 
 /**
- * Restores what a server without an `upgrade` listener does: it answers such a request like any other (RFC 9110 §7.8).
- * Some HTTP clients offer an upgrade to HTTP/2 with every request. Node.js has already detached its parser, so the
- * request is put back into the socket without the offer, and the server reads it again, with its body.
+ * Provides `shouldUpgradeCallback` on the versions of Node.js that lack it (before 22.21 and 24.9). They store their
+ * decision in the property `upgrade` of the request and then read it back, so a class of requests can overrule it while
+ * the parser is still attached. Parsing the request a second time instead could turn its body into another request.
  */
-function ignoreUpgrade(server: Server, request: IncomingMessage, head: Buffer): void {
-  const { method, url, httpVersion, rawHeaders, socket } = request;
-  const lines = [`${method} ${url} HTTP/${httpVersion}`];
-  for (let at = 0; at < rawHeaders.length; at += 2)
-    if (rawHeaders[at]?.toLowerCase() !== 'upgrade') lines.push(`${rawHeaders[at]}: ${rawHeaders[at + 1]}`);
-  socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
-  server.emit(server instanceof TlsServer ? 'secureConnection' : 'connection', socket);
+function decideUpgrades(server: Server, shouldUpgrade: (request: IncomingMessage) => boolean): void {
+  // Where the server keeps its option `IncomingMessage`.
+  const option = Object.getOwnPropertySymbols(server).find(
+    ({ description }) => description === 'IncomingMessage',
+  );
+  if (option === undefined) return;
+  const Base: typeof IncomingMessage = Reflect.get(server, option);
+  const upgrades = new WeakSet<IncomingMessage>();
+  class SharedServerRequest extends Base {
+    get upgrade(): boolean {
+      return upgrades.has(this);
+    }
+
+    set upgrade(isOffered: boolean) {
+      // The parser sets the property before the method, and the server sets it again when it decides.
+      if (isOffered && (!this.method || this.method === 'CONNECT' || shouldUpgrade(this))) upgrades.add(this);
+      else upgrades.delete(this);
+    }
+  }
+  Reflect.set(server, option, SharedServerRequest);
 }
