@@ -65,6 +65,11 @@ const mayOpenParts = [
 /** Clocks, timers and random sources that the node must take from its platform, so that a run can be repeated. */
 const platformSources =
   /^(Date|performance|process|crypto|globalThis|set(Timeout|Interval|Immediate)|system(Clock|Defer)|Math\.random|AbortSignal\.timeout|node:(timers|crypto|perf_hooks|process).*)$/;
+/** Functions of `node:fs` that can create a file or a directory. `mkdtemp` needs no mode, and copies would keep theirs. */
+const fileCreators =
+  /^((fs|promises)\.)?(mkdir|writeFile|appendFile|createWriteStream|open|copyFile|cp)(Sync)?$/;
+/** Test tools, whose files hold no data of users. */
+const mayCreateSharedFiles = ['apps/lab/', 'packages/testing/'];
 const vagueNames = /(^|[-.])(utils?|helpers?|managers?|common|misc)([-.]|$)/;
 const functionLinesMax = 80;
 
@@ -104,6 +109,8 @@ function checkFile(file) {
   checkFunctionSizes(file, source);
   checkParameterComments(file, text);
   if (!mayOpenParts.some((place) => file.startsWith(place))) checkOpensNoParts(file, source);
+  if (/'node:fs/.test(text) && !mayCreateSharedFiles.some((place) => file.startsWith(place)))
+    checkFileModes(file, source);
   if (/^packages\/node\/src\/(?!system\/)/.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
@@ -214,6 +221,22 @@ function checkOpensNoParts(file, source) {
     if (ts.isTypeNode(node) || ts.isExportDeclaration(node)) return false;
     if (ts.isIdentifier(node) && partOpeners.test(node.text) && !ts.isFunctionDeclaration(node.parent))
       report(file, lineOf(source, node.getStart()), `uses ${node.text}: call openNode of @synod/node`);
+    return true;
+  });
+}
+
+function checkFileModes(file, source) {
+  visit(source, (node) => {
+    if (!ts.isCallExpression(node) || !fileCreators.test(node.expression.getText())) return true;
+    const name = node.expression.getText();
+    const [, flags = "'r'", ...rest] = node.arguments.map((argument) => argument.getText());
+    const onlyOpens = /open(Sync)?$/.test(name) && /^'r\+?'$/.test(flags);
+    if (!onlyOpens && ![flags, ...rest].some((argument) => argument.includes('ownerOnly.')))
+      report(
+        file,
+        lineOf(source, node.getStart()),
+        `${name} needs a mode from ownerOnly of @synod/core/toolkit`,
+      );
     return true;
   });
 }

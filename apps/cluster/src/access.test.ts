@@ -187,4 +187,8 @@ it("the gateway's routes for anyone lead to no other route", async () => {
   for (const target of open)
     for (const method of ['PUT', 'POST', 'DELETE'])
       expect.soft((await send(gateway.url, method, target, {})).status, `${method} ${target}`).toBe(401);
+  for (const target of open.slice(1)) {
+    const response = await fetch(`${gateway.url}${target}?node=unknown`);
+    expect([response.status, await response.text()]).toEqual([404, expect.not.stringContaining('n1')]);
+  }
 });

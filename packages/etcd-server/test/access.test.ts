@@ -1,12 +1,14 @@
-/** Who may call what: every route of the client port against every kind of caller. */
+/** Who may call what: every call of etcd's API and every route of the client port, against every kind of caller. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { methods } from '@synod/etcd-client/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';
 import { probeRoutes } from '../src/services/probes.js';
-import { jsonClient } from './support/clients.js';
+import { acceptedCallers, callTable } from './support/call-table.js';
+import { jsonClient, started } from './support/clients.js';
 
 const [token, operatorToken] = ['the-token-of-all-clients', 'the-token-of-the-operators'];
 
@@ -109,4 +111,16 @@ it.each([
     }
     expect.soft(accepted.join(' '), target).toBe(expected[column]);
   }
+});
+
+it("lists every call of etcd's API", () => {
+  const names = methods.filter(({ service }) => !service.startsWith('grpc.')).map(({ method }) => method);
+  expect(new Set(callTable.map(([method]) => method))).toEqual(new Set(names));
+});
+
+it.each(['gRPC', 'JSON'] as const)('each call accepts only the listed callers over %s', async (protocol) => {
+  const { endpoint } = await started({ bcryptCost: 4 });
+  const accepted = await acceptedCallers(endpoint, protocol);
+  for (const [row, [method, , callers]] of callTable.entries())
+    expect.soft(accepted[row], `${method} in row ${row}`).toBe(callers);
 });

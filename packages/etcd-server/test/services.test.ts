@@ -1,5 +1,8 @@
 /** Behaviour that involves time, several nodes or stricter rules, and so cannot be compared with etcd call by call. */
 import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { createInterface } from 'node:readline';
 import { eventually } from '@synod/testing/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type StartEtcdOptions, startEtcd } from '../src/index.js';
@@ -324,39 +327,26 @@ describe('authentication', () => {
     }
   });
 
-  test('no method reaches a key without permission', async () => {
-    const { root, alice, anonymous, etcd } = await secured();
-    await root('lease/grant', { ID: 1, TTL: 600 });
-    await root('kv/put', { key, lease: 1 });
+  test('adjacent permissions cover a range together', async () => {
+    const { alice } = await secured();
     expect(await alice('kv/range', { key: btoa('b'), range_end: btoa('e') })).toHaveProperty('header');
-    expect(await alice('kv/put', { key: btoa('w') })).toHaveProperty('header');
-    const forged = jsonClient(etcd, {
-      authorization: `${btoa('{"alg":"none"}')}.${btoa('{"username":"root"}')}.`,
-    });
-    for (const [path, body] of [
-      ['kv/range', { key: btoa('b'), range_end: btoa('\0'), serializable: true }],
-      ['kv/range', { key: btoa('e') }],
-      ['kv/put', { key: btoa('a'), lease: 1 }],
-      ['kv/deleterange', everything],
-      ['kv/txn', { compare: [{ key }] }],
-      ['kv/txn', { failure: [{ request_txn: { success: [{ request_put: { key } }] } }] }],
-      ['kv/txn', { success: [{ request_put: { key: btoa('w'), prev_kv: true } }] }],
-      ['kv/compaction', { revision: 2 }],
-      ['lease/revoke', { ID: 1 }],
-      ['lease/timetolive', { ID: 1, keys: true }],
-      ['lock/lock', { name }],
-      ['lock/unlock', { key }],
-      ['election/leader', { name }],
-      ['auth/user/grant', { user: 'alice', role: 'root' }],
-      ['cluster/member/remove', { ID: 1 }],
-      ['maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' }],
-    ] as const) {
-      expect(await alice(path, body), path).toMatchObject(denied);
-      expect(await forged(path, body), path).toMatchObject(invalidToken);
-      expect(await anonymous(path, body), path).toMatchObject({ message: 'etcdserver: user name is empty' });
-    }
-    const messages = await alice.stream('watch', { create_request: { key } });
-    await eventually(() => expect(messages[0]?.cancel_reason).toContain(denied.message));
+    expect(await alice('kv/range', { key: btoa('e') })).toMatchObject(denied);
+  });
+
+  test('a stream of renewals ends when its user loses the permission', async () => {
+    const { root, etcd, anonymous } = await secured({}, 1);
+    await root('lease/grant', { ID: 1, TTL: 600 });
+    await root('kv/put', { key: btoa('a'), lease: 1 });
+    const { token } = await anonymous('auth/authenticate', { name: 'alice', password: 'secret' });
+    const headers = { authorization: String(token) };
+    const stream = request(`${etcd.endpoint}/v3/lease/keepalive`, { method: 'POST', headers });
+    onTestFinished(() => void stream.destroy());
+    stream.write('{"ID":1}\n');
+    const answers = createInterface((await once(stream, 'response'))[0])[Symbol.asyncIterator]();
+    expect((await answers.next()).value).toContain('"TTL":"600"');
+    await root('auth/user/revoke', { name: 'alice', role: 'alice' });
+    stream.write('{"ID":1}\n');
+    expect((await answers.next()).value).toContain(denied.message);
   });
 
   test('a node that missed the enabling serves nothing after its restart until it has caught up', async () => {

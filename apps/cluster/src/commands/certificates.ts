@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { isIP } from 'node:net';
 import * as path from 'node:path';
-import { parseInteger } from '@synod/core/toolkit';
+import { ownerOnly, parseInteger } from '@synod/core/toolkit';
 import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
@@ -54,7 +54,7 @@ async function createCertificates(flags: CertificateFlags): Promise<void> {
   const days = parseInteger(Number(flags.days), '--days', 1, authorityDays);
   const ids = parseIds(flags.nodes, 'the node in --nodes');
   const hosts = itemsOf(flags.hosts);
-  fs.mkdirSync(flags.dir, { recursive: true });
+  fs.mkdirSync(flags.dir, { recursive: true, mode: ownerOnly.directory });
   const authority = await openAuthority(flags.dir);
   const { issueCertificate } = await loadCertificates();
   for (const id of ids) {
@@ -63,8 +63,8 @@ async function createCertificates(flags: CertificateFlags): Promise<void> {
       ipAddresses: hosts.filter((host) => isIP(host) !== 0),
       days,
     });
-    write(path.join(flags.dir, `${id}.key`), key, 0o600);
-    write(path.join(flags.dir, `${id}.pem`), cert, 0o644);
+    write(path.join(flags.dir, `${id}.key`), key);
+    write(path.join(flags.dir, `${id}.pem`), cert);
     printLine(`${path.join(flags.dir, `${id}.pem`)} for ${[id, ...hosts].join(', ')}, ${days} days`);
   }
 }
@@ -78,14 +78,14 @@ async function openAuthority(directory: string): Promise<CertificateAuthority> {
   }
   const { createAuthority } = await loadCertificates();
   const authority = createAuthority({ name: 'synod authority', days: authorityDays });
-  write(keyFile, authority.key, 0o600);
-  write(certFile, authority.cert, 0o644);
+  write(keyFile, authority.key);
+  write(certFile, authority.cert);
   printLine(`${certFile}: new certificate authority, valid for ${authorityDays} days`);
   return authority;
 }
 
 /** Writes a temporary file and renames it, so that a program that watches the path never reads a partial file. */
-function write(file: string, text: string, mode: number): void {
-  fs.writeFileSync(`${file}.tmp`, text, { mode });
+function write(file: string, text: string): void {
+  fs.writeFileSync(`${file}.tmp`, text, { mode: ownerOnly.file });
   fs.renameSync(`${file}.tmp`, file);
 }

@@ -1,6 +1,7 @@
 /** The log of `synod node` and `synod etcd`. */
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 import {
   type FeedEvent,
   formatJson,
@@ -57,7 +58,7 @@ function openOutput(name: string): (line: string) => void {
   if (name === 'stdout') return printLine;
   let descriptor: number;
   try {
-    descriptor = fs.openSync(name, 'a');
+    descriptor = fs.openSync(name, 'a', ownerOnly.file);
   } catch (error) {
     throw new InvalidArgumentError(`--log-outputs cannot be opened: ${describeError(error)}`);
   }

@@ -8,6 +8,7 @@ import { isIP } from 'node:net';
 import * as path from 'node:path';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { isLoopback } from '@synod/node/system';
@@ -181,9 +182,9 @@ async function generatedFiles(
     days,
   });
   await createDirectory(directory);
-  await fs.writeFile(files.key, key, { mode: 0o600, flush: true });
+  await fs.writeFile(files.key, key, { mode: ownerOnly.file, flush: true });
   // The file includes the CA certificate, so clients can use it as their --cacert.
-  await fs.writeFile(files.cert, cert + authority.cert, { flush: true });
+  await fs.writeFile(files.cert, cert + authority.cert, { mode: ownerOnly.file, flush: true });
   return files;
 }
 

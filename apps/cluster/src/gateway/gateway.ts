@@ -144,6 +144,12 @@ export class Gateway {
   #apiRoutes(): readonly HttpRoute[] {
     const explain = explainer(() => this.#observe());
     const pass: HttpHandler = (request, outgoing) => this.#pass(request, outgoing);
+    const probe: HttpHandler = (request, outgoing) => {
+      const id = request.query.get('node');
+      // The usual error lists the nodes, but these routes need no token.
+      if (id === null || this.directory.node(id) !== undefined) return pass(request, outgoing);
+      throw new RestError({ code: 'NODE_NOT_FOUND', message: 'unknown node: /v1/cluster lists the nodes' });
+    };
     return [
       route('GET', '/v1/health', 'anyone', () => this.#health()),
       route('GET', '/v1/cluster', 'operator', () => json(this.#cluster())),
@@ -163,7 +169,7 @@ export class Gateway {
       route('GET', '/v1/explain', { root: 'diagnosis' }, async () => json(await explain())),
       route('POST', '/v1/balancer', { root: 'diagnosis' }, (request) => this.#setStrategy(request)),
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
-      ...['/health', '/livez', '/readyz'].map((path) => route('GET', path, 'anyone', pass)),
+      ...['/health', '/livez', '/readyz'].map((path) => route('GET', path, 'anyone', probe)),
       // The nodes check the logins. Requests for keys have their own route only because traces are named after routes.
       ...['/v1/kv/*', '/*'].flatMap((path) =>
         (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => route(method, path, 'client', pass)),

@@ -20,6 +20,13 @@ export interface Grant {
   readonly rangeEnd: string;
 }
 
+/** The public half of the key with which a node signs tokens. */
+export interface TokenKey {
+  readonly id: string;
+  /** SubjectPublicKeyInfo in base64. */
+  readonly publicKey: string;
+}
+
 /** What a user may do. */
 export interface Rights {
   readonly user: string;
@@ -45,7 +52,7 @@ const grantTypes = { read: 0, write: 1, readWrite: 2 } as const;
 /** Name of the administrator role. It is also the name of the administrator user, who must have this role. */
 export const root = 'root';
 
-const names = { enabled: 'auth/enabled', secret: 'auth/secret', user: 'auth/user/', role: 'auth/role/' };
+const names = { enabled: 'auth/enabled', keys: 'auth/keys', user: 'auth/user/', role: 'auth/role/' };
 /** One step can read all users or all roles, and the deletion of a role writes all its holders in one command. */
 const limits = [
   { kind: 'users', prefix: names.user, countMax: 10_000, bytesMax: 1.5 * 2 ** 20 },
@@ -67,26 +74,27 @@ export function mayEnableAuth(command: Uint8Array): boolean {
  */
 export class Accounts {
   readonly isEnabled: boolean;
-  /**
-   * The secret with which tokens of the kind `simple` are signed. Created at the first login, and deleted when
-   * authentication is disabled.
-   */
-  readonly secret: string | undefined;
   readonly users: AccountTable<User>;
   readonly roles: AccountTable<readonly Grant[]>;
   readonly #metadata: ReadonlyMap<string, string>;
   readonly #rights = new Map<SeededKey, Rights>();
   readonly #intervals = new Map<SeededKey, RoleIntervals>();
   readonly #earlierIntervals: ReadonlyMap<SeededKey, RoleIntervals> | undefined;
+  #tokenKeys: readonly TokenKey[] | undefined;
 
   /** @param earlier - An earlier version, whose work is reused for the roles that have not changed. */
   constructor(metadata: ReadonlyMap<string, string>, earlier?: Accounts) {
     this.isEnabled = metadata.has(names.enabled);
-    this.secret = metadata.get(names.secret);
     this.users = new AccountTable(metadata, names.user);
     this.roles = new AccountTable(metadata, names.role);
     this.#metadata = metadata;
     this.#earlierIntervals = earlier === undefined ? undefined : earlier.#intervals;
+  }
+
+  /** The keys whose tokens are valid, oldest first. They are deleted when authentication is disabled. */
+  get tokenKeys(): readonly TokenKey[] {
+    this.#tokenKeys ??= JSON.parse(this.#metadata.get(names.keys) ?? '[]') as TokenKey[];
+    return this.#tokenKeys;
   }
 
   /** Returns the rights of a user, or undefined if there is no such user. */
@@ -181,7 +189,10 @@ class AccountTable<Value> {
 /** Creates the metadata changes that store accounts. An undefined value deletes the entry. */
 export const accountChanges = {
   enabled: (isEnabled: boolean): MetadataChange => [names.enabled, isEnabled ? 'true' : undefined],
-  secret: (secret: string | undefined): MetadataChange => [names.secret, secret],
+  tokenKeys: (keys: readonly TokenKey[] | undefined): MetadataChange => [
+    names.keys,
+    keys && JSON.stringify(keys),
+  ],
   user: (name: string, user: User | undefined): MetadataChange => [
     names.user + name,
     user && JSON.stringify(user),

@@ -1,6 +1,7 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics, backups and the names of its members. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ownerOnly } from '@synod/core/toolkit';
 import { frozenMessage } from '@synod/etcd-client/wire';
 import type { ClusterNode, MemberRequest, NodeOptions } from '@synod/node';
 import { type BackupHeader, takeBackup } from '@synod/node/internal/backup';
@@ -270,7 +271,9 @@ export class StoreObserver extends NodeObserver {
       saved = text;
       this.recorder?.setHeading(namesNote + text);
       // A failed write must not affect the node. The commands then show ids.
-      this.#namesSaved = this.#namesSaved.then(() => writeFile(file, text).catch(() => {}));
+      this.#namesSaved = this.#namesSaved.then(() =>
+        writeFile(file, text, { mode: ownerOnly.file }).catch(() => {}),
+      );
     };
     // Deferred, because the store reports a change while the node is still applying it.
     machine.subscribe({ onMetadata: () => queueMicrotask(save), onRestore: () => queueMicrotask(save) });

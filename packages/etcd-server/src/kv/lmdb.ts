@@ -6,7 +6,7 @@
  */
 
 import { rmSync } from 'node:fs';
-import { CallbackGuard, invariant, parseKnown } from '@synod/core/toolkit';
+import { CallbackGuard, invariant, ownerOnly, parseKnown } from '@synod/core/toolkit';
 import type * as Lmdb from 'lmdb';
 import { type Block, type BlockStore, memoryBlocks } from './versions/segment.js';
 
@@ -55,7 +55,16 @@ export class LmdbBlocks implements BlockStore {
     // The map reserves only virtual address space. A small map would have to be enlarged often, and each old mapping
     // counts as resident memory.
     const mapSize = 2 ** 36;
-    this.#database = lmdb.open({ mapSize, path: file, noSubdir: true, noSync: true, encoding: 'binary' });
+    // The types of the package lack this option.
+    const permissions = { permissionsMode: ownerOnly.file };
+    this.#database = lmdb.open({
+      ...permissions,
+      mapSize,
+      path: file,
+      noSubdir: true,
+      noSync: true,
+      encoding: 'binary',
+    });
   }
 
   /** Stores a block. Called by the state machine. */

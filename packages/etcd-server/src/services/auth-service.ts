@@ -1,5 +1,4 @@
 /** The service `Auth`: logins, and the management of users and roles. */
-import { randomBytes } from 'node:crypto';
 import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
@@ -35,7 +34,7 @@ export function authService(backend: Backend): EtcdServices['Auth'] {
         return [accountChanges.enabled(true), store.fence(undefined)];
       }),
     AuthDisable: (_, call) =>
-      store.change(call, () => [accountChanges.enabled(false), accountChanges.secret(undefined)]),
+      store.change(call, () => [accountChanges.enabled(false), accountChanges.tokenKeys(undefined)]),
     AuthStatus: (_, call) =>
       store.read(call, rootOnly, ({ isEnabled }) => ({
         enabled: isEnabled,
@@ -212,20 +211,11 @@ class AuthStore {
   async logIn({ name, password }: Wire<'AuthenticateRequest'>, call: Call): Promise<string> {
     const { kv, access } = this.#backend;
     await kv.barrier(call.timeoutMs);
-    if (access.accounts.isEnabled && access.accounts.secret === undefined) {
-      const secret = () => access.accounts.secret ?? randomBytes(32).toString('base64');
-      // An operator must be able to log in while the disk is full.
-      await kv.write(
-        () => encodeControl({ type: 'setMetadata', entries: [accountChanges.secret(secret())] }),
-        { freesSpace: true },
-      );
-    }
-    // The token is issued for this version of the accounts. If the password changes while bcrypt is verifying it, the
-    // token is therefore invalid.
     const { accounts } = access;
     if (!accounts.isEnabled) throw etcdError('authNotEnabled');
-    await access.passwords.check(accounts.users.get(name), password, call.signal);
-    return await access.tokens.issue(name, accounts);
+    const user = accounts.users.get(name);
+    await access.passwords.check(user, password, call.signal);
+    return await access.tokens.issue(name, user);
   }
 }
 

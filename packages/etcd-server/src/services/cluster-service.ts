@@ -1,7 +1,7 @@
 /** The service `Cluster`: authorizes changes of members and passes them to `ClusterMembers`. */
 
 import type { Call, EtcdServices } from '@synod/etcd-client/wire';
-import { rootOnly } from '../auth/access-control.js';
+import { anyUser, rootOnly } from '../auth/access-control.js';
 import type { Backend } from './backend.js';
 
 /** Creates the handlers. */
@@ -16,6 +16,7 @@ export function clusterService(backend: Backend): EtcdServices['Cluster'] {
   return {
     async MemberList({ linearizable }, call) {
       if (linearizable) await backend.kv.barrier(call.timeoutMs);
+      await backend.access.authorize(call, anyUser);
       return list();
     },
     async MemberAdd({ peerURLs, isLearner }, call) {

@@ -3,11 +3,11 @@
 import type { Steps } from '@synod/core';
 import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
-import { anyUser } from '../auth/access-control.js';
+import { anyUser, type Rule } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import { encodeControl } from '../kv/index.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
-import { oneStep } from '../slices.js';
+import { oneStep, visitInSteps } from '../slices.js';
 import type { Backend } from './backend.js';
 import { canWriteLease, coversLease } from './kv-service.js';
 
@@ -57,11 +57,21 @@ export function leaseService(backend: Backend, expiry: LeaseExpiry): EtcdService
     },
     async LeaseLeases(_, call) {
       await backend.beforeRead(call, anyUser);
-      const granted = await backend.pacer.run(call, () => oneStep(() => machine.leases()));
+      const granted = await backend.pacer.run(call, () => readableLeases(backend, call));
       const leases = listOf(granted.length, (index) => ({ ID: granted[index]?.id }));
       return { header: backend.header(), leases };
     },
   };
+}
+
+/** Returns all leases. As in etcd, the caller must be allowed to read the keys of each. */
+function* readableLeases({ machine, access }: Backend, call: Call): Steps<readonly { id: bigint }[]> {
+  const leases = machine.leases();
+  if (access.accounts.isEnabled)
+    yield* visitInSteps(leases, ({ id }) =>
+      access.check(call, (rights) => coversLease(rights.readable, id, machine)),
+    );
+  return leases;
 }
 
 /** Grants a lease, with a random id if the request has none. Returns the lease's id and its TTL in seconds. */
@@ -85,19 +95,25 @@ export async function grantLease(
 }
 
 /**
- * Renews leases concurrently, and answers in the order of the requests. As in etcd, renewals need no authentication
- * token, because a stream can outlive the token that it was opened with.
+ * Renews leases concurrently, and answers in the order of the requests. As in etcd, each renewal needs the permission to
+ * write the keys of its lease, and a refusal ends the stream.
  */
 function keepAlive(backend: Backend, expiry: LeaseExpiry): EtcdServices['Lease']['LeaseKeepAlive'] {
   let busyStreams = 0;
-  return (sink) => {
+  const renew = (id: bigint, call: Call): Promise<number> => {
+    const start = () => expiry.remainingMs(id, { renew: true });
+    if (backend.kv.node.hasCaughtUp && !backend.access.accounts.isEnabled) return start();
+    const rule: Rule = (rights) => canWriteLease(rights, id, backend.machine);
+    return backend.beforeRead(call, rule, true).then(start);
+  };
+  return (sink, call) => {
     let answered = Promise.resolve();
     let inFlight = 0;
     return {
       onMessage({ ID }) {
         // Create the header before renewing, so that any later revocation has a higher revision.
         const header = backend.header();
-        const renewal = expiry.remainingMs(ID, { renew: true }).catch(toEtcdError);
+        const renewal = renew(ID, call).catch(toEtcdError);
         answered = answered.then(async () => {
           const outcome = await renewal;
           if (--inFlight === 0) busyStreams--;

@@ -1,6 +1,6 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
-import { rootOnly } from '../auth/access-control.js';
+import { anyUser, rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { encodeControl, type KvStateMachine } from '../kv/index.js';
 import { isAtLeast } from '../settings.js';
@@ -22,7 +22,10 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
   const { node } = backend.kv;
   const alarmChanges = { inFlight: 0 };
   return {
-    Status: () => statusOf(backend),
+    async Status(_, call) {
+      await access.authorize(call, anyUser);
+      return statusOf(backend);
+    },
     Alarm: async (request, call) => ({
       alarms: await alarm(backend, request, call, alarmChanges),
       header: backend.header(),
@@ -94,7 +97,7 @@ async function alarm(
   const { memberID } = request;
   const action = alarmActions[request.action];
   const type = alarmTypes[request.alarm];
-  await backend.kv.barrier(call.timeoutMs);
+  await backend.beforeRead(call, action === 'get' ? anyUser : rootOnly);
   const active = backend.machine.alarms.filter((each) => type === undefined || each.type === type);
   if (action === 'get')
     return active.map((each) => ({ memberID: each.member, alarm: alarmTypes.indexOf(each.type) }));

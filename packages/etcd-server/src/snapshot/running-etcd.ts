@@ -3,6 +3,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
 import type { KeyValue, KvStateMachine } from '../kv/index.js';
@@ -25,7 +26,7 @@ const compactionRevisions = 100_000;
  */
 export async function copyFromEtcd(endpoint: EtcdEndpoint, directory: string): Promise<KvStateMachine> {
   const file = path.join(directory, 'snapshot.db');
-  await withEtcd(endpoint, (etcd) => fs.writeFile(file, download(etcd)));
+  await withEtcd(endpoint, (etcd) => fs.writeFile(file, download(etcd), { mode: ownerOnly.file }));
   return await readEtcdSnapshot(file);
 }
 

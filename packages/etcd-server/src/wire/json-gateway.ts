@@ -12,7 +12,7 @@ import { type CallHost, type Route, ServerCall } from './server-call.js';
 import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
 
 /** The path of each method below `/v3/`. */
-const paths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+export const jsonPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   KV: {
     Range: 'kv/range',
     Put: 'kv/put',
@@ -96,7 +96,7 @@ export class JsonGateway {
     this.#host = host;
     this.#callsMax = callsMax;
     for (const route of routes) {
-      const path = paths[route.group]?.[route.method];
+      const path = jsonPaths[route.group]?.[route.method];
       if (path === undefined) continue;
       for (const prefix of prefixes) {
         this.#routes.set(prefix + path, route);

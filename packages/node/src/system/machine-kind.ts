@@ -2,6 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SynodError } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 
 /** Kind of the key-value store, which the program `synod` runs. */
 export const storeKind = 'kv';
@@ -23,7 +24,7 @@ export async function readMachineKind(directory: string): Promise<string | undef
 /** Records the kind atomically. */
 export async function writeMachineKind(directory: string, kind: string): Promise<void> {
   const file = join(directory, name);
-  await writeFile(`${file}.new`, `${kind}\n`, { flush: true });
+  await writeFile(`${file}.new`, `${kind}\n`, { mode: ownerOnly.file, flush: true });
   await rename(`${file}.new`, file);
 }
 

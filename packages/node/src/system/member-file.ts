@@ -2,7 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId } from '@synod/core';
-import { parseObject } from '@synod/core/toolkit';
+import { ownerOnly, parseObject } from '@synod/core/toolkit';
 import type { SavedMembers } from '../members/addresses.js';
 import { isMemberList } from '../members/member-request.js';
 
@@ -26,6 +26,6 @@ export async function readMemberFile(directory: string): Promise<SavedMembers | 
 export async function writeMemberFile(directory: string, saved: SavedMembers): Promise<void> {
   const text = `${JSON.stringify(parseObject(saved, 'the members'), null, 2)}\n`;
   const file = join(directory, name);
-  await writeFile(`${file}.new`, text, { flush: true });
+  await writeFile(`${file}.new`, text, { mode: ownerOnly.file, flush: true });
   await rename(`${file}.new`, file);
 }

@@ -22,6 +22,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ownerOnly } from '@synod/core/toolkit';
 import { hasCode, StorageLockedError } from '../errors.js';
 
 /** Time between two renewals of a lock, in milliseconds. */
@@ -69,7 +70,7 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     const kernelLock = folder === undefined ? 'unsupported' : await lockInKernel(folder);
     if (kernelLock === 'busy')
       throw lockedBy(ownerOf(await readFile(path, 'latin1').catch(() => '')), directory);
-    file = await open(path, 'a+');
+    file = await open(path, 'a+', ownerOnly.file);
     const content = await file.readFile('latin1');
     const own = await describeProcess(content.length, kernelLock === 'taken');
     const owner = ownerOf(content);

@@ -11,7 +11,7 @@ import {
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { parseString } from '@synod/core/toolkit';
+import { ownerOnly, parseString } from '@synod/core/toolkit';
 import { hasCode, lacksDescriptors } from '../errors.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
@@ -95,7 +95,7 @@ class DiskFileSystem implements FileSystem {
 async function openWithRetry(path: string, flags: string): Promise<NodeFile> {
   for (let waitedMs = 0; ; waitedMs += descriptorRetryMs) {
     try {
-      return await open(path, flags);
+      return await open(path, flags, ownerOnly.file);
     } catch (error) {
       if (!lacksDescriptors(error) || waitedMs >= descriptorWaitMs) throw error;
     }
@@ -151,22 +151,22 @@ class DiskFile implements FileHandle {
 }
 
 /**
- * Creates a directory and its parents if they are missing. `fs.mkdir` with `recursive` does the same, but hangs
- * if the parent does not allow subdirectories to be created, as with `/proc/data` (seen in Node.js 20).
+ * Creates a directory and its parents if they are missing, for their owner only. `fs.mkdir` with `recursive` does the
+ * same, but hangs if the parent does not allow subdirectories, as with `/proc/data` (seen in Node.js 20).
  *
  * @throws The platform's error when the path is not a directory or cannot be created.
  */
 export async function createDirectory(directory: string): Promise<void> {
   parseString(directory, 'directory');
   try {
-    await mkdir(directory);
+    await mkdir(directory, ownerOnly.directory);
   } catch (error) {
     if (await isDirectory(directory)) return;
     const parent = dirname(directory);
     if (!hasCode(error, 'ENOENT') || parent === directory) throw error;
     await createDirectory(parent);
     // Another process may be creating the same directories.
-    await mkdir(directory).catch(async (cause: unknown) => {
+    await mkdir(directory, ownerOnly.directory).catch(async (cause: unknown) => {
       if (!(await isDirectory(directory))) throw cause;
     });
   }

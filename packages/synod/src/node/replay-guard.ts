@@ -8,6 +8,7 @@ import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { Machine } from '../machine/machine.js';
@@ -261,7 +262,7 @@ const fileBytes = 384;
  */
 export function openReplayFile(directory: string): ReplayFile {
   const path = join(directory, 'replay.json');
-  const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT, ownerOnly.file);
   return {
     path,
     text: readFileSync(descriptor, 'utf8'),

@@ -9,6 +9,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { Incarnation, NodeId } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 
 /** Where and how much a node records. */
 export interface RecordOptions {
@@ -81,7 +82,7 @@ export class RecordingFiles {
    * @throws Error of the file system.
    */
   static async open(owner: RecordingOwner, policy: RecordingPolicy): Promise<RecordingFiles> {
-    await fs.mkdir(policy.directory, { recursive: true });
+    await fs.mkdir(policy.directory, { recursive: true, mode: ownerOnly.directory });
     const files: RecordingFile[] = [];
     for (const name of await fs.readdir(policy.directory)) {
       const [, node, run, part, incarnation, extension] =
@@ -153,7 +154,7 @@ export class RecordingFiles {
   async #markRun(): Promise<void> {
     this.#firstCrash = [];
     // A full disk must not prevent the node from starting.
-    await fs.writeFile(this.#markerPath, String(this.run)).catch(() => {});
+    await fs.writeFile(this.#markerPath, String(this.run), { mode: ownerOnly.file }).catch(() => {});
   }
 
   async #close(): Promise<void> {
@@ -177,11 +178,11 @@ export class RecordingFiles {
       bytes: 0,
       writtenMs: Date.now(),
     };
-    await fs.mkdir(directory, { recursive: true });
+    await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
     const { bavail, bsize } = await fs.statfs(directory);
     if (bavail * bsize < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
-    this.#open = { file, handle: await fs.open(file.path, 'wx', 0o600) };
+    this.#open = { file, handle: await fs.open(file.path, 'wx', ownerOnly.file) };
     this.#files.push(file);
   }
 

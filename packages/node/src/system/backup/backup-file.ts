@@ -5,6 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isSynodError, type StateMachineRestore } from '@synod/core';
+import { ownerOnly } from '@synod/core/toolkit';
 import { nodeFileSystem } from '@synod/storage-wal';
 import { describeKind, storeKind } from '../machine-kind.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
@@ -48,7 +49,7 @@ export async function writeNewFile(file: string, bytes: Chunks): Promise<void> {
   await checkAbsent(file);
   const partial = file + partialSuffix;
   try {
-    await fs.writeFile(partial, bytes, { mode: 0o600, flush: true });
+    await fs.writeFile(partial, bytes, { mode: ownerOnly.file, flush: true });
     await fs.rename(partial, file);
     await syncDirectory(path.dirname(file));
   } catch (error) {
