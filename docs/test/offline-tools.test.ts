@@ -69,7 +69,7 @@ it('an intact log is verified and printed', async () => {
 
 it('a torn tail is reported and removed', async () => {
   await createNode();
-  await fs.rm(path.join(folder, 'n1/wal/closed'));
+  await fs.rm(path.join(folder, 'n1/log-end'));
   await damage((bytes) => bytes.subarray(0, -5));
   const output = [await shown('wal', 'verify', 'n1'), await shown('wal', 'repair', 'n1', '--yes')];
   await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-torn.txt');

@@ -169,7 +169,7 @@ describe('synod wal', () => {
 
     const log = path.join(node, 'wal/00000001.log');
     const whole = await fs.readFile(log);
-    await fs.rm(path.join(node, 'wal/closed'));
+    await fs.rm(path.join(node, 'log-end'));
     await fs.writeFile(log, whole.subarray(0, -3));
     const torn = await runSynod(['wal', 'verify', node]);
     expect(torn.code).toBe(19);

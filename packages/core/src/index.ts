@@ -33,10 +33,12 @@ export type {
   NodeIdentity,
   NodeStorage,
   RecoveredState,
+  RepairRecord,
   SaveReceipt,
   SnapshotMeta,
   SnapshotReader,
   SnapshotWriter,
+  StorageDamage,
   StorageSpace,
 } from './contracts/durable.js';
 export { DurableState } from './contracts/durable-state.js';

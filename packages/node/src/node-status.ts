@@ -28,6 +28,8 @@ export interface NodeStatus {
   readonly applied: SnapshotMeta | undefined;
   /** Whether the state was found to differ from that of the other nodes; see {@link ClusterNode.divergence}. */
   readonly diverged: boolean;
+  /** The damage because of which the node does not vote until a leader has repaired its log, if any. */
+  readonly damage: string | undefined;
   /** Why the latest snapshot failed, if it did. */
   readonly snapshotFailure: string | undefined;
   /** Number of proposals without an outcome. */
@@ -100,6 +102,7 @@ export function statusOf(loop: NodeLoop): LoopStatus {
     appliedIndex: applier.index,
     applied: applier.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
     diverged: loop.divergence.error !== undefined,
+    damage: loop.repair.reason,
     snapshotFailure: loop.taker.failure,
     pendingProposals: loop.proposals.pending,
     pendingReads: loop.reads.pending,

@@ -5,7 +5,7 @@
  * cluster available when links fail partially or in one direction.
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
-import { diskStalls, isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import { diskStalls, explainRepair, isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';
@@ -44,7 +44,7 @@ function tickRemoved(state: RaftState): void {
 export function campaign(state: RaftState, reason: string): void {
   resetElectionClock(state);
   if (state.role === 'leader' || isBoundByLease(state)) return;
-  if (!mayLead(state) || diskStalls(state)) return setLeader(state, undefined);
+  if (!mayLead(state) || diskStalls(state) || state.repair !== undefined) return setLeader(state, undefined);
   setLeader(state, undefined);
   if (!state.settings.preVote) return startElection(state, reason, false);
   changeRole(state, 'pre-candidate', reason);
@@ -152,6 +152,7 @@ export function receiveRequestVote(state: RaftState, message: RequestVote): void
 
 function reasonToRefuse(state: RaftState, message: RequestVote): string | undefined {
   if (message.term < state.term) return `term ${message.term} is lower than this node's term ${state.term}`;
+  if (state.repair !== undefined) return `this node ${explainRepair(state.repair)}`;
   if (message.preVote) {
     if (message.term === state.term) return `term ${message.term} has already started`;
   } else if (state.votedFor !== undefined && state.votedFor !== message.from) {

@@ -84,14 +84,16 @@ export function createState(options: RaftOptions): RaftState {
     if (entry?.kind === 'membership') memberships.append(entry);
   }
   const { membership } = memberships.latest;
+  const knownTerm = Math.max(hardState.term, log.lastTerm);
+  const term = recovered.damage === undefined ? knownTerm : Math.max(knownTerm, recovered.damage.term) + 1;
   const state: RaftState = {
     ...shared,
     settings,
     membership,
     quorum: new MajorityQuorum(membership),
     peers: peersIn(membership, id),
-    term: Math.max(hardState.term, log.lastTerm),
-    votedFor: hardState.term >= log.lastTerm ? hardState.votedFor : undefined,
+    term,
+    votedFor: hardState.term === term ? hardState.votedFor : undefined,
     log,
     commitIndex,
     savedCommit: hardState.commitIndex,

@@ -53,6 +53,9 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   dataLoss: (state) => {
     state.dataLoss = 'lost';
   },
+  repair: (state) => {
+    state.repair = { reason: 'damaged', through: undefined };
+  },
   startNumberDurable: (state) => {
     state.startNumberDurable = !state.startNumberDurable;
   },

@@ -35,14 +35,15 @@ export class StorageCorruptError extends SynodError {
   readonly expected: string;
   /** Actual content. */
   readonly found: string;
+  /** The message without the advice. */
+  readonly finding: string;
 
-  /** @param advice - What to do, as the last sentence of the message. */
-  constructor(corruption: Corruption, advice: string = corruptAdvice) {
+  /** @param corruption - What was found, and where. */
+  constructor(corruption: Corruption) {
     const { file, offset, expected, found } = corruption;
-    super({
-      code: 'STORAGE_CORRUPT',
-      message: `${file} is damaged at offset ${offset}: expected ${expected}, found ${found}. ${advice}.`,
-    });
+    const finding = `${file} is damaged at offset ${offset}: expected ${expected}, found ${found}`;
+    super({ code: 'STORAGE_CORRUPT', message: `${finding}. ${corruptAdvice}.` });
+    this.finding = finding;
     this.file = file;
     this.offset = offset;
     this.expected = expected;

@@ -19,10 +19,11 @@ import { decodeIdentity, encodeIdentity, identityPath } from './files/identity-f
 import { readMarks, readRetired } from './files/marks.js';
 import { Reserve, reservePath } from './files/reserve.js';
 import type { InspectedIdentity } from './inspect/inspection.js';
-import { closedMarkPath } from './log/closed-mark.js';
+import { LogEndFile, readLogEnd } from './log/log-end.js';
 import { listSegments, type RecoveredLog, recoverLog } from './log/recovery.js';
 import { decodeSegmentHeader, segmentHeaderBytes, segmentPath, walDirectory } from './log/segment.js';
 import { prepareSegment, publishSegment, SegmentChain } from './log/segment-chain.js';
+import { dropDamagedSnapshots, recordedDamage, removeRepaired, salvageLog } from './salvage.js';
 import { snapshotFilesDirectory, snapshotsDirectory } from './snapshots/snapshot-format.js';
 import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snapshots/snapshot-reader.js';
 import { type WalLimits, type WalOptions, walLimits, walSettingNames } from './wal-options.js';
@@ -34,7 +35,8 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  * @remarks Deterministic: uses no clock and no random numbers, so the same file system content and calls give the same
  * result. Does not prevent a second process from opening the same files. For that, use {@link openWalDirectory}.
  * @returns The storage. Call `recover()` before its first `save()`.
- * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then.
+ * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then. If the last
+ * `repairRecord` of a write allows it, a damaged log or snapshot is set aside instead, and `recover()` returns `damage`.
  * @throws {@link StorageVersionError} when the files have a later format.
  * @throws {@link StorageRetiredError} when acknowledged data was deleted from the storage on purpose.
  * @throws StorageFullError when the disk is full even after the reserved space was released.
@@ -54,7 +56,7 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
   try {
     return await open(options, limits);
   } catch (error) {
-    if (!isOutOfSpace(error)) throw error;
+    if (!isOutOfSpace(error) && !(error instanceof StorageFullError)) throw error;
   }
   // Opening the storage writes a few bytes. On a copy-on-write file system even overwriting needs free space, so on a
   // full disk the reserved space is released and the steps are retried. Repeating them is safe, just as it is after a
@@ -73,16 +75,19 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   const names = await fileSystem.list(rootDirectory);
   const retired = await readRetired(fileSystem, names);
   if (retired !== undefined) throw new StorageRetiredError(retired);
-  const identity = (await readIdentity(fileSystem, names)) ?? (await createIdentity(fileSystem, first));
-  const marks = await readMarks(fileSystem, names);
-  const log = await recoverLog(fileSystem, identity.own, limits.sectorBytes);
-  const snapshots = await recoverSnapshots(fileSystem);
-  checkCovered(log.locations.discarded, snapshots.newest);
+  const identity = names.includes(identityPath)
+    ? decodeIdentity(await readWhole(fileSystem, identityPath))
+    : await createIdentity(fileSystem, first);
+  const incarnation = identity.own;
+  const { log, snapshots } = await recoverOrSalvage(fileSystem, incarnation, limits);
+  const marks = await readMarks(fileSystem, await fileSystem.list(rootDirectory));
+  const damage = recordedDamage(marks, log.end);
   await completeInterruptedSteps(fileSystem, log, snapshots);
+  await removeRepaired(fileSystem, marks);
   if (log.tornTail !== undefined) limits.emit({ type: 'tornTailCut', ...log.tornTail });
   const { segments, nextBatch, fileBytes } = log;
-  const incarnation = identity.own;
-  const chain = await SegmentChain.open({ fileSystem, incarnation, segments, nextBatch, fileBytes, limits });
+  const end = await LogEndFile.open(fileSystem, log.end, { incarnation, nextBatch });
+  const chain = await SegmentChain.open({ fileSystem, incarnation, segments, nextBatch, end, fileBytes, limits });
   const reserve = new Reserve(fileSystem, limits.reserveBytes);
   if (!(await reserve.restore()))
     limits.emit({ type: 'full', left: reserve.left > 0 ? 'reserve' : 'nothing' });
@@ -93,9 +98,32 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
     marks,
     log,
     snapshot: snapshots.newest,
+    damage,
     chain,
     reserve,
   });
+}
+
+/** Reads the log and the snapshots. If they are damaged and the node's peers can replace them, reads what is left. */
+async function recoverOrSalvage(fileSystem: FileSystem, own: Incarnation, limits: WalLimits) {
+  const recover = async () => {
+    await checkLogExists(fileSystem, own);
+    const log = await recoverLog(fileSystem, own, limits.sectorBytes);
+    const snapshots = await recoverSnapshots(fileSystem);
+    checkCovered(log.locations.discarded, snapshots.newest);
+    return { log, snapshots };
+  };
+  const end = await readLogEnd(fileSystem, own);
+  if (end?.isRepairable !== true) return recover();
+  await dropDamagedSnapshots(fileSystem, limits.emit);
+  try {
+    return await recover();
+  } catch (error) {
+    if (!(error instanceof StorageCorruptError)) throw error;
+    limits.emit({ type: 'damageFound', reason: error.finding });
+    await salvageLog(fileSystem, end, error.finding);
+    return recover();
+  }
 }
 
 /**
@@ -111,13 +139,14 @@ export async function readIdentity(
 ): Promise<InspectedIdentity | undefined> {
   if (!names.includes(identityPath)) return undefined;
   const identity = decodeIdentity(await readWhole(fileSystem, identityPath));
-  if ((await listSegments(fileSystem)).length > 0) return identity;
-  throw new StorageCorruptError({
-    file: walDirectory,
-    offset: 0,
-    expected: `the log of storage ${identity.own}`,
-    found: 'no segment',
-  });
+  await checkLogExists(fileSystem, identity.own);
+  return identity;
+}
+
+async function checkLogExists(fileSystem: FileSystem, own: Incarnation): Promise<void> {
+  if ((await listSegments(fileSystem)).length > 0) return;
+  const expected = `the log of storage ${own}`;
+  throw new StorageCorruptError({ file: walDirectory, offset: 0, expected, found: 'no segment' });
 }
 
 async function createIdentity(fileSystem: FileSystem, incarnation: Incarnation): Promise<InspectedIdentity> {
@@ -163,8 +192,7 @@ async function completeInterruptedSteps(
   snapshots: RecoveredSnapshots,
 ): Promise<void> {
   const last = log.segments.at(-1);
-  if (log.closed) await fileSystem.remove(closedMarkPath);
-  else await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);
+  if (log.end?.isClosed !== true) await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);
   await fileSystem.syncDirectory(walDirectory);
   if (log.unpublishedSegment !== undefined) await publishSegment(fileSystem, log.unpublishedSegment);
   for (const file of [...log.leftovers, ...snapshots.leftovers]) await fileSystem.remove(file);

@@ -63,6 +63,8 @@ export type WalEvent =
   | { readonly type: 'entriesMoved'; readonly file: string; readonly entries: number; readonly bytes: number }
   /** A torn write at the end of the log was cut off. Nothing in it had been acknowledged. */
   | { readonly type: 'tornTailCut'; readonly file: string; readonly offset: number; readonly bytes: number }
+  /** Durable data is damaged or missing, and is replaced from the log, from the state machine or from the peers. */
+  | { readonly type: 'damageFound'; readonly reason: string }
   /** A snapshot became durable. */
   | { readonly type: 'snapshotSaved'; readonly file: string; readonly bytes: number }
   /**

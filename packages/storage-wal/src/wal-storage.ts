@@ -8,14 +8,14 @@ import {
   type SnapshotMeta,
   type SnapshotReader,
   type SnapshotWriter,
+  type StorageDamage,
+  StorageFullError,
   type StorageSpace,
 } from '@synod/core';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from './errors.js';
-import { replaceFile } from './files/file-operations.js';
 import { IncarnationFile } from './files/identity-file.js';
 import type { Reserve } from './files/reserve.js';
 import type { InspectedIdentity } from './inspect/inspection.js';
-import { closedMarkPath, encodeClosedMark } from './log/closed-mark.js';
 import { GroupCommit, type WalStats } from './log/group-commit.js';
 import type { RecoveredEntries } from './log/recovered-entries.js';
 import type { RecoveredLog, TornTail } from './log/recovery.js';
@@ -26,7 +26,7 @@ import type { WalLimits } from './wal-options.js';
 
 /** State of a storage when it was opened. */
 export interface RecoveryReport {
-  /** Whether the storage had been closed cleanly. If so, the end of the log was verified too. */
+  /** Whether the storage had been closed cleanly. */
   readonly closedCleanly: boolean;
   /** Torn write that was cut off, if any. */
   readonly tornTail: TornTail | undefined;
@@ -44,10 +44,15 @@ export interface WalStorage extends NodeStorage {
   readonly space: StorageSpace;
   /** Maximum length of one write in bytes. */
   readonly writeBytesMax: number;
-  /** Number of batches since the storage was created. */
+  /** Number of batches since the storage was created. It skips numbers when a damaged log is rewritten. */
   readonly writeCount: number;
   /** Returns the counters since the storage was opened. */
   stats(): WalStats;
+  /**
+   * Makes the number of acknowledged batches durable, so that their loss is noticed even after a power loss.
+   * {@link openWalDirectory} calls it every second. Never rejects: a failed sync fails the storage.
+   */
+  syncLogEnd(): Promise<void>;
 }
 
 /** Options of a {@link NodeWal}. */
@@ -64,6 +69,8 @@ export interface NodeWalInit {
   readonly log: RecoveredLog;
   /** The newest snapshot, if there is one. */
   readonly snapshot: SnapshotMeta | undefined;
+  /** Why the log may lack acknowledged data, if it may. */
+  readonly damage: StorageDamage | undefined;
   /** The log to append to. */
   readonly chain: SegmentChain;
   /** The reserved disk space. */
@@ -76,7 +83,7 @@ export class NodeWal implements WalStorage {
   readonly recovery: RecoveryReport;
   /** See {@link NodeStorage.incarnations}. */
   readonly incarnations: IncarnationFile;
-  readonly #fileSystem: FileSystem;
+  readonly #damage: StorageDamage | undefined;
   readonly #limits: WalLimits;
   readonly #chain: SegmentChain;
   readonly #commit: GroupCommit;
@@ -88,7 +95,7 @@ export class NodeWal implements WalStorage {
   /** @param init - The recovered state. */
   constructor(init: NodeWalInit) {
     const { fileSystem, limits, chain, log, identity } = init;
-    this.#fileSystem = fileSystem;
+    this.#damage = init.damage;
     this.#limits = limits;
     this.#chain = chain;
     const compactor = new SegmentCompactor({
@@ -105,7 +112,7 @@ export class NodeWal implements WalStorage {
     );
     this.#unread = log.entries;
     this.recovery = {
-      closedCleanly: log.closed,
+      closedCleanly: log.end?.isClosed === true,
       tornTail: log.tornTail,
       segments: log.segments.length,
       batches: log.batches,
@@ -136,7 +143,7 @@ export class NodeWal implements WalStorage {
       );
     this.#unread = undefined;
     const snapshot = this.#snapshots.newest;
-    return snapshot === undefined ? state : { ...state, snapshot };
+    return { ...state, ...(snapshot && { snapshot }), ...(this.#damage && { damage: this.#damage }) };
   }
 
   /** See {@link NodeStorage.save}. */
@@ -158,6 +165,14 @@ export class NodeWal implements WalStorage {
   /** See {@link WalStorage.stats}. */
   stats(): WalStats {
     return this.#commit.stats();
+  }
+
+  /** See {@link WalStorage.syncLogEnd}. */
+  async syncLogEnd(): Promise<void> {
+    if (this.#closing !== undefined) return;
+    await this.#chain.end.sync().catch((error: unknown) => {
+      this.#commit.fail(new StorageFailedError('syncing the end of the log', error));
+    });
   }
 
   /** See {@link NodeStorage.close}. */
@@ -182,20 +197,13 @@ export class NodeWal implements WalStorage {
     }
     try {
       await this.#chain.trim();
+      await this.#chain.end.record({ isClosed: true });
       await this.#chain.close();
-      await this.#markClosed();
     } catch (error) {
       await this.#chain.close().catch(() => undefined);
-      // If the `closed` file cannot be written, the next open recovers the log as it would after a crash. No data is
-      // lost.
-      if (isOutOfSpace(error)) return;
+      // The next open then recovers the log as it would after a crash. No data is lost.
+      if (isOutOfSpace(error) || error instanceof StorageFullError) return;
       throw new StorageFailedError('marking the log as closed', error);
     }
-  }
-
-  async #markClosed(): Promise<void> {
-    const { last, lastBytes, nextBatch } = this.#chain;
-    const mark = encodeClosedMark({ segment: last, lengthBytes: lastBytes, nextBatch });
-    await replaceFile(this.#fileSystem, closedMarkPath, mark);
   }
 }

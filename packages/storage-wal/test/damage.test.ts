@@ -6,6 +6,7 @@ import { beginBatch, sealBatch } from '../src/log/batch.js';
 import { encodeSegmentHeader, segmentHeaderBytes, segmentSalt } from '../src/log/segment.js';
 import {
   entryOf,
+  forgetLogEnd,
   incarnation,
   indexesOf,
   newDrive,
@@ -47,6 +48,7 @@ describe('a torn tail', () => {
     const last = ends[2] ?? 0;
     for (let length = last; length < whole.length; length++) {
       disk.damage(segment, whole.subarray(0, length));
+      forgetLogEnd(disk);
       const events: WalEvent[] = [];
       const storage = await openOn(disk, { onEvent: (event) => events.push(event) });
       const torn = { file: segment, offset: last, bytes: length - last };
@@ -63,6 +65,7 @@ describe('a torn tail', () => {
     const torn = disk.bytesOf(segment).slice();
     torn.fill(0, ends[1], (ends[1] ?? 0) + 20);
     disk.damage(segment, torn);
+    forgetLogEnd(disk);
     const storage = await openOn(disk);
     expect(indexesOf(storage)).toEqual([1]);
     await storage.save(writeOf([entryOf(2, 9)]));
@@ -96,6 +99,7 @@ describe('a torn tail', () => {
       if (tear === 'header') bytes.fill(0, end, end + 16);
       if (tear === 'payload') bytes.fill(0, bytes.length - 5);
       disk.damage(segment, tear === 'length' ? bytes.subarray(0, -5) : bytes);
+      forgetLogEnd(disk);
       const again = await openOn(disk);
       expect(again.recovery.tornTail?.offset, tear).toBe(end);
       expect(indexesOf(again)).toEqual([1]);
@@ -167,29 +171,30 @@ describe('damage to acknowledged data', () => {
 });
 
 describe('after a clean close', () => {
-  it('any flipped bit in any file is detected, including the last batch', async () => {
+  it('any flipped bit in any file with data is detected, including the last batch', async () => {
     const disk = newDrive();
     const storage = await openOn(disk);
     await storage.incarnations.record('n2', 'cd'.repeat(16));
     for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
     await storeSnapshot(storage, 2, Uint8Array.of(1, 2, 3));
     await storage.close();
-    expect(disk.files()).toEqual(['identity', 'snapshots/0/2-1.snapshot', segment, 'wal/closed']);
+    expect(disk.files()).toEqual(['identity', 'log-end', 'snapshots/0/2-1.snapshot', segment]);
     for (const file of disk.files()) {
       const whole = disk.bytesOf(file);
       for (let position = 0; position < whole.length; position++) {
         const damaged = disk.copy();
         damaged.damage(file, flipped(whole, position, 1 << (position % 8)));
         const error = await rejectionOf(openAndReadAll(damaged));
-        expect(error, `${file} at ${position}`).toMatchObject({ code: 'STORAGE_CORRUPT', file });
+        if (file === 'log-end') expect(error).toBeUndefined();
+        else expect(error, `${file} at ${position}`).toMatchObject({ code: 'STORAGE_CORRUPT', file });
       }
     }
     await openAndReadAll(disk);
   });
 
-  it('a file with a changed length is rejected', async () => {
+  it('a file with a changed length is rejected, unless bytes follow the complete log', async () => {
     const { disk } = await diskWithBatches(3, true);
-    for (const file of disk.files()) {
+    for (const file of ['identity', segment]) {
       const whole = disk.bytesOf(file).slice();
       for (let length = 0; length < whole.length; length++) {
         disk.damage(file, whole.subarray(0, length));
@@ -197,29 +202,28 @@ describe('after a clean close', () => {
           code: 'STORAGE_CORRUPT',
         });
       }
-      disk.damage(file, Buffer.concat([whole, Buffer.alloc(5)]));
-      expect(await rejectionOf(openOn(disk)), `${file} and 5 bytes`).toMatchObject({
-        code: 'STORAGE_CORRUPT',
-      });
       disk.damage(file, whole);
     }
+    disk.damage(segment, Buffer.concat([disk.bytesOf(segment), Buffer.alloc(5, 1)]));
+    expect(indexesOf(await openOn(disk))).toEqual([1, 2, 3]);
+    disk.damage('identity', Buffer.concat([disk.bytesOf('identity'), Buffer.alloc(5)]));
+    expect(await rejectionOf(openOn(disk))).toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 
-  it('a missing file is detected, except the mark itself', async () => {
-    for (const lost of ['identity', segment, 'wal/closed']) {
+  it('a missing file is detected, except log-end', async () => {
+    for (const lost of ['identity', segment, 'log-end']) {
       const { disk } = await diskWithBatches(3, true);
       disk.lose(lost);
       const error = await rejectionOf(openOn(disk));
-      if (lost === 'wal/closed') expect(error).toBeUndefined();
+      if (lost === 'log-end') expect(error).toBeUndefined();
       else expect(error).toMatchObject({ code: 'STORAGE_CORRUPT' });
     }
   });
 
-  it('the mark is removed before anything is appended', async () => {
+  it('the storage counts as open before anything is appended', async () => {
     const { disk } = await diskWithBatches(1, true);
     const storage = await openOn(disk);
     disk.crash(new Random(3));
-    expect(disk.files()).not.toContain('wal/closed');
     expect(storage.recovery.closedCleanly).toBe(true);
     expect((await openOn(disk)).recovery.closedCleanly).toBe(false);
   });
@@ -243,7 +247,7 @@ describe('files of another storage or release', () => {
     for (const [file, kind, known] of [
       [segment, 'synod-wal', 1],
       ['identity', 'synod-identity', 3],
-      ['wal/closed', 'synod-closed', 1],
+      ['log-end', 'synod-log-end', 1],
     ] as const) {
       const { disk } = await diskWithBatches(1, true);
       const later = sealFrame(Buffer.concat([Buffer.from(kind), Buffer.of(known + 1), Buffer.alloc(28)]));

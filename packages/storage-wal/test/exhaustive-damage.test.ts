@@ -7,7 +7,7 @@ import { compareBytes, isSynodError } from '@synod/core';
 import type { SimulatedDrive } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
 import type { WalSettings } from '../src/index.js';
-import { entryOf, newDrive, openOn, writeOf } from './test-storage.js';
+import { entryOf, forgetLogEnd, newDrive, openOn, writeOf } from './test-storage.js';
 
 const entries = Number(process.env.SYNOD_WAL_ENTRIES ?? 3);
 const segment = 'wal/00000001.log';
@@ -71,6 +71,7 @@ describe.each([
 ] as const)('after a crash, %s', (_, settings) => {
   it('every flipped bit is detected, including the last batch, and no wrong entry is ever returned', async () => {
     const { disk, ends } = await writtenLog(settings);
+    forgetLogEnd(disk);
     const whole = disk.bytesOf(segment);
     const end = ends.at(-1) ?? 0;
     for (let position = 0; position < end; position++)
@@ -80,8 +81,17 @@ describe.each([
     if (whole.length > end) expect(await found(disk, flipped(whole, end + 700), settings)).toBe(entries);
   }, 600_000);
 
-  it('a log that is truncated at any byte is treated as after a crash: its complete batches are found', async () => {
+  it('a log that has lost any acknowledged byte at its end is refused', async () => {
     const { disk, ends } = await writtenLog(settings);
+    const whole = disk.bytesOf(segment);
+    for (let length = 0; length < (ends.at(-1) ?? 0); length++)
+      for (const bytes of [whole.subarray(0, length), whole.slice().fill(0, length)])
+        expect(await found(disk, bytes, settings), `${length} bytes`).toBe('refused');
+  }, 600_000);
+
+  it('without log-end, a log that is truncated at any byte is treated as after a crash: its complete batches are found', async () => {
+    const { disk, ends } = await writtenLog(settings);
+    forgetLogEnd(disk);
     const whole = disk.bytesOf(segment);
     for (let length = ends[0] ?? 0; length <= (ends.at(-1) ?? 0); length++) {
       const batches = ends.filter((end) => end <= length).length - 1;
@@ -91,8 +101,9 @@ describe.each([
       expect(await found(disk, whole.subarray(0, length), settings), `${length} bytes`).toBe('refused');
   }, 600_000);
 
-  it('a last batch is truncated if and only if a sector of it is missing', async () => {
+  it('an unacknowledged last batch is truncated if and only if a sector of it is missing', async () => {
     const { disk, ends } = await writtenLog(settings);
+    forgetLogEnd(disk);
     const whole = disk.bytesOf(segment);
     const [start = 0, end = 0] = ends.slice(-2);
     const sectors: [number, number][] = [];
@@ -110,6 +121,7 @@ describe('a batch behind a damaged one', () => {
   it('proves with any of its bytes that the damaged one was durable', async () => {
     const settings = { preallocateBytes: 6000, sectorBytes: 512 };
     const { disk, ends } = await writtenLog(settings);
+    forgetLogEnd(disk);
     const [start = 0, end = 0] = ends.slice(-2);
     const bytes = disk.bytesOf(segment).slice();
     // Only a few bytes of the last batch remain, and a sector of the previous one is missing.

@@ -10,7 +10,8 @@ describe('group commit', () => {
     const saves = Array.from({ length: 100 }, (_, index) => storage.save(writeOf([entryOf(index + 1)])));
     await Promise.all(saves);
     expect((disk.calls.get('dataSync') ?? 0) - (before.get('dataSync') ?? 0)).toBe(1);
-    expect((disk.calls.get('write') ?? 0) - (before.get('write') ?? 0)).toBe(1);
+    // The second write counts the batch in log-end.
+    expect((disk.calls.get('write') ?? 0) - (before.get('write') ?? 0)).toBe(2);
     expect(storage.stats()).toMatchObject({ batches: 1, writes: 100, entries: 100, syncs: 1, segments: 1 });
     await storage.close();
   });
@@ -125,8 +126,8 @@ describe('a disk that fails', () => {
     });
     expect(events.filter((event) => event.type === 'failed')).toHaveLength(1);
     await storage.close();
-    expect(disk.files()).not.toContain('wal/closed');
-    expect(indexesOf(await openOn(disk))[0]).toBe(1);
+    const again = await openOn(disk);
+    expect([again.recovery.closedCleanly, indexesOf(again)[0]]).toEqual([false, 1]);
   });
 
   it('makes saves fail when the incarnation register cannot be written', async () => {

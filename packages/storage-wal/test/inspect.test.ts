@@ -14,6 +14,7 @@ import {
 import { segmentHeaderBytes } from '../src/log/segment.js';
 import {
   entryOf,
+  forgetLogEnd,
   incarnation,
   newDrive,
   openOn,
@@ -158,7 +159,8 @@ describe('inspectWal', () => {
           verdicts.set(verdict, (verdicts.get(verdict) ?? 0) + 1);
         }
       }
-      expect([...verdicts.keys()]).toEqual(['corrupt']);
+      expect([...verdicts.keys()]).toEqual(['corrupt', 'whole']);
+      expect(verdicts.get('whole')).toBe(drive.bytesOf('log-end').length);
     },
   );
 
@@ -223,6 +225,7 @@ describe('inspectWal', () => {
 describe('readWal', () => {
   it('returns the same as opening the storage, but does not truncate a torn tail', async () => {
     const drive = await filledDrive(false);
+    forgetLogEnd(drive);
     drive.damage(segment, drive.bytesOf(segment).subarray(0, -3));
     const before = contentsOf(drive);
     const { state, identity, openSnapshot } = await readWal(drive.boot());
@@ -238,6 +241,7 @@ describe('readWal', () => {
 describe('repairWal', () => {
   it('truncates a torn tail, saves its bytes, and does not change what opening the storage returns', async () => {
     const drive = await filledDrive(false);
+    forgetLogEnd(drive);
     const whole = drive.bytesOf(segment);
     drive.damage(segment, whole.subarray(0, -3));
     const expected = (await openOn(drive.copy())).recover();
@@ -255,13 +259,12 @@ describe('repairWal', () => {
     expect((await openOn(drive)).recover()).toEqual(expected);
   });
 
-  it('removes a damaged mark of a clean close without data loss if the log is intact', async () => {
-    const drive = await filledDrive(true);
-    drive.damage('wal/closed', flipped(drive.bytesOf('wal/closed'), 20));
-    const { plan, after } = await repairWal(drive.boot());
-    expect(plan.steps).toMatchObject([{ type: 'setAside', file: 'wal/closed' }]);
-    expect(after.verdict).toBe('whole');
-    expect((await openOn(drive)).recover().entries).toHaveLength(5);
+  it('does not take a log that has lost its end for a torn write', async () => {
+    const drive = await filledDrive(false);
+    drive.damage(segment, drive.bytesOf(segment).subarray(0, -3));
+    expect(await rejectionOf(repairWal(drive.boot()))).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await repairWal(drive.boot(), { discardAcknowledged: true });
+    expect((await readWal(drive.boot())).state.entries).toHaveLength(4);
   });
 
   it('removes a damaged snapshot only if the log still contains all entries', async () => {
@@ -317,7 +320,7 @@ describe('repairWal', () => {
 
   it('makes the remaining data readable after any flipped bit in the log or the identity, with discardAcknowledged', async () => {
     const drive = await filledDrive(true);
-    for (const file of ['identity', segment, 'wal/closed']) {
+    for (const file of ['identity', segment, 'log-end']) {
       const whole = drive.bytesOf(file);
       for (let position = 0; position < whole.length; position += 3) {
         const damaged = drive.copy();
@@ -333,7 +336,7 @@ describe('repairWal', () => {
         const { state } = await readWal(damaged.boot());
         expect(state.snapshot?.index).toBe(3);
         const refusal = await rejectionOf(openOn(damaged));
-        if (file === 'wal/closed') expect(refusal).toBeUndefined();
+        if (file === 'log-end') expect(refusal).toBeUndefined();
         else expect(refusal).toBeInstanceOf(StorageRetiredError);
       }
     }

@@ -1,4 +1,4 @@
-import { existsSync, utimesSync } from 'node:fs';
+import { utimesSync } from 'node:fs';
 import { cp, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +6,7 @@ import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
+import { readLogEnd } from '../src/log/log-end.js';
 import { entryOf, indexesOf, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
 let directory = '';
@@ -81,7 +82,7 @@ describe('a storage on the real disk', () => {
     const before = (await readFile(segment())).length;
     await storage.save(writeOf([entryOf(2)]));
     await storage.close();
-    await rm(join(directory, 'wal', 'closed'));
+    await rm(join(directory, 'log-end'));
     await truncate(segment(), before + 11);
     const again = await openWalDirectory(directory);
     expect(again.recovery.tornTail).toEqual({ file: 'wal/00000001.log', offset: before, bytes: 11 });
@@ -115,7 +116,7 @@ describe('a storage on the real disk', () => {
     const offset = (await readFile(segment())).length;
     for (let index = 1; index <= 3; index++) await storage.save(writeOf([entryOf(index)]));
     await storage.close();
-    await rm(join(directory, 'wal', 'closed'));
+    await rm(join(directory, 'log-end'));
     const bytes = await readFile(segment());
     bytes[offset + 25] = (bytes[offset + 25] ?? 0) ^ 0x10;
     await writeFile(segment(), bytes);
@@ -267,7 +268,6 @@ describe('an open storage whose files are changed by another program', () => {
     'the log is truncated': () => truncate(log(), 100),
     'the log is overwritten with an older copy': async () =>
       writeFile(log(), await readFile(older('wal', '00000001.log'))),
-    'the snapshot is deleted': () => rm(inside('snapshots'), { recursive: true }),
     'the identity is deleted': () => rm(inside('identity')),
     'the lock is deleted': () => rm(inside('lock')),
   };
@@ -292,7 +292,19 @@ describe('an open storage whose files are changed by another program', () => {
       code: 'STORAGE_LOST',
     });
     await storage.close();
-    expect(existsSync(inside('wal', 'closed'))).toBe(false);
+    const end = await readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
+    expect(end?.isClosed).not.toBe(true);
+  });
+
+  it('stores another snapshot after all were deleted', async () => {
+    const storage = await openWithOlderCopy();
+    await rm(inside('snapshots'), { recursive: true });
+    vi.advanceTimersByTime(1000);
+    const store = () => storeSnapshot(storage, 1, Uint8Array.of(2));
+    await expect(store()).rejects.toMatchObject({ code: 'SNAPSHOT_FAILED' });
+    await store();
+    expect(await (await storage.openSnapshot())?.read(0, 1)).toEqual(Uint8Array.of(2));
+    await storage.close();
   });
 
   it('acknowledges no write to a deleted log, but survives the deletion of its reserve', async () => {

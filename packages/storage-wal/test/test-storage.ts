@@ -21,6 +21,11 @@ export function openOn(disk: SimulatedDrive, settings: WalSettings = {}): Promis
   return openWal({ ...bare, ...settings, fileSystem: disk.boot(), incarnation });
 }
 
+/** Makes the storage forget which batches were acknowledged, so that a test can turn the last one into a torn write. */
+export function forgetLogEnd(disk: SimulatedDrive): void {
+  disk.lose('log-end');
+}
+
 export function entryOf(index: number, term = 1, length = 8): Entry {
   return { index, term, kind: 'command', data: new Uint8Array(length).fill(index) };
 }

@@ -126,6 +126,8 @@ export function describeEvent(event: EngineEvent): string {
       return `replaces its log by the snapshot ${formatPosition(event.at)} of ${event.from}`;
     case 'dataLossFound':
       return `no longer takes part: ${event.reason}`;
+    case 'logRepaired':
+      return `has repaired its log through ${event.through}`;
     case 'messageIgnored':
       return `ignores ${event.message} from ${event.from}: ${event.reason}`;
     default:

@@ -26,6 +26,7 @@ const transfer = { raft: 'Raft dissertation §3.10' };
  */
 const sources: Readonly<Record<EngineEventType, Sources>> = {
   dataLossFound: { paxos: 'Paxos Made Live §5.1' },
+  logRepaired: {},
   campaignStarted: election,
   voteAnswered: { ...election, raft: 'Raft §5.2, §5.4.1' },
   roleChanged: election,

@@ -8,7 +8,7 @@
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from '../engine/entry.js';
 import type { Membership } from '../engine/membership.js';
-import type { EngineKind, Epoch, Incarnation, LogIndex, LogPosition, NodeId } from '../ids.js';
+import type { EngineKind, Epoch, Incarnation, LogIndex, LogPosition, NodeId, Term } from '../ids.js';
 
 /** Identifies one {@link DurableWrite}, so that an engine can match a completed write to its request. */
 export interface SaveReceipt {
@@ -39,6 +39,27 @@ export interface LogIdentity {
 }
 
 /**
+ * What a node must still know after its log was damaged. A storage that can recover from damage keeps it apart from the
+ * log; other storages ignore it.
+ */
+export interface RepairRecord {
+  /** The highest term, or promised ballot, in any write so far. */
+  readonly term: Term;
+  /** Whether the other voters can elect a leader without this node, which can then replace a lost log. */
+  readonly isRepairable: boolean;
+}
+
+/** Damage because of which a {@link RecoveredState} may lack votes and entries that the node has acknowledged. */
+export interface StorageDamage {
+  /** What was found. */
+  readonly reason: string;
+  /** The node has neither voted nor acknowledged an entry in a higher term or ballot. */
+  readonly term: Term;
+  /** At least the number of the engine's starts that the recovered hard state does not count. */
+  readonly starts: number;
+}
+
+/**
  * One atomic change of a node's durable state. The fields are applied in the order below; either all of them survive a
  * crash or none does.
  */
@@ -60,6 +81,8 @@ export interface DurableWrite {
   readonly hardState?: Bytes | undefined;
   /** Identity of the log; replaces the previous one. Added by the runtime, not by engines. */
   readonly identity?: LogIdentity | undefined;
+  /** Added by the runtime to its first write and whenever it changes. Must be durable no later than the write. */
+  readonly repairRecord?: RepairRecord | undefined;
 }
 
 /** Describes a snapshot: the state after applying all entries up to and including one position. */
@@ -84,6 +107,13 @@ export interface RecoveredState {
   readonly snapshot?: SnapshotMeta;
   /** Identity of the log; absent if none was saved. */
   readonly identity?: LogIdentity;
+  /**
+   * Present if the other fields are an earlier state of the node. The engine then neither votes nor campaigns until it
+   * reports `logRepaired`. That needs a read: request one when a leader is known. Only a storage whose
+   * {@link RepairRecord} allows it recovers such a state, and it reports the damage until the runtime has removed its
+   * mark `damaged`.
+   */
+  readonly damage?: StorageDamage;
 }
 
 /** Writes a snapshot sequentially. The snapshot becomes visible only with {@link SnapshotWriter.commit}. */

@@ -12,6 +12,7 @@ import { Memberships } from './memberships.js';
 import { priorityMax, type SharedSettings } from './options.js';
 import { Outbox } from './outbox.js';
 import { ReadBarriers } from './read-barriers.js';
+import { endRepairIfComplete, type Repair } from './repair.js';
 
 /** The fields that the state of every engine has. An engine extends them by its log, terms and votes. */
 export interface EngineState<Message extends EngineMessage = EngineMessage> {
@@ -23,6 +24,8 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   startNumberDurable: boolean;
   /** Why this node no longer takes part in the protocol: its disk has lost data that it had acknowledged. */
   dataLoss: string | undefined;
+  /** Set while the log may lack acknowledged entries. The node then neither votes nor campaigns. */
+  repair: Repair | undefined;
   readonly memberships: Memberships;
   membership: Membership;
   /** All other members: voters, outgoing voters and learners. */
@@ -92,7 +95,7 @@ export interface EngineLog {
  * @param lastStart - The stored start number; 0 at the first start.
  */
 export function initialState<Message extends EngineMessage>(
-  { id, seed, membership: founders, recovered: { snapshot } }: EngineStart,
+  { id, seed, membership: founders, recovered: { snapshot, damage } }: EngineStart,
   settings: SharedSettings,
   lastStart: number,
 ): Omit<EngineState<Message>, 'settings' | 'membership' | 'peers' | 'commitIndex'> {
@@ -103,9 +106,10 @@ export function initialState<Message extends EngineMessage>(
   return {
     id,
     random: new Random(seed),
-    startNumber: lastStart + 1,
+    startNumber: lastStart + (damage?.starts ?? 0) + 1,
     startNumberDurable: false,
     dataLoss: undefined,
+    repair: damage && { reason: damage.reason, through: undefined },
     memberships: new Memberships({ index: covered, membership }),
     role: 'follower',
     leader: undefined,
@@ -159,6 +163,7 @@ export function markApplied(state: EngineState, through: LogIndex): void {
       `applied index ${through} must not exceed the last index passed to the runtime`,
     );
   if (through > state.appliedIndex) state.appliedIndex = through;
+  endRepairIfComplete(state);
 }
 
 /**

@@ -40,6 +40,7 @@ export function sharedFingerprint(state: EngineState, log: EngineLog): Fingerpri
   const digest = new FingerprintBuilder().text(state.id);
   for (const limit of Object.values(state.settings)) digest.plain(limit);
   digest.number(state.startNumber).boolean(state.startNumberDurable).text(state.dataLoss);
+  if (state.repair !== undefined) digest.text(state.repair.reason).number(state.repair.through ?? -1);
   digest.number(state.memberships.known.length);
   for (const { index, membership } of state.memberships.known)
     addMembership(digest.number(index), membership);

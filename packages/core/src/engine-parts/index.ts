@@ -32,6 +32,7 @@ export {
 } from './options.js';
 export * from './outbox.js';
 export * from './read-barriers.js';
+export * from './repair.js';
 export * from './requests.js';
 export * from './start.js';
 export * from './transfer.js';

@@ -8,6 +8,7 @@ import type { Membership } from '../engine/membership.js';
 import type { LogIndex, NodeId } from '../ids.js';
 import type { EngineState } from './engine-state.js';
 import type { Reason } from './memberships.js';
+import { endRepairIfComplete, explainRepair } from './repair.js';
 
 /** Returns `NOT_LEADER` if another node is known to lead, otherwise `NO_LEADER`. */
 function leaderCode({ id, leader }: EngineState): 'NOT_LEADER' | 'NO_LEADER' {
@@ -90,6 +91,7 @@ export function refuseReplacedThrough(state: EngineState, index: LogIndex): void
 /** Says what a follower or learner is doing, for its status. */
 export function explainPassive(state: EngineState): string {
   const absence = explainAbsence(state);
+  if (state.repair !== undefined) return explainRepair(state.repair);
   if (state.leader !== undefined)
     return `follows ${state.leader}${absence === undefined ? '' : `, but ${absence}`}`;
   if (absence !== undefined) return absence;
@@ -149,6 +151,9 @@ export function receiveReadAnswer(
     if (index === undefined) refuseRead(state, context, `${from} cannot confirm that it is the leader`);
     else state.outbox.answer({ context, index });
   }
+  if (state.repair === undefined) return;
+  state.repair.through ??= index;
+  endRepairIfComplete(state);
 }
 
 /** Handles one tick for forwarded reads and refuses those that the leader did not answer in time. */

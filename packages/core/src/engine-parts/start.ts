@@ -66,7 +66,7 @@ export function resolveFounders({ members, membership }: Founders): Membership {
 
 function checkRecovered(recovered: RecoveredState): RecoveredState {
   // A misspelled `hardState` would start the engine without its votes.
-  const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity'];
+  const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity', 'damage'];
   const { discarded, entries, hardState, snapshot } = parseKnown(recovered, 'recovered', names);
   field.position(discarded, 'recovered.discarded');
   field.entries(entries, 'recovered.entries');

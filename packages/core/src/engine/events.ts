@@ -92,6 +92,8 @@ export type EngineEvent =
    * part. With `isMisconfigured`, its options contradict the log instead, and a restart with other options repairs it.
    */
   | { readonly type: 'dataLossFound'; readonly reason: string; readonly isMisconfigured?: boolean }
+  /** This node started on a damaged storage, has received all that it may have lost, and votes again. */
+  | { readonly type: 'logRepaired'; readonly through: LogIndex }
   /**
    * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not
    * (Raft §6). If there are outgoing voters, the change is still in progress. If the index is lower than in the

@@ -7,6 +7,7 @@
  * | `lost` | why the disk is known to lack acknowledged data |
  * | `wiped` | the peer that has recorded another incarnation of this node |
  * | `peer-writes` | the number of durable writes that each peer has reported |
+ * | `damaged` | the damage because of which the log is being repaired; set by the storage |
  * | `diverged` | the index at which the state differed |
  * | `skipped` | the commands that were listed in `skipCommands` before a snapshot covered them |
  * | `decided` | the commands that a majority has agreed to skip |

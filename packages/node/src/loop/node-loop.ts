@@ -43,6 +43,7 @@ import { type Applied, type ChangeOptions, Proposals, type ProposeOptions } from
 import { type BoundedAnswer, type BoundedReadOptions, type ReadOptions, Reads } from '../calls/reads.js';
 import { DiskSpaceWatch, hasReserveFor } from '../disk/disk-space-watch.js';
 import { Marks } from '../disk/marks.js';
+import { Repair } from '../disk/repair.js';
 import { ClosedError, NotAdmittedError, ReplicaFailedError } from '../errors.js';
 import type { EventStream } from '../events.js';
 import { readIdentityMessage } from '../identity/identity-messages.js';
@@ -53,6 +54,7 @@ import type { Limits } from '../limits.js';
 import type { Platform } from '../platform.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
+import { SnapshotScrubber } from '../snapshots/snapshot-scrubber.js';
 import { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
@@ -88,6 +90,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   readonly marks: Marks;
   readonly diskSpace: DiskSpaceWatch;
+  readonly repair: Repair;
   readonly incarnations: Incarnations;
   readonly identities: PeerIdentities;
   readonly writeCounts: WriteCounts;
@@ -100,6 +103,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly divergence: Divergence;
   readonly snapshots: SnapshotStore;
   readonly taker: SnapshotTaker;
+  readonly scrubber: SnapshotScrubber;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly outbox: PeerOutbox;
@@ -155,6 +159,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.#ticker = new Ticker(clock, tickMs);
     this.marks = new Marks(this);
     this.diskSpace = new DiskSpaceWatch(this);
+    this.repair = new Repair(this);
     this.incarnations = new Incarnations(this, node.identity);
     this.writeCounts = new WriteCounts(this);
     this.identities = new PeerIdentities(this, node.identity.founders, node.sharedSettings);
@@ -167,6 +172,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.divergence = new Divergence(this, node.snapshot?.index ?? 0);
     this.snapshots = new SnapshotStore(storage, node.snapshot, platform.scheduler, this.skips.recorded);
     this.taker = new SnapshotTaker(this, node.machine, node.snapshotInterval);
+    this.scrubber = new SnapshotScrubber(this);
     this.sender = new SnapshotSender(this);
     this.receiver = new SnapshotReceiver(this);
     this.outbox = new PeerOutbox(this);
@@ -238,6 +244,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   #execute(effects: Effects<EngineMessage>): void {
     if (effects.hasMore === true) this.schedule();
+    this.repair.follow(effects.events);
     this.#executor.execute(effects);
     for (const event of effects.events) {
       if (!this.isRunning) return;
@@ -263,9 +270,10 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     const { write } = save;
     if (write === undefined) return this.#executor.saved(save);
     const startedMs = this.clock.now();
-    const identity = this.#identityToRecord;
+    const [identity, repairRecord] = [this.#identityToRecord, this.repair.takeRecord()];
     this.#identityToRecord = undefined;
-    this.storage.save(identity === undefined ? write : { identity, ...write }).then(
+    // Only the first save adds an identity, and it also has a record.
+    this.storage.save(repairRecord === undefined ? write : { identity, repairRecord, ...write }).then(
       () => this.#saved(save, write, startedMs),
       (cause: unknown) => {
         this.fail(cause);
@@ -351,6 +359,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     if (!this.isRunning) return;
     this.stateCheck.tick();
     this.divergence.tick();
+    this.scrubber.tick();
     this.sender.tick();
     this.receiver.tick();
     this.skips.tick();
@@ -553,7 +562,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     for (const calls of [this.proposals, this.reads, this.leaderWaits]) calls.endAll(ofCalls);
     this.sender.stop();
     const taken = this.taker.abandon('the node has stopped');
-    this.#partsStopped = Promise.all([this.applier.finishCommand(), this.receiver.stop(), taken]);
+    this.#partsStopped = Promise.all([this.applier.finishCommand(), this.receiver.stop(), taken, this.scrubber.reading]);
     this.#ending.abort(reason);
   }
 

@@ -96,8 +96,8 @@ export function recoverNode<Result>(
     const created =
       tuning?.createEngine?.(start) ??
       choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
-    // A node that joined later may list any nodes that it knows.
-    if (options.founders !== undefined && founders.includes(id))
+    // A node that joined later may list any nodes that it knows. A damaged log may lack the current members.
+    if (options.founders !== undefined && founders.includes(id) && recovered.damage === undefined)
       checkPeers(options.founders, founders, created.status().membership);
     const engine = options.wrapEngine?.(created, choice, start, { timing, peers }) ?? created;
     return { engine, codec: tuning?.codec ?? choice.codec };

@@ -127,7 +127,7 @@ export class SnapshotReceiver {
       this.#offeredAgain(present);
       return;
     }
-    if (this.#loop.snapshots.newestIndex >= meta.index) {
+    if (!this.#loop.snapshots.wants(meta.index)) {
       this.#loop.step({ type: 'receive', message });
       this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
       return;

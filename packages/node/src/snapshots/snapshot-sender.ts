@@ -17,6 +17,11 @@ import {
 import { crc32c } from '@synod/integrity';
 import type { LoopCore } from '../loop/loop-core.js';
 import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
+import type { SnapshotScrubber } from './snapshot-scrubber.js';
+
+interface Loop extends LoopCore {
+  readonly scrubber: SnapshotScrubber;
+}
 
 /** Number of retries without progress after which a transfer is abandoned. */
 const retriesMax = 10;
@@ -43,7 +48,7 @@ interface Transfer {
 
 /** Snapshot transfers of one node to its peers. */
 export class SnapshotSender {
-  readonly #loop: LoopCore;
+  readonly #loop: Loop;
   readonly #transfers = new Map<NodeId, Transfer>();
   /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<EngineMessage>>();
@@ -51,7 +56,7 @@ export class SnapshotSender {
   /** Number of snapshots that became durable at a peer. */
   sent = 0;
 
-  constructor(loop: LoopCore) {
+  constructor(loop: Loop) {
     this.#loop = loop;
   }
 
@@ -252,7 +257,9 @@ export class SnapshotSender {
   }
 
   #readFailed(transfer: Transfer, cause: unknown): void {
-    if (this.#isLive(transfer)) this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
+    if (!this.#isLive(transfer)) return;
+    this.#loop.scrubber.unreadable(transfer.reader.meta.index, cause);
+    this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
   }
 
   #isLive(transfer: Transfer): boolean {

@@ -15,6 +15,8 @@ export class SnapshotStore {
   readonly #scheduler: Scheduler;
   #newestIndex: LogIndex;
   #commits: Promise<unknown>;
+  /** Whether the newest snapshot cannot be read. Another one through the same index may then replace it. */
+  isDamaged = false;
 
   /**
    * @param newest - The snapshot that the storage recovered, if any.
@@ -37,6 +39,11 @@ export class SnapshotStore {
     return this.#newestIndex;
   }
 
+  /** Returns whether a snapshot through an index would replace the stored one. */
+  wants(index: LogIndex): boolean {
+    return index > this.#newestIndex || (index === this.#newestIndex && this.isDamaged);
+  }
+
   /**
    * Commits a completely written snapshot, unless the stored snapshot is at least as new.
    *
@@ -44,12 +51,13 @@ export class SnapshotStore {
    */
   commit(writer: SnapshotWriter, meta: SnapshotMeta): Promise<boolean> {
     const committed = this.#commits.then(async () => {
-      if (this.#newestIndex >= meta.index) {
+      if (!this.wants(meta.index)) {
         await writer.abort();
         return false;
       }
       await writer.commit();
       this.#newestIndex = meta.index;
+      this.isDamaged = false;
       return true;
     });
     this.#commits = committed.catch(() => undefined);

@@ -88,9 +88,9 @@ export class SnapshotTaker {
     this.#interval = interval;
   }
 
-  /** Starts a snapshot if one is due. */
+  /** Starts a snapshot if one is due, or if the stored one is damaged. */
   takeIfDue(): void {
-    if (this.#isDue()) this.take();
+    if (this.#loop.snapshots.isDamaged || this.#isDue()) this.take();
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
@@ -170,7 +170,7 @@ export class SnapshotTaker {
     const { isRunning, applier, divergence, snapshots, clock, events } = this.#loop;
     const { state, isReadable, total } = applier;
     if (!isRunning || !isReadable || divergence.error !== undefined || this.#inProgress !== undefined) return;
-    if (state.index <= snapshots.newestIndex || clock.now() < this.#retryAtMs) return;
+    if (!snapshots.wants(state.index) || clock.now() < this.#retryAtMs) return;
     this.#abandoned = undefined;
     this.#begunAt = { ...total };
     events.emit({ type: 'snapshotStarted', at: { index: state.index, term: state.term } });

@@ -5,7 +5,7 @@
  * agreement does not.
  */
 import type { LogIndex, Term } from '@synod/core';
-import { holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
+import { explainRepair, holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
 import { durablyDecided, markDecided, rememberReplaced } from './decisions.js';
 import type { Accept, Heartbeat, MultiPaxosMessage, Prepare, Vote } from './messages.js';
 import { slotsAheadMax } from './options.js';
@@ -44,6 +44,7 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
 
 function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined {
   if (message.ballot < state.promised) return `this node has promised ballot ${state.promised}`;
+  if (state.repair !== undefined) return `this node ${explainRepair(state.repair)}`;
   if (message.ballot === state.promised) return undefined;
   // A leadership transfer bypasses the checks for a live leader, but only if this node has promised no ballot higher
   // than the transferring leader's. A deposed leader cannot give up the lease of its successor.

@@ -42,7 +42,7 @@ export function tickElection(state: PaxosState): void {
 export function campaign(state: PaxosState, reason: string): void {
   resetElectionClock(state);
   if (state.role === 'leader' || isBoundByLease(state)) return;
-  if (!mayLead(state) || diskStalls(state)) {
+  if (!mayLead(state) || diskStalls(state) || state.repair !== undefined) {
     setLeader(state, undefined);
     return mayLead(state) ? undefined : announce(state);
   }
@@ -75,7 +75,7 @@ function ownNextBallot(state: PaxosState): Term {
 /** Answers a probe: whether this node would promise a new ballot. */
 export function receiveProbe(state: PaxosState, message: Probe): void {
   requestDecisions(state, message.from, message.decided);
-  const willing = !hasActiveLeader(state) && !isBoundByLease(state);
+  const willing = !hasActiveLeader(state) && !isBoundByLease(state) && state.repair === undefined;
   report(state, {
     type: 'voteAnswered',
     candidate: message.from,
@@ -84,7 +84,7 @@ export function receiveProbe(state: PaxosState, message: Probe): void {
     granted: willing,
     reason: willing
       ? 'there was no recent message from a leader'
-      : `there was a recent message from ${state.leader ?? 'a leader'}`,
+      : (state.repair?.reason ?? `there was a recent message from ${state.leader ?? 'a leader'}`),
   });
   state.outbox.send({
     from: state.id,
@@ -156,7 +156,7 @@ export function sendNominate(state: PaxosState, to: NodeId, transfer: boolean): 
 export function receiveNominate(state: PaxosState, message: Nominate): void {
   recordBallot(state, message.ballot);
   if (state.role === 'leader') return ignore(state, message, 'this node is already the leader');
-  if (!mayLead(state)) return ignore(state, message, 'this node has no vote');
+  if (!mayLead(state) || state.repair !== undefined) return ignore(state, message, 'this node has no vote');
   if (message.transfer) {
     if (message.from !== state.leader)
       return ignore(state, message, `${message.from} is not the known leader`);

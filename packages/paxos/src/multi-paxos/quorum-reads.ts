@@ -43,11 +43,12 @@ export function requestLastVotes(state: PaxosState): void {
   countAnswers(state, round);
 }
 
-/** Answers with the last slot in which this node has voted. */
+/** Answers with the last slot in which this node has voted, unless it may have lost votes. */
 export function receiveVotesRequest(
   state: PaxosState,
   { from: to, startNumber, request }: VotesRequest,
 ): void {
+  if (state.repair !== undefined) return;
   const { id: from, promised: ballot, slots } = state;
   state.outbox.send({ from, to, type: 'votesAnswer', ballot, startNumber, request, last: slots.lastIndex });
 }

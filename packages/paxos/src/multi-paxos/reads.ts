@@ -18,7 +18,7 @@ export function requestRead(state: PaxosState, context: ReadContext, mode: ReadM
     state.outbox.answer({ context, index: state.commitIndex });
   } else if (pendingReads(state) >= state.settings.pendingReadsMax) {
     refuseExcessRead(state, context, pendingReads(state));
-  } else if (mode === 'quorum') {
+  } else if (mode === 'quorum' && state.repair === undefined) {
     state.quorumReads.waiting.push(context);
   } else {
     readByLeader(state, context);

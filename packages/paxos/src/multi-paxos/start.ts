@@ -2,6 +2,7 @@
 
 import { initialState, resetElectionClock, resolveStart } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
+import { nextBallot } from '../ballot.js';
 import { blankHardState, decodeHardState } from './hard-state.js';
 import type { MultiPaxosMessage } from './messages.js';
 import { type MultiPaxosOptions, ownOptionNames, resolveOptions } from './options.js';
@@ -17,7 +18,9 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const { id, recovered } = start;
   const settings = resolveOptions(options);
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
-  const { snapshot } = recovered;
+  const { snapshot, damage } = recovered;
+  const promised =
+    damage === undefined ? hardState.promised : nextBallot(Math.max(hardState.promised, damage.term), 1);
   const slots = new Slots(recovered.discarded, recovered.entries, hardState.votesAgain);
   const covered = snapshot?.index ?? 0;
   invariant(covered >= slots.discarded.index, 'a snapshot must cover the discarded slots');
@@ -31,17 +34,17 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     ...shared,
     settings,
     ...membershipInEffect({ memberships, settings, id }),
-    promised: hardState.promised,
+    promised,
     highestSeen: recovered.entries.reduce(
       (highest, { term }) => Math.max(highest, term),
-      Math.max(hardState.promised, snapshot?.term ?? 0),
+      Math.max(promised, snapshot?.term ?? 0),
     ),
     slots,
     commitIndex,
     savedDecided: hardState.decided,
     membershipSave: 0,
     // Each start begins with a different number, so that answers to probes from before a restart are recognized.
-    probe: (hardState.startNumber + 1) * 0x100000,
+    probe: shared.startNumber * 0x100000,
     probed: new Map(),
     yielded: false,
     acknowledgements: new SlotRanges(),

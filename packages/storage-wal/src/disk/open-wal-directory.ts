@@ -15,6 +15,9 @@ import { type DirectoryLock, lockDirectory } from './directory-lock.js';
 import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
 import { WatchedDirectory } from './watched-directory.js';
 
+/** After a power loss, the loss of the batches of this last period cannot be noticed. */
+const syncEndEveryMs = 1000;
+
 /**
  * Opens the storage in a directory, creating both if they do not exist.
  *
@@ -55,7 +58,9 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
 /** Returns a storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
 function locked(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock): WalStorage {
   const closeFiles = storage.close.bind(storage);
+  const timer = setInterval(() => void storage.syncLogEnd(), syncEndEveryMs).unref();
   const close = async () => {
+    clearInterval(timer);
     directory.stop();
     const isReported = directory.isLost;
     try {

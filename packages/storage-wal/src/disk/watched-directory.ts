@@ -16,8 +16,8 @@ import { nodeFileSystem } from './node-file-system.js';
 
 const checkEveryMs = 1000;
 
-/** Paths of the files that a restart needs. */
-const neededPaths = /^identity$|\.log$|\.snapshot$/;
+/** Paths of the files that a restart needs. A lost snapshot is not among them, because the node takes another one. */
+const neededPaths = /^identity$|\.log$/;
 
 /** Number of bytes at the start of a write that are remembered. They include the checksum of a batch's header. */
 const sampleBytes = 32;
@@ -79,6 +79,7 @@ export class WatchedDirectory implements FileSystem {
 
   async rename(from: string, to: string): Promise<void> {
     this.#checkBeforeUse(to);
+    this.#files.delete(from);
     this.#files.delete(to);
     await this.#disk.rename(from, to);
     this.#remember(to);

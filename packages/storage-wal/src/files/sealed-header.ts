@@ -23,8 +23,6 @@ export interface FileFormat {
   readonly kind: string;
   /** Version that this code reads and writes, 1 to 255. */
   readonly version: number;
-  /** Advice in the error for a damaged file, if it differs from the default. */
-  readonly advice?: string;
 }
 
 /**
@@ -94,14 +92,11 @@ export function openHeaderFile<Header>(
   const { header, end } = openHeader(bytes, format, file, read);
   if (end === bytes.length) return header;
   const found = `${bytes.length - end} additional bytes`;
-  throw new StorageCorruptError({ file, offset: end, expected: 'the end of the file', found }, format.advice);
+  throw new StorageCorruptError({ file, offset: end, expected: 'the end of the file', found });
 }
 
 function damaged(format: FileFormat, file: string, found: string): StorageCorruptError {
-  return new StorageCorruptError(
-    { file, offset: 0, expected: `a sealed ${format.kind} header`, found },
-    format.advice,
-  );
+  return new StorageCorruptError({ file, offset: 0, expected: `a sealed ${format.kind} header`, found });
 }
 
 const incarnationLength = 16;

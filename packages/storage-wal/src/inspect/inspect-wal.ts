@@ -7,7 +7,6 @@ import {
   type FileSystem,
   type Incarnation,
   InvalidArgumentError,
-  isSynodError,
   type LogPosition,
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
@@ -21,13 +20,13 @@ import {
 } from '../files/file-operations.js';
 import { decodeIdentity, identityPath } from '../files/identity-file.js';
 import { readRetired, retiredPath } from '../files/marks.js';
-import { closedMarkPath } from '../log/closed-mark.js';
+import { readLogEnd } from '../log/log-end.js';
 import { RecoveredEntries } from '../log/recovered-entries.js';
 import { listSegments, type RecoveredLog, recoverLog, type TornTail } from '../log/recovery.js';
 import { segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
 import { readIdentity, readInterruptedCreation } from '../open-wal.js';
 import { snapshotPath, snapshotsDirectory } from '../snapshots/snapshot-format.js';
-import { checkCovered, listSnapshots, openSnapshotFile } from '../snapshots/snapshot-reader.js';
+import { checkCovered, listSnapshots, verifySnapshot } from '../snapshots/snapshot-reader.js';
 import type {
   InspectedIdentity,
   InspectedLog,
@@ -84,15 +83,15 @@ class Inspector {
   async inspect(): Promise<WalInspection> {
     const names = await listIfExists(this.#fileSystem, rootDirectory);
     if (!names.includes(walDirectory) && !names.includes(identityPath)) throw noStorageError();
-    const walNames = await listIfExists(this.#fileSystem, walDirectory);
     this.#sequences = names.includes(walDirectory) ? await listSegments(this.#fileSystem) : [];
-    this.#closedMark = walNames.includes(closedMarkPath.slice(walDirectory.length + 1));
     const retired = await readRetired(this.#fileSystem, names);
     if (retired !== undefined) this.#findings.push(retiredFinding(retired));
     if (names.includes(identityPath + temporarySuffix)) this.#addLeftover(identityPath + temporarySuffix);
     const identity = await this.#readIdentity(names);
     const incarnationOfLog = await this.#incarnationOfLog();
     const incarnation = identity?.own ?? incarnationOfLog;
+    const end = await readLogEnd(this.#fileSystem, incarnation ?? noIncarnation);
+    this.#closedMark = end?.isClosed === true;
     const log = await this.#readLog(incarnation);
     const { segments, state } = await this.#walkLog(incarnation, log);
     const snapshots = await this.#readSnapshots(state.discarded);
@@ -185,7 +184,7 @@ class Inspector {
   async #readSnapshot(position: LogPosition, newest: boolean): Promise<InspectedSnapshot> {
     const file = snapshotPath(position);
     const bytes = await withFile(this.#fileSystem, file, 'existing', (handle) => handle.size());
-    const damage = await readAll(this.#fileSystem, file).catch((error: unknown) => damageOf(error, file));
+    const damage = await verifySnapshot(this.#fileSystem, file);
     if (!newest) this.#addLeftover(file);
     else if (damage !== undefined) this.#findings.push(corruptionFinding(damage));
     return { file, position, newest, bytes, checksumGood: damage === undefined };
@@ -287,31 +286,11 @@ function inspectedLog(recovered: RecoveredEntries): InspectedLog {
   };
 }
 
-/** Number of bytes per read. */
-const readBytes = 1 << 20;
-
-async function readAll(fileSystem: FileSystem, file: string): Promise<undefined> {
-  const reader = await openSnapshotFile(fileSystem, file);
-  try {
-    for (let offset = 0; offset < reader.bytesTotal; offset += readBytes)
-      await reader.read(offset, readBytes);
-  } finally {
-    await reader.close();
-  }
-}
-
-/** A trailer with a valid checksum but impossible content counts as damage too. */
-function damageOf(error: unknown, file: string): StorageCorruptError {
-  if (error instanceof StorageCorruptError) return error;
-  if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
-  return new StorageCorruptError({ file, offset: 0, expected: 'a complete snapshot', found: error.message });
-}
-
 // Describes findings: what each one means for the data, and what to do about it.
 
 const replaceAdvice =
-  'do not start a node on this directory: restore the undamaged file if a copy of exactly this ' +
-  'state exists; otherwise remove this member and add a new one with a new id and an empty directory, ' +
+  'a node of a cluster with three or more voters repairs its log and its snapshot when it is started; if it refuses to ' +
+  'start, restore the undamaged file if a copy of exactly this state exists; otherwise remove this member and add a new one with a new id and an empty directory, ' +
   'which copies the state from its peers; if too few peers are left, restore a backup';
 
 /** Order in which findings are reported. */
@@ -349,7 +328,7 @@ function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
  * @param bytes - Length of the damaged range in bytes, if known.
  */
 function corruptionFinding({ file, offset, expected, found }: Corruption, bytes?: number): WalFinding {
-  const rest = { meaning: meaningOf(file), advice: adviceFor(file) };
+  const rest = { meaning: meaningOf(file), advice: replaceAdvice };
   const size = bytes === undefined ? {} : { bytes };
   return { kind: 'corruption', file, offset, ...size, expected, found, ...rest };
 }
@@ -393,17 +372,7 @@ function retiredFinding(reason: string): WalFinding {
 function meaningOf(file: string): string {
   if (file === identityPath)
     return 'the storage does not know whether it may vote, and does not know its peers: a peer whose disk was wiped would be accepted';
-  if (file === closedMarkPath)
-    return 'the clean-close mark is damaged, so the end of the log cannot be verified';
   if (file.startsWith(snapshotsDirectory))
     return 'the state through the index of this snapshot cannot be read, and the log before it may be gone';
   return 'acknowledged entries, votes or promises are damaged or missing, and other nodes rely on them';
-}
-
-function adviceFor(file: string): string {
-  if (file !== closedMarkPath) return replaceAdvice;
-  return (
-    'this disk has lost data that was synced; if everything else is intact, a repair ' +
-    'sets the clean-close mark aside, and the log is then recovered as after a crash'
-  );
 }

@@ -138,7 +138,7 @@ export interface WalInspection {
   readonly verdict: WalVerdict;
   /** Differences from the state after a clean close, the most severe first. */
   readonly findings: readonly WalFinding[];
-  /** Whether the file `wal/closed` exists. A clean close writes this file. */
+  /** Whether the file `log-end` says that the storage was closed cleanly. */
   readonly closedMark: boolean;
   /** Content of the identity file; absent when it is missing or damaged. */
   readonly identity?: InspectedIdentity;

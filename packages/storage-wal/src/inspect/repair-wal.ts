@@ -9,7 +9,7 @@ import { parseKnown } from '@synod/core/toolkit';
 import { directoryOf, listIfExists, replaceFile, rootDirectory, withFile } from '../files/file-operations.js';
 import { encodeIdentity, identityPath } from '../files/identity-file.js';
 import { retire } from '../files/marks.js';
-import { closedMarkPath } from '../log/closed-mark.js';
+import { logEndPath } from '../log/log-end.js';
 import { segmentHeaderBytes, segmentPath, segmentSequence, walDirectory } from '../log/segment.js';
 import { snapshotsDirectory } from '../snapshots/snapshot-format.js';
 import { firstDamage, inspectWal, isBefore } from './inspect-wal.js';
@@ -83,7 +83,8 @@ export async function planWalRepair(
   parseKnown(options, 'options', ['discardAcknowledged']);
   const sections: SectionSummary[] = [];
   const inspection = await inspectWal(fileSystem, (section) => sections.push(summaryOf(section)));
-  return new Planner(inspection, sections, options.discardAcknowledged === true).plan();
+  const hasLogEnd = (await fileSystem.list(rootDirectory)).includes(logEndPath);
+  return new Planner(inspection, sections, options.discardAcknowledged === true, hasLogEnd).plan();
 }
 
 /** A range of the log without its bytes. */
@@ -101,12 +102,14 @@ class Planner {
   readonly #inspection: WalInspection;
   readonly #sections: readonly SectionSummary[];
   readonly #mayDiscard: boolean;
+  readonly #hasLogEnd: boolean;
   readonly #steps: RepairStep[] = [];
   readonly #unrepaired: WalFinding[] = [];
   #discards = false;
   #cut: SegmentPosition | undefined;
 
-  constructor(inspection: WalInspection, sections: readonly SectionSummary[], mayDiscard: boolean) {
+  constructor(inspection: WalInspection, sections: readonly SectionSummary[], mayDiscard: boolean, hasLogEnd: boolean) {
+    this.#hasLogEnd = hasLogEnd;
     this.#inspection = inspection;
     this.#sections = sections;
     this.#mayDiscard = mayDiscard;
@@ -137,18 +140,9 @@ class Planner {
     else if (kind === 'tornTail') {
       const reason = 'a crash interrupted the write of this batch; it was never acknowledged';
       this.#steps.push({ type: 'cut', file, offset, bytes, reason });
-    } else if (file === closedMarkPath) this.#planMark(finding);
-    else if (file.startsWith(`${snapshotsDirectory}/`)) this.#planSnapshot(finding);
+    } else if (file.startsWith(`${snapshotsDirectory}/`)) this.#planSnapshot(finding);
     else if (file === identityPath) this.#planIdentity(finding);
     else this.#planLog(finding);
-  }
-
-  /** If the log is complete, a damaged `closed` mark contains nothing that is needed. */
-  #planMark(finding: WalFinding): void {
-    const torn = this.#inspection.findings.some(({ kind }) => kind === 'tornTail');
-    const reason = 'the clean-close mark is damaged, but the log is intact';
-    if (torn) this.#planLog(finding);
-    else this.#steps.push({ type: 'setAside', file: finding.file, reason });
   }
 
   /**
@@ -215,7 +209,7 @@ class Planner {
     const cut = this.#discards ? this.#cutPosition() : undefined;
     if (cut === undefined) return;
     this.#cut = cut;
-    const { segments, closedMark } = this.#inspection;
+    const { segments } = this.#inspection;
     const file = segmentPath(cut.sequence);
     const reason = 'acknowledged data is damaged from here on';
     for (const step of this.#steps.splice(0)) if (step.type !== 'cut') this.#steps.push(step);
@@ -224,11 +218,8 @@ class Planner {
     }
     const length = segments.find(({ sequence }) => sequence === cut.sequence)?.bytes ?? cut.offset;
     this.#steps.push({ type: 'cut', file, offset: cut.offset, bytes: length - cut.offset, reason });
-    const marked = this.#steps.some((step) => step.type === 'setAside' && step.file === closedMarkPath);
-    if (closedMark && !marked) {
-      const mark = 'the log no longer ends where it was closed';
-      this.#steps.push({ type: 'setAside', file: closedMarkPath, reason: mark });
-    }
+    if (this.#hasLogEnd)
+      this.#steps.push({ type: 'setAside', file: logEndPath, reason: 'it counts batches that are discarded' });
   }
 
   /** Adds the step that retires the storage. It comes first, so that no node can start on a half-repaired storage. */

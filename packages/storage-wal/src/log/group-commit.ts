@@ -12,6 +12,7 @@ import {
   type DurableWrite,
   InvalidArgumentError,
   isSynodError,
+  type RepairRecord,
   StorageFullError,
 } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
@@ -45,6 +46,8 @@ interface WaitingBatch {
   readonly writes: DurableWrite[];
   readonly settled: Deferred<void>;
   entries: number;
+  /** The latest record among its writes. */
+  repairRecord: RepairRecord | undefined;
 }
 
 /** A write buffer is discarded instead of reused if its size exceeds this multiple of the batch limit. */
@@ -181,6 +184,7 @@ export class GroupCommit {
     }
     batch.writes.push(write);
     batch.entries += write.entries.length;
+    batch.repairRecord = write.repairRecord ?? batch.repairRecord;
     this.#flushing ??= this.#flush();
     return batch.settled.promise;
   }
@@ -215,7 +219,7 @@ export class GroupCommit {
     if (last !== undefined && last.writer.length < this.#limits.batchBytesMax) return last;
     const writer = this.#spares.pop() ?? new ByteWriter(1 << 14);
     beginBatch(writer);
-    const batch: WaitingBatch = { writer, writes: [], settled: deferred(), entries: 0 };
+    const batch: WaitingBatch = { writer, writes: [], settled: deferred(), entries: 0, repairRecord: undefined };
     this.#waiting.push(batch);
     return batch;
   }
@@ -292,19 +296,21 @@ export class GroupCommit {
     return changed;
   }
 
-  async #append(writer: ByteWriter): Promise<void> {
+  async #append(batch: WaitingBatch): Promise<void> {
+    const { writer, repairRecord } = batch;
     try {
+      if (repairRecord !== undefined) await this.#chain.end.record(repairRecord);
       if (!this.#chain.hasRoomFor(writer.length)) await this.#compactor.rotate();
       await this.#chain.append(writer);
     } catch (error) {
       if (!(error instanceof StorageFullError) || !(await this.releaseReserve(writer.length))) throw error;
-      await this.#append(writer);
+      await this.#append(batch);
     }
   }
 
   async #commit(batch: WaitingBatch): Promise<void> {
     const { writer, writes } = batch;
-    await this.#append(writer);
+    await this.#append(batch);
     if (this.#reserve.isMeasuringDue(writer.length)) await this.#reserve.measure();
     const segment = this.#chain.last;
     for (const write of writes) this.#compactor.locations.apply(write, segment);

@@ -5,15 +5,16 @@
  * follows it, and at least one of its sectors is missing. Such a batch was never acknowledged. Any other invalid frame
  * was once written completely and may have been acknowledged, so it is reported as corruption (Alagappan et al.,
  * "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018, §3.3, describes this distinction). Trailing zeros
- * in the file are preallocated space, not an invalid frame.
+ * in the file are preallocated space, not an invalid frame. Finally, the log must have as many batches as the file
+ * `log-end` counts.
  *
  * Reading changes nothing on disk: when an error is reported, all files are as they were.
  */
-import { type FileSystem, type Incarnation, isSynodError } from '@synod/core';
+import { type FileSystem, type Incarnation, isSynodError, type RecoveredState } from '@synod/core';
 import { StorageCorruptError } from '../errors.js';
 import { readWhole, temporarySuffix, withFile } from '../files/file-operations.js';
 import { type Batch, decodeBatch, type LogRecord } from './batch.js';
-import { checkClosedMark, closedMarkPath, decodeClosedMark } from './closed-mark.js';
+import { type LogEnd, logEndPath, readLogEnd } from './log-end.js';
 import { LogLocations } from './log-locations.js';
 import { RecoveredEntries } from './recovered-entries.js';
 import {
@@ -73,8 +74,8 @@ export interface RecoveredLog {
   readonly lastBatch: BatchPosition | undefined;
   /** Length of the last segment's file, including preallocated zeros but excluding any torn write. */
   readonly fileBytes: number;
-  /** Whether the log was closed cleanly. */
-  readonly closed: boolean;
+  /** Content of the file `log-end`, if it is readable. */
+  readonly end: LogEnd | undefined;
   /** The torn write at the end of the log, if any. */
   readonly tornTail: TornTail | undefined;
   /** Number of the next segment if it was prepared but not renamed yet. */
@@ -109,16 +110,31 @@ export async function recoverLog(
   for (const sequence of run.sequences) await reader.readSegment(sequence);
   reader.checkBegin();
   const unpublishedSegment = await reader.checkEnd(names);
-  const closed = names.has(closedMarkPath.slice(walDirectory.length + 1));
-  if (closed) reader.checkClosed(decodeClosedMark(await readWhole(fileSystem, closedMarkPath)));
+  const end = await readLogEnd(fileSystem, incarnation);
+  reader.checkLength(end?.nextBatch ?? 1);
   const leftovers = [...names].filter(
     (name) => name.endsWith(temporarySuffix) && name !== preparedName(unpublishedSegment),
   );
   return reader.finish({
-    closed,
+    end,
     unpublishedSegment,
     leftovers: [...leftovers.map((name) => `${walDirectory}/${name}`), ...run.beforeGap.map(segmentPath)],
   });
+}
+
+/** Returns the state that a damaged log had just before its first damage; `undefined` if no such state is complete. */
+export async function recoverPrefix(
+  fileSystem: FileSystem,
+  incarnation: Incarnation,
+): Promise<RecoveredState | undefined> {
+  const sequences = await listSegments(fileSystem);
+  const reader = new LogReader(fileSystem, incarnation, { sequences, beforeGap: [] }, sectorBytesByDefault);
+  try {
+    for (const sequence of sequences) await reader.readSegment(sequence);
+  } catch (error) {
+    if (!(error instanceof StorageCorruptError)) throw error;
+  }
+  return reader.prefix();
 }
 
 /**
@@ -208,17 +224,21 @@ class LogReader {
     return next;
   }
 
-  checkClosed(mark: ReturnType<typeof decodeClosedMark>): void {
-    const last = this.#segments.at(-1);
-    checkClosedMark(mark, {
-      segment: last?.sequence ?? 0,
-      lengthBytes: last?.lengthBytes ?? 0,
-      fileBytes: this.#fileBytes,
-      nextBatch: this.#nextBatch ?? 1,
-    });
+  /** Checks that the log has all batches before a number. */
+  checkLength(nextBatch: number): void {
+    const [last, found] = [this.#segments.at(-1), this.#nextBatch ?? 1];
+    if (found >= nextBatch) return;
+    const expected = `batch ${found}, because ${logEndPath} counts ${nextBatch - 1} durable batches`;
+    const rest = this.#tornTail === undefined ? 'the end of the log' : 'an incomplete batch';
+    throw corrupt(segmentPath(last?.sequence ?? 1), last?.lengthBytes ?? 0, expected, rest);
   }
 
-  finish(rest: Pick<RecoveredLog, 'closed' | 'unpublishedSegment' | 'leftovers'>): RecoveredLog {
+  /** Returns the state after the batches read so far, unless it depends on segments that are gone. */
+  prefix(): RecoveredState | undefined {
+    return (this.#run.sequences[0] ?? 1) > this.#logStart ? undefined : this.#entries.recover();
+  }
+
+  finish(rest: Pick<RecoveredLog, 'end' | 'unpublishedSegment' | 'leftovers'>): RecoveredLog {
     const obsolete = this.#segments.filter(({ sequence }) => sequence < this.#logStart);
     return {
       ...rest,

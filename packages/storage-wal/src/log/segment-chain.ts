@@ -18,6 +18,7 @@ import {
 import { isOutOfSpace, StorageFailedError } from '../errors.js';
 import type { WalLimits } from '../wal-options.js';
 import { beginBatch, encodeSegmentEnd, sealBatch } from './batch.js';
+import type { LogEndFile } from './log-end.js';
 import type { SegmentFile } from './recovery.js';
 import {
   encodeSegmentHeader,
@@ -40,6 +41,8 @@ export interface SegmentChainInit {
   readonly segments: SegmentFile[];
   /** Number of the next batch. */
   readonly nextBatch: number;
+  /** Counts the durable batches. */
+  readonly end: LogEndFile;
   /** Length of the last segment's file in bytes, including its zeros. */
   readonly fileBytes: number;
   /** Number of zeros to preallocate, and maximum length of a segment. */
@@ -85,6 +88,11 @@ export class SegmentChain {
   static async open(init: SegmentChainInit): Promise<SegmentChain> {
     const last = init.segments.at(-1) ?? { sequence: 1, lengthBytes: segmentHeaderBytes };
     return new SegmentChain(init, last, await init.fileSystem.open(segmentPath(last.sequence), 'existing'));
+  }
+
+  /** The file that counts the durable batches. */
+  get end(): LogEndFile {
+    return this.#init.end;
   }
 
   /** Number of the oldest segment. */
@@ -139,7 +147,7 @@ export class SegmentChain {
   async append(batch: ByteWriter): Promise<void> {
     await this.#put(batch, this.#zerosAfter(batch.length));
     await this.#file.dataSync();
-    this.#advance(batch);
+    await this.#advance(batch);
   }
 
   /** Appends the last batch of a segment and truncates the zeros after it. One sync covers both changes. */
@@ -147,7 +155,7 @@ export class SegmentChain {
     await this.#put(batch, []);
     await this.#truncateZeros(this.#last.lengthBytes + batch.length);
     await this.#file.dataSync();
-    this.#advance(batch);
+    await this.#advance(batch);
   }
 
   async #put(batch: ByteWriter, ahead: readonly Uint8Array[]): Promise<void> {
@@ -176,7 +184,8 @@ export class SegmentChain {
     this.#fileBytes = lengthBytes;
   }
 
-  #advance(batch: ByteWriter): void {
+  async #advance(batch: ByteWriter): Promise<void> {
+    await this.end.advance(this.#nextBatch + 1);
     this.#syncs++;
     this.#last.lengthBytes += batch.length;
     this.#nextBatch++;
@@ -251,9 +260,9 @@ export class SegmentChain {
     await this.#file.dataSync();
   }
 
-  /** Closes the file. */
+  /** Closes the files. */
   async close(): Promise<void> {
-    await this.#file.close();
+    await Promise.all([this.#file.close(), this.end.close()]);
   }
 }
 
@@ -262,14 +271,15 @@ export class SegmentChain {
  *
  * @param fileSystem - File system of the storage.
  * @param header - Content of the header.
+ * @param batches - Sealed batches with which the segment begins.
  * @throws {@link StorageFullError} when the disk is full.
  */
-export async function prepareSegment(fileSystem: FileSystem, header: SegmentHeader): Promise<void> {
+export async function prepareSegment(fileSystem: FileSystem, header: SegmentHeader, batches: readonly Uint8Array[] = []): Promise<void> {
   const path = segmentPath(header.sequence) + preparedSuffix;
   await fileSystem.remove(path);
   const file = await convertFullError(() => fileSystem.open(path, 'create'));
   try {
-    await convertFullError(() => file.write([encodeSegmentHeader(header)], 0));
+    await convertFullError(() => file.write([encodeSegmentHeader(header), ...batches], 0));
     await file.dataSync();
   } finally {
     await file.close();

@@ -7,6 +7,7 @@ import {
   type FileHandle,
   type FileSystem,
   InvalidArgumentError,
+  isSynodError,
   type LogPosition,
   type SnapshotMeta,
   type SnapshotReader,
@@ -98,6 +99,30 @@ export async function openSnapshotFile(
   } catch (error) {
     await handle.close();
     throw error;
+  }
+}
+
+/** Number of bytes that {@link verifySnapshot} reads at a time. */
+const verifyBytes = 1 << 20;
+
+/** Reads a whole snapshot, and returns its first damage, if any. */
+export async function verifySnapshot(
+  fileSystem: FileSystem,
+  file: string,
+): Promise<StorageCorruptError | undefined> {
+  let reader: SnapshotReader | undefined;
+  try {
+    reader = await openSnapshotFile(fileSystem, file);
+    for (let offset = 0; offset < reader.bytesTotal; offset += verifyBytes)
+      await reader.read(offset, verifyBytes);
+    return undefined;
+  } catch (error) {
+    if (error instanceof StorageCorruptError) return error;
+    // A trailer with a valid checksum but impossible content counts as damage too.
+    if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
+    return new StorageCorruptError({ file, offset: 0, expected: 'a complete snapshot', found: error.message });
+  } finally {
+    await reader?.close();
   }
 }
 

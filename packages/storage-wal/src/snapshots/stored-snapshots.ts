@@ -86,6 +86,8 @@ export class StoredSnapshots {
       this.#open.add(abort);
       return writer;
     } catch (error) {
+      // Another program may have deleted the directory.
+      this.#directoryMade = false;
       throw new SnapshotFailedError(`beginning a snapshot in ${temporaryPath}`, error);
     }
   }

@@ -57,6 +57,8 @@ const sentences: Sentences = {
   stopped: ['info', 'stopped'],
   failed: ['error', 'failed: {reason}'],
   dataLossFound: ['error', 'data was lost: {reason}'],
+  damageFound: ['error', 'found damage on its disk, and repairs it: {reason}'],
+  logRepaired: ['info', 'has repaired its log through index {through}, and votes again'],
   campaignStarted: ['info', 'starts an election for term {term}: {reason}'],
   transferStarted: ['info', 'transfers the leadership to {to}: {reason}'],
   membershipChanged: ['info', 'the members changed at index {index}: {reason}'],

@@ -117,6 +117,7 @@ const situations: Partial<Record<EngineEvent['type'], string>> = {
   logDiscarded: 'log discarded',
   readConfirmed: 'read confirmed',
   dataLossFound: 'data loss found',
+  logRepaired: 'log repaired',
   messageIgnored: 'message ignored',
 };
 

@@ -1,0 +1,63 @@
+/**
+ * Reads the stored snapshot again and again, a part every second. Otherwise damage would be found only by a restart or a
+ * lagging peer, and could meanwhile reach a majority of the nodes. A snapshot that cannot be read is taken again.
+ */
+import type { LogIndex } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import type { LoopCore } from '../loop/loop-core.js';
+import type { SnapshotStore } from './snapshot-store.js';
+
+interface Loop extends LoopCore {
+  readonly snapshots: SnapshotStore;
+}
+
+const readEveryMs = 1000;
+const readBytes = 1024 * 1024;
+
+/** Looks for damage in the stored snapshot of one node. */
+export class SnapshotScrubber {
+  readonly #loop: Loop;
+  #offset = 0;
+  #idleMs = 0;
+  /** Settles when the current read has ended. */
+  reading: Promise<void> | undefined;
+
+  constructor(loop: Loop) {
+    this.#loop = loop;
+  }
+
+  /** Advances the time by one tick. */
+  tick(): void {
+    const { newestIndex, isDamaged } = this.#loop.snapshots;
+    if (newestIndex === 0 || isDamaged || this.reading !== undefined) return;
+    this.#idleMs += this.#loop.tickMs;
+    if (this.#idleMs < readEveryMs) return;
+    this.#idleMs = 0;
+    this.reading = this.#readPart()
+      .catch((cause: unknown) => this.unreadable(newestIndex, cause))
+      .finally(() => {
+        this.reading = undefined;
+      });
+  }
+
+  /** Handles a failed read of the snapshot through an index, unless it was replaced in the meantime. */
+  unreadable(index: LogIndex, cause: unknown): void {
+    const { snapshots, isRunning, events } = this.#loop;
+    if (!isRunning || index !== snapshots.newestIndex || snapshots.isDamaged) return;
+    snapshots.isDamaged = true;
+    const reason = String(Object(cause).finding ?? describeThrown(cause));
+    events.emit({ type: 'damageFound', reason });
+  }
+
+  async #readPart(): Promise<void> {
+    const reader = await this.#loop.storage.openSnapshot();
+    if (reader === undefined) return;
+    try {
+      if (this.#offset >= reader.bytesTotal) this.#offset = 0;
+      await reader.read(this.#offset, readBytes);
+      this.#offset += readBytes;
+    } finally {
+      await reader.close();
+    }
+  }
+}
