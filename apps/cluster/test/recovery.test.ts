@@ -85,6 +85,8 @@ describe('restarts', () => {
       const bytes = await fs.readFile(first);
       bytes.fill(0xff, 40, 60);
       await fs.writeFile(first, bytes);
+      // Without its highest term, a node cannot have its log repaired.
+      await fs.rm(path.join(cluster.data, id, 'log-end'));
     }
     const port = String(await reservePorts(60));
     const { code, stderr } = await runSynod(['demo', '--bare', '--data', cluster.data, '--port', port]);
@@ -136,15 +138,25 @@ describe('disk damage', () => {
   });
   afterEach(cleanUp);
 
-  it('a changed byte in the middle of the log stops the node with file and offset, and the others continue', async () => {
+  it('a changed byte in the log is repaired; if the term is lost too, it stops the node with file and offset', async () => {
     for (let count = 0; count < 20; count++) await cluster.put('key', `value-${count}`);
     const follower = await cluster.follower();
     await cluster.kill(follower);
-    const [first = ''] = await segments(follower);
-    const bytes = await fs.readFile(first);
-    const middle = Math.floor(withoutZeros(bytes).length / 2);
-    bytes[middle] = (bytes[middle] ?? 0) ^ 0x10;
-    await fs.writeFile(first, bytes);
+    const changeByte = async () => {
+      const [first = ''] = await segments(follower);
+      const bytes = await fs.readFile(first);
+      const middle = Math.floor(withoutZeros(bytes).length * 0.9);
+      bytes[middle] = (bytes[middle] ?? 0) ^ 0x10;
+      await fs.writeFile(first, bytes);
+      return middle;
+    };
+    await changeByte();
+    await cluster.restart(follower);
+    for (let count = 0; count < 20; count++) await cluster.put('key', `value-${count}`);
+    expect(await cluster.hashes()).toHaveLength(1);
+    await cluster.kill(follower);
+    const middle = await changeByte();
+    await fs.rm(path.join(cluster.data, follower, 'log-end'));
     await cluster.restartOnly(follower);
     const exit = await cluster.exitOf(follower);
     expect(exit.code).toBe(10);

@@ -1,6 +1,6 @@
 /** Nodes with either engine, in memory and with a manual clock, and with new options at each start. */
 
-import { isSynodError, type NodeId, type Transport } from '@synod/core';
+import { isSynodError, type NodeId, type NodeStorage, type Transport } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { Counter } from './counter.js';
 import { type EngineLimits, type engineNames, engines } from './engines.js';
@@ -27,6 +27,7 @@ export class Nodes {
       readonly transport?: Transport;
       readonly engineLimits?: EngineLimits;
       readonly counter?: Counter;
+      readonly storage?: NodeStorage;
     } = {},
   ) {
     const position = this.storages.size + 1;

@@ -5,7 +5,13 @@
  * cluster available when links fail partially or in one direction.
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
-import { diskStalls, explainRepair, isBoundByLease, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import {
+  diskStalls,
+  explainRepair,
+  isBoundByLease,
+  Lease,
+  resetElectionClock,
+} from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { appendNoop } from './leading.js';
 import { entryBytes } from './log.js';

@@ -52,6 +52,7 @@ export function stepDownAndTransfer(state: RaftState, reason: string): void {
 export function receiveTimeoutNow(state: RaftState, message: TimeoutNow): void {
   if (state.role === 'leader' || message.from !== state.leader)
     return ignore(state, message, `${message.from} is not the known leader`);
-  if (!state.quorum.isVoter(state.id) || state.repair !== undefined) return ignore(state, message, 'this node has no vote');
+  if (!state.quorum.isVoter(state.id) || state.repair !== undefined)
+    return ignore(state, message, 'this node has no vote');
   startElection(state, `${message.from} transfers its leadership to this node`, true);
 }

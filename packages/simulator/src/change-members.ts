@@ -26,6 +26,8 @@ export async function changeMembers(
 ): Promise<void> {
   const { world, members, learners, nodes, addresses, changing } = cluster;
   if (changing.has(node) || nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
+  // The change could make the damaged nodes a majority.
+  if (cluster.damaged.size > 0) return;
   const others = nodes.filter((each) => !changing.has(each));
   const outside = others.filter((each) => !members.includes(each));
   const staying = others.filter((each) => each !== node && members.includes(each) && !learners.has(each));

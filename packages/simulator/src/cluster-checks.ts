@@ -69,7 +69,7 @@ export async function checkRemovedNodes(cluster: RuntimeCluster): Promise<void> 
 
 /**
  * Flips one bit on a copy of each node's disk, and reads the storage on it. The storage must either reject with
- * `STORAGE_CORRUPT` or `STORAGE_VERSION`, or return the same data as from the intact disk.
+ * `STORAGE_CORRUPT` or `STORAGE_VERSION`, report the damage, or return the same data as from the intact disk.
  *
  * @param cluster - The cluster, while its nodes run: a storage that was closed can detect damage more easily.
  */
@@ -77,8 +77,14 @@ export async function checkDamage({ nodes, world, subject }: RuntimeCluster): Pr
   const open = subject.storage ?? drawnWal();
   for (const { id, machine } of nodes) {
     const read = async (drive: SimulatedDrive) => {
-      const opening = { node: id, fileSystem: drive.boot(), settings: new Random(0), reach: () => undefined };
-      return digestOf(await open(opening));
+      let isReported = false;
+      const reach = (situation: string) => {
+        isReported ||= situation === 'log damageFound';
+      };
+      const digest = await digestOf(
+        await open({ node: id, fileSystem: drive.boot(), settings: new Random(0), reach }),
+      );
+      return isReported ? undefined : digest;
     };
     const intact = machine.drive.copyAsIs();
     // The power losses empty the page cache, which may hold unsynced data, or the byte as it was before the flip.
@@ -90,9 +96,12 @@ export async function checkDamage({ nodes, world, subject }: RuntimeCluster): Pr
     const expected = await read(intact).catch((error: unknown) =>
       world.fail('nodes start', `${id} cannot read its disk after a power loss: ${describeError(error)}`),
     );
+    if (expected === undefined) world.fail('damage repaired', `${id} finds damage after a power loss`);
     const where = `${id}, with a flipped bit at offset ${bit.offset} of ${bit.path},`;
     try {
-      if ((await read(damaged)) !== expected) world.fail('damage detected', `${where} recovers other data`);
+      const found = await read(damaged);
+      if (found === undefined) world.reach('damaged storage salvaged');
+      else if (found !== expected) world.fail('damage detected', `${where} recovers other data`);
     } catch (error) {
       if (isSynodError(error) && ['STORAGE_CORRUPT', 'STORAGE_VERSION'].includes(error.code))
         world.reach('damaged storage refused');

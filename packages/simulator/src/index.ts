@@ -29,7 +29,7 @@ export type {
   StorageOpening,
   TransportEnvironment,
 } from './runtime-subject.js';
-export { drawnWal, NoAnswerError } from './runtime-subject.js';
+export { drawnWal, historyTooLong, NoAnswerError } from './runtime-subject.js';
 export {
   explainRuntime,
   type ShrinkRuntimeOptions,

@@ -3,6 +3,7 @@ import { Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { changeMembers, codeOf } from './change-members.js';
 import { drawTiming } from './cluster-options.js';
+import { loseData, releaseDamage, reserveDamage, rot } from './damage-disk.js';
 import type { Disk } from './machine.js';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode, WrongStart } from './runtime-node.js';
@@ -88,6 +89,12 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   },
   timing: changeTiming,
   brokenSnapshot: breakSnapshot,
+  lostData: loseSyncedData,
+  rot: async ({ cluster, node, random, durationMs }) => {
+    if (!reserveDamage(cluster, node)) return;
+    await rot(cluster, node, random, durationMs);
+    await releaseDamage(cluster, node);
+  },
   wrongMembers: (fault) => {
     const { cluster, node, random } = fault;
     const others = cluster.nodes.filter((other) => other !== node && random.chance(0.3));
@@ -197,6 +204,25 @@ async function breakSnapshot(fault: Fault): Promise<void> {
 }
 
 /**
+ * Damages the disk of a node. In half of the cases, the nodes that have its latest entries are then away, and the nodes
+ * that lack them would be a majority together with it.
+ */
+async function loseSyncedData({ cluster, node, random, durationMs }: Fault): Promise<void> {
+  const others = cluster.members.filter((member) => member !== node && !cluster.learners.has(member));
+  const lagging = others.filter(({ running }) => running?.isLeader !== true).slice(0, others.length >> 1);
+  const isWorstCase = random.chance(0.5);
+  if (isWorstCase) await Promise.all(lagging.map((each) => isolate(cluster, each, 300)));
+  if (!reserveDamage(cluster, node)) return;
+  loseData(cluster, node, random);
+  const away = isWorstCase ? others.filter((other) => !lagging.includes(other)) : [];
+  for (const each of away) each.crash();
+  await node.start();
+  await cluster.pause(durationMs);
+  await Promise.all(away.map((each) => each.start()));
+  await releaseDamage(cluster, node);
+}
+
+/**
  * Restarts the nodes one after the other with a new timing. With leases, nodes with different timings refuse each
  * other.
  */
@@ -232,7 +258,7 @@ async function startWrongly(
   wrong: WrongStart,
   disks: readonly Disk[] = [],
 ): Promise<void> {
-  if (!nodes.every(isFounded) || cluster.isChanging) return;
+  if (!nodes.every(isFounded) || cluster.isChanging || cluster.damaged.size > 0) return;
   const own = nodes.map(({ machine }) => machine.disk);
   const startWith = (inserted: readonly Disk[], isWrong: boolean) => {
     // All processes end first, because one of them may still use the disk that another node gets.
@@ -245,7 +271,11 @@ async function startWrongly(
   };
   await Promise.all(nodes.map((node) => node.close(false)));
   // Another fault may have changed the nodes in the meantime.
-  if (cluster.isChanging || nodes.some(({ isDown, isMisconfigured }) => !isDown || isMisconfigured))
+  if (
+    cluster.isChanging ||
+    cluster.damaged.size > 0 ||
+    nodes.some(({ isDown, isMisconfigured }) => !isDown || isMisconfigured)
+  )
     return void (await Promise.all(nodes.map((node) => node.start())));
   await Promise.all([...startWith(disks, true), cluster.pause(durationMs)]);
   await Promise.all(startWith(own, false));
@@ -254,6 +284,8 @@ async function startWrongly(
 /** Starts a node with an empty disk. Its peers must refuse it, because it has lost its votes. */
 async function startOnEmptyDisk(fault: Fault): Promise<void> {
   const { cluster, node } = fault;
+  // Several nodes on empty disks could found a second cluster.
+  if (cluster.nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
   // Peers refuse the node only if they have recorded the incarnation of its old disk, so all of them must be connected.
   const connected = [node.id, ...(node.running?.status().connected ?? [])];
   const { founders, members } = cluster;

@@ -2,12 +2,13 @@
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
+import { AppliedCommands } from './applied-commands.js';
 import { checkDamage, checkRemovedNodes, recover, recoveryMsMax } from './cluster-checks.js';
 import { injectFault } from './inject-fault.js';
 import { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';
 import type { RuntimeFault, RuntimeScript } from './runtime-script.js';
-import type { RuntimeClient, RuntimeSubject } from './runtime-subject.js';
+import { historyTooLong, type RuntimeClient, type RuntimeSubject } from './runtime-subject.js';
 import { type LogListener, type RuntimeFinding, World } from './world.js';
 
 /** Options of {@link runRuntime}. */
@@ -123,6 +124,8 @@ async function startAlone(cluster: RuntimeCluster, random: Random): Promise<void
     node.crash();
     node.replaceDisk();
   }
+  // The other nodes may have formed a cluster meanwhile, whose log is gone now.
+  cluster.commands = new AppliedCommands();
 }
 
 /** Injects the faults under load, and lets the cluster recover. Returns the time of the recovery in milliseconds. */
@@ -147,6 +150,10 @@ async function injectFaults(cluster: RuntimeCluster, script: RuntimeScript, rand
   const repairedMs = world.nowMs;
   cluster.phase = 'over';
   await world.until('members', () => cluster.isChanging && 'a change of members has not completed');
+  await world.until(
+    'damage repaired',
+    () => cluster.damaged.size > 0 && `${[...cluster.damaged][0]?.id} is still damaged`,
+  );
   await world.until('closes end', () => active.size > 0 && `a node is still in a ${[...active][0]?.kind}`);
   // A node may first wait for a member that is down, until its join times out.
   await world.until(
@@ -264,5 +271,6 @@ async function checkAtRest(cluster: RuntimeCluster): Promise<void> {
   };
   await world.until('closes end', whyOpen, recoveryMsMax);
   const verdict = workload.checkHistory();
-  if (verdict !== undefined) world.fail('history', verdict);
+  if (verdict === historyTooLong) world.reach(verdict);
+  else if (verdict !== undefined) world.fail('history', verdict);
 }

@@ -25,7 +25,7 @@ export class RuntimeCluster implements Surroundings {
   readonly network: SimulatedNetwork;
   readonly addresses: SimulatedAddresses | undefined;
   readonly workload: RuntimeWorkload;
-  readonly commands = new AppliedCommands();
+  commands = new AppliedCommands();
   readonly throwing = new ThrowingCommands();
   /** The founding members, followed by the spare nodes. */
   readonly nodes: readonly RuntimeNode[];
@@ -36,6 +36,8 @@ export class RuntimeCluster implements Surroundings {
   readonly learners = new Set<RuntimeNode>();
   /** The nodes that changes in progress concern. Changes overlap only if they concern different nodes. */
   readonly changing = new Set<RuntimeNode>();
+  /** The nodes whose disks have damage that they have not repaired yet. */
+  readonly damaged = new Set<RuntimeNode>();
   /** Virtual time until which clients start no new operations, in milliseconds. */
   quietUntilMs = 0;
   phase: RuntimeClient['phase'] = 'faults';

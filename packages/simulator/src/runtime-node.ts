@@ -34,6 +34,8 @@ export interface Surroundings {
   readonly addresses: SimulatedAddresses | undefined;
   /** The nodes through which a node can join. */
   readonly contacts: readonly RuntimeNode[];
+  readonly damaged: ReadonlySet<RuntimeNode>;
+  readonly haveFaultsEnded: boolean;
   readonly world: World;
   noticeCommit(status: MembershipStatus): void;
 }
@@ -321,6 +323,7 @@ export class RuntimeNode {
       defer,
       nodes: [...options.founders, ...options.spares],
       random: random.fork('transport'),
+      hasFaults: () => !this.#cluster.haveFaultsEnded,
       report: (rule, message) => world.fail(rule, `${id}: ${message}`),
     });
     return {
@@ -367,7 +370,10 @@ export class RuntimeNode {
     const rule = this.state === 'starting' ? 'nodes start' : 'hosts keep running';
     const code = isSynodError(error) ? error.code : undefined;
     world.log(this.id, () => `stops: ${String(error)}`);
-    const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail;
+    // A running node stops if it reads a rotten log, or restores a rotten snapshot. Its next start repairs that.
+    const isRotten =
+      this.state !== 'starting' && this.#cluster.damaged.has(this) && /is damaged/.test(`${error}`);
+    const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail || isRotten;
     this.crash();
     // Only these errors tell the operator which option is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');

@@ -48,6 +48,10 @@ export const runtimeFaultKinds = [
   'timing',
   /** A node falls behind. While it then receives a snapshot, the sender is killed or the connection breaks. */
   'brokenSnapshot',
+  /** A node is killed, and its log or snapshot loses synced data. Often only it and the leader had the latest entries. */
+  'lostData',
+  /** A bit flips in the log or the snapshot of a running node. */
+  'rot',
 ] as const;
 
 /** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */

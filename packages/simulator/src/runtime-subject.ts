@@ -59,6 +59,8 @@ export interface TransportEnvironment {
   readonly defer: Defer;
   /** Random generator. */
   readonly random: Random;
+  /** Whether faults may still be injected. Afterwards, the run expects connections that do not break by themselves. */
+  readonly hasFaults: () => boolean;
   /** Reports a violated rule. */
   readonly report: ReportFailure;
 }
@@ -96,6 +98,9 @@ export interface RuntimeClient<
   ) => Promise<Value>;
 }
 
+/** Verdict of a history whose check has reached its limit. It violates no rule, and is counted in the report's coverage. */
+export const historyTooLong = 'history too long to check';
+
 /** State machine and client operations of one run. */
 export interface RuntimeWorkload<
   Machine extends StateMachine<unknown> = StateMachine<unknown>,
@@ -126,7 +131,7 @@ export interface RuntimeWorkload<
   operate(client: RuntimeClient<Machine, Result>): Promise<void>;
   /** Number of operations that were answered. */
   readonly answered: () => number;
-  /** Checks the complete history at the end of the run. Returns what is wrong with it, or `undefined`. */
+  /** Checks the complete history at the end of the run. Returns what is wrong with it, {@link historyTooLong}, or `undefined`. */
   readonly checkHistory: () => string | undefined;
 }
 

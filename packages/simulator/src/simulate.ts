@@ -25,7 +25,7 @@ import {
   type RuntimeFaultKind,
   type RuntimeScript,
 } from './runtime-script.js';
-import type { OpenStorage, RuntimeSubject } from './runtime-subject.js';
+import { historyTooLong, type OpenStorage, type RuntimeSubject } from './runtime-subject.js';
 import { workloadClients } from './workload-clients.js';
 
 /** What to simulate. */
@@ -144,7 +144,8 @@ function* scriptsOf({
 /** Describes a run: the violated rule with its time, and the script with one line for each fault. */
 export function explainRuntime(run: RuntimeReport): string {
   const { script, finding, answered, nodes } = parseObject(run, 'run');
-  if (finding === undefined) return `seed ${script.seed}: no violation`;
+  if (finding === undefined)
+    return `seed ${script.seed}: no violation${historyTooLong in run.coverage ? ', but its history was too long to check' : ''}`;
   return [
     `seed ${script.seed} violates a rule after ${(finding.atMs / 1000).toFixed(3)} s of virtual time and ${answered} requests:`,
     `  ${finding.rule}: ${finding.message}`,

@@ -30,6 +30,8 @@ export type RuntimeRule =
   | 'saves in order'
   /** After a bit on its disk was flipped, a storage reports the damage or returns the same data as before. */
   | 'damage detected'
+  /** Damage to the log or the snapshot of a minority is repaired without an operator. */
+  | 'damage repaired'
   /** The answers of all clients are consistent, for example linearizable. */
   | 'history'
   /** After the faults have ended, all members reach the same state within a time limit. */

@@ -87,7 +87,15 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   if (log.tornTail !== undefined) limits.emit({ type: 'tornTailCut', ...log.tornTail });
   const { segments, nextBatch, fileBytes } = log;
   const end = await LogEndFile.open(fileSystem, log.end, { incarnation, nextBatch });
-  const chain = await SegmentChain.open({ fileSystem, incarnation, segments, nextBatch, end, fileBytes, limits });
+  const chain = await SegmentChain.open({
+    fileSystem,
+    incarnation,
+    segments,
+    nextBatch,
+    end,
+    fileBytes,
+    limits,
+  });
   const reserve = new Reserve(fileSystem, limits.reserveBytes);
   if (!(await reserve.restore()))
     limits.emit({ type: 'full', left: reserve.left > 0 ? 'reserve' : 'nothing' });

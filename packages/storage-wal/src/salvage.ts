@@ -78,7 +78,10 @@ export function recordedDamage(
 }
 
 /** Deletes the files that earlier starts have set aside, unless their repair is still in progress. */
-export async function removeRepaired(fileSystem: FileSystem, marks: ReadonlyMap<string, string>): Promise<void> {
+export async function removeRepaired(
+  fileSystem: FileSystem,
+  marks: ReadonlyMap<string, string>,
+): Promise<void> {
   if (marks.has(markName)) return;
   for (const directory of [walDirectory, snapshotFilesDirectory])
     for (const name of await listIfExists(fileSystem, directory))

@@ -25,7 +25,10 @@ async function killedDisk({ isRepairable = true, discards = true } = {}): Promis
 
 function flip(disk: SimulatedDrive, file: string, offset: number): void {
   const bytes = disk.bytesOf(file);
-  disk.damage(file, bytes.map((byte, at) => (at === (offset + bytes.length) % bytes.length ? byte ^ 1 : byte)));
+  disk.damage(
+    file,
+    bytes.map((byte, at) => (at === (offset + bytes.length) % bytes.length ? byte ^ 1 : byte)),
+  );
 }
 
 const damages: readonly [name: string, lastKept: number, (disk: SimulatedDrive) => void][] = [
@@ -86,7 +89,11 @@ it('loses nothing with a damaged snapshot whose entries are still in the log', a
 });
 
 it('refuses a damaged log if no peers can repair it, or if the term is lost too', async () => {
-  const [alone, unknown, repairing] = [await killedDisk({ isRepairable: false }), await killedDisk(), await killedDisk()];
+  const [alone, unknown, repairing] = [
+    await killedDisk({ isRepairable: false }),
+    await killedDisk(),
+    await killedDisk(),
+  ];
   for (const disk of [alone, unknown, repairing]) disk.lose(third);
   await (await openOn(repairing)).close();
   for (const disk of [unknown, repairing]) flip(disk, 'log-end', 30);

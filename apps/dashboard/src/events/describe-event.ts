@@ -104,7 +104,8 @@ const descriptions: { readonly [Type in KnownEvent['type']]: Describe<EventOf<Ty
   logDiscarded: ({ through }) =>
     info('snapshots', `discards the log through index ${through.index}`, 'discard'),
   dataLossFound: ({ reason }) => warning('nodes', `stops participating: ${reason}`),
-  logRepaired: ({ through }) => info('nodes', `has repaired its log through index ${through}, and votes again`),
+  logRepaired: ({ through }) =>
+    info('nodes', `has repaired its log through index ${through}, and votes again`),
   membershipChanged: ({ membership: { members, outgoingVoters = [] }, index, reason }) => {
     const outgoing =
       outgoingVoters.length === 0 ? '' : `, together with ${outgoingVoters.length} outgoing voters`;

@@ -7,6 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { historyTooLong } from '@synod/simulator';
 import { type BatchTotals, Tally } from '@synod/testing/simulation';
 import { cpuSeconds } from '../measuring.js';
 import { bugBank } from './bugs/bug-bank.js';
@@ -205,7 +206,7 @@ export class Batch {
       `${grouped(seeds)} seeds, ${grouped(virtualSeconds)} virtual seconds, ${grouped(answered)} requests answered`,
       `${grouped(events)} events in ${cpuSeconds.toFixed(1)} s of processor time: ${perCore(events)} events/s and ${perCore(virtualSeconds)}x real time on one core`,
       recoveries.length > 0
-        ? `slowest recoveries: ${recoveries.join(', ')}`
+        ? `${coverage[historyTooLong] ?? 0} histories too long to check; slowest recoveries: ${recoveries.join(', ')}`
         : `histories ${grouped(linearizable)} linearizable, ${grouped(notLinearizable)} not, ${grouped(unknown)} unknown (step limit reached), ${grouped(operations)} operations`,
       ...(isVerbose
         ? [`faults    ${listed(injected)}`, `reached   ${listed(reached)}`]

@@ -562,7 +562,12 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     for (const calls of [this.proposals, this.reads, this.leaderWaits]) calls.endAll(ofCalls);
     this.sender.stop();
     const taken = this.taker.abandon('the node has stopped');
-    this.#partsStopped = Promise.all([this.applier.finishCommand(), this.receiver.stop(), taken, this.scrubber.reading]);
+    this.#partsStopped = Promise.all([
+      this.applier.finishCommand(),
+      this.receiver.stop(),
+      taken,
+      this.scrubber.reading,
+    ]);
     this.#ending.abort(reason);
   }
 

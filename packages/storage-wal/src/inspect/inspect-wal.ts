@@ -3,12 +3,7 @@
  * damage, and also reads the chunks of all snapshots. Changes nothing.
  */
 
-import {
-  type FileSystem,
-  type Incarnation,
-  InvalidArgumentError,
-  type LogPosition,
-} from '@synod/core';
+import { type FileSystem, type Incarnation, InvalidArgumentError, type LogPosition } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { type Corruption, StorageCorruptError } from '../errors.js';
 import {

@@ -108,7 +108,12 @@ class Planner {
   #discards = false;
   #cut: SegmentPosition | undefined;
 
-  constructor(inspection: WalInspection, sections: readonly SectionSummary[], mayDiscard: boolean, hasLogEnd: boolean) {
+  constructor(
+    inspection: WalInspection,
+    sections: readonly SectionSummary[],
+    mayDiscard: boolean,
+    hasLogEnd: boolean,
+  ) {
     this.#hasLogEnd = hasLogEnd;
     this.#inspection = inspection;
     this.#sections = sections;
@@ -219,7 +224,11 @@ class Planner {
     const length = segments.find(({ sequence }) => sequence === cut.sequence)?.bytes ?? cut.offset;
     this.#steps.push({ type: 'cut', file, offset: cut.offset, bytes: length - cut.offset, reason });
     if (this.#hasLogEnd)
-      this.#steps.push({ type: 'setAside', file: logEndPath, reason: 'it counts batches that are discarded' });
+      this.#steps.push({
+        type: 'setAside',
+        file: logEndPath,
+        reason: 'it counts batches that are discarded',
+      });
   }
 
   /** Adds the step that retires the storage. It comes first, so that no node can start on a half-repaired storage. */

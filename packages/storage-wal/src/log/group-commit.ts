@@ -219,7 +219,13 @@ export class GroupCommit {
     if (last !== undefined && last.writer.length < this.#limits.batchBytesMax) return last;
     const writer = this.#spares.pop() ?? new ByteWriter(1 << 14);
     beginBatch(writer);
-    const batch: WaitingBatch = { writer, writes: [], settled: deferred(), entries: 0, repairRecord: undefined };
+    const batch: WaitingBatch = {
+      writer,
+      writes: [],
+      settled: deferred(),
+      entries: 0,
+      repairRecord: undefined,
+    };
     this.#waiting.push(batch);
     return batch;
   }

@@ -18,7 +18,13 @@ import {
 } from '@synod/core';
 import { isOutOfSpace, StorageCorruptError } from '../errors.js';
 import { listIfExists, readWhole, rootDirectory } from '../files/file-operations.js';
-import { type FileFormat, openHeader, readIncarnation, sealHeader, writeIncarnation } from '../files/sealed-header.js';
+import {
+  type FileFormat,
+  openHeader,
+  readIncarnation,
+  sealHeader,
+  writeIncarnation,
+} from '../files/sealed-header.js';
 
 /** Path of the file. It is outside of the log's directory, so that it is not lost or restored together with it. */
 export const logEndPath = 'log-end';

@@ -274,7 +274,11 @@ export class SegmentChain {
  * @param batches - Sealed batches with which the segment begins.
  * @throws {@link StorageFullError} when the disk is full.
  */
-export async function prepareSegment(fileSystem: FileSystem, header: SegmentHeader, batches: readonly Uint8Array[] = []): Promise<void> {
+export async function prepareSegment(
+  fileSystem: FileSystem,
+  header: SegmentHeader,
+  batches: readonly Uint8Array[] = [],
+): Promise<void> {
   const path = segmentPath(header.sequence) + preparedSuffix;
   await fileSystem.remove(path);
   const file = await convertFullError(() => fileSystem.open(path, 'create'));

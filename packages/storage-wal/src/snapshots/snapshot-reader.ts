@@ -120,7 +120,12 @@ export async function verifySnapshot(
     if (error instanceof StorageCorruptError) return error;
     // A trailer with a valid checksum but impossible content counts as damage too.
     if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
-    return new StorageCorruptError({ file, offset: 0, expected: 'a complete snapshot', found: error.message });
+    return new StorageCorruptError({
+      file,
+      offset: 0,
+      expected: 'a complete snapshot',
+      found: error.message,
+    });
   } finally {
     await reader?.close();
   }

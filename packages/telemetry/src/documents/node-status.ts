@@ -29,6 +29,9 @@ export function describeNode(
   const problems = [
     ...(shortage ? [{ code: 'MEMORY_LOW', message: `${shortage.message}, ${describeQueues(system)}` }] : []),
     ...(isFull ? [{ code: 'STORAGE_FULL', message: storageIsFull }] : []),
+    ...(replica.damage === undefined
+      ? []
+      : [{ code: 'LOG_DAMAGED', message: `the log is being repaired: ${replica.damage}` }]),
     ...(replica.diverged ? [{ code: 'STATE_DIVERGED', message: stateDiffers }] : []),
     ...(replica.snapshotFailure === undefined || isFull
       ? []

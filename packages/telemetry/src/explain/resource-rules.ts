@@ -253,6 +253,11 @@ function otherProblems({ id, problems = [] }: Report, view: ClusterView): readon
       'Near the limit, writes that add data are refused.',
       'Delete keys and compact, or give the node more memory.',
     ],
+    LOG_DAMAGED: [
+      'critical',
+      `${id} does not vote until a leader has repaired its log.`,
+      `Start all other voters, and check the disk of ${id}. If a majority is damaged, recover the quorum or restore a backup.`,
+    ],
     CERTIFICATE_EXPIRED: ofCertificate('critical'),
     CERTIFICATE_EXPIRES: ofCertificate('warning'),
   };

@@ -12,6 +12,16 @@ const appended = `${put}    await this.#file.dataSync();`;
 
 /** All planted bugs in the storage. */
 export const storageBugs: readonly PlantedBug[] = [
+  inWal('short-log-accepted', 'takes a log that has lost its end for a complete one (once in Synod)', {
+    file: 'storage-wal/log/recovery.ts',
+    from: 'if (found >= nextBatch) return;',
+    to: 'if (found >= 0) return;',
+  }),
+  inWal('damage-forgotten', 'salvages a damaged log, and starts on it as if it were complete', {
+    file: 'storage-wal/salvage.ts',
+    from: 'await writeMark(fileSystem, markName, reason);',
+    to: '',
+  }),
   inWal('no-data-sync', 'acknowledges a write before it is synced (Pillai and others, OSDI 2014)', {
     file: 'storage-wal/log/segment-chain.ts',
     from: appended,

@@ -10,7 +10,12 @@ import {
 } from '@synod/etcd-server/internal';
 import { checkHistory, History, type RevisionKeyValueOutput, revisionKeyValue } from '@synod/linearizability';
 import type { ClusterNode } from '@synod/node';
-import type { ReportFailure, RuntimeClient, RuntimeWorkload } from '@synod/simulator';
+import {
+  historyTooLong,
+  type ReportFailure,
+  type RuntimeClient,
+  type RuntimeWorkload,
+} from '@synod/simulator';
 import { pick } from '@synod/testing/simulation';
 import { withShortHistory } from './kv-workload.js';
 
@@ -107,7 +112,8 @@ class EtcdClients {
   /** Checks linearizability. Every write raises the revision, so one that is applied twice, or after it failed, shows. */
   checkHistory(): string | undefined {
     const { verdict, failure } = checkHistory(this.#model, this.#history.operations(), { stepsMax });
-    if (verdict === 'linearizable' || verdict === 'unknown') return undefined;
+    if (verdict === 'linearizable') return undefined;
+    if (verdict === 'unknown') return historyTooLong;
     return `no order explains ${JSON.stringify(failure?.operation)}`;
   }
 

@@ -19,7 +19,7 @@ import {
   type RevisionPut,
   revisionKeyValue,
 } from '@synod/linearizability';
-import type { RuntimeClient, RuntimeWorkload } from '@synod/simulator';
+import { historyTooLong, type RuntimeClient, type RuntimeWorkload } from '@synod/simulator';
 import { pick } from '@synod/testing/simulation';
 
 type Client = RuntimeClient<KvStateMachine, KvResult>;
@@ -92,6 +92,7 @@ class KvClients {
     if (this.#staleRead !== undefined) return this.#staleRead;
     const { verdict, failure } = checkHistory(this.#model, this.#history.operations(), { stepsMax });
     if (verdict === 'linearizable') return undefined;
+    if (verdict === 'unknown') return historyTooLong;
     const operation = failure === undefined ? '' : `: no order explains ${JSON.stringify(failure.operation)}`;
     return `the history is ${verdict}${operation}`;
   }

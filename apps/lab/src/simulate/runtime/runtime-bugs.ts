@@ -167,6 +167,29 @@ const bugs: readonly PlantedBug[] = [
     from: 'if (wasRemoved(state)) return tickRemoved(state);',
     to: '',
   }),
+  inRaft(
+    'damaged-node-votes',
+    'lets a node vote before its log is repaired (Alagappan and others, FAST 2018)',
+    {
+      file: 'raft/election.ts',
+      from: 'if (state.repair !== undefined) return `this node',
+      to: 'if (state.term < 0) return `this node',
+    },
+  ),
+  inRaft(
+    'damaged-node-keeps-term',
+    'lets a damaged node follow the leader that has counted its lost entries',
+    {
+      file: 'raft/state.ts',
+      from: 'recovered.damage.term) + 1;',
+      to: 'recovered.damage.term);',
+    },
+  ),
+  inNode('rotten-snapshot-kept', 'does not replace a snapshot that it has found damaged (once in Synod)', {
+    file: 'node/snapshots/snapshot-taker.ts',
+    from: 'this.#loop.snapshots.isDamaged || ',
+    to: '',
+  }),
   ...storageBugs,
   inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
     file: 'transport-ws/handshake/handshake.ts',
@@ -219,6 +242,11 @@ const wrongStarts = [...misconfigurationKinds, 'kill', 'restart', 'isolate'];
 /** All planted bugs. A run draws each listed fault by chance, so a kind that is listed several times is rarely left out. */
 export const runtimeBugs = withFaults(bugs, 5, {
   'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
+  'short-log-accepted': ['lostData'],
+  'damage-forgotten': ['lostData'],
+  'damaged-node-votes': ['lostData'],
+  'damaged-node-keeps-term': ['lostData'],
+  'rotten-snapshot-kept': ['rot'],
   'clock-not-passed': ['pause'],
   'snapshot-failure-unreported': ['kill', 'isolate'],
   'other-members-accepted': wrongStarts,

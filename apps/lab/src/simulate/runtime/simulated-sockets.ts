@@ -159,8 +159,8 @@ class SimulatedSocket implements PeerSocket {
   }
 
   #deliver(data: Uint8Array): void {
-    const { random } = this.#environment;
-    if (random.chance(damageRate)) {
+    const { random, hasFaults } = this.#environment;
+    if (hasFaults() && random.chance(damageRate)) {
       const position = random.integer(0, data.length);
       data[position] = (data[position] ?? 0) ^ (1 << random.integer(0, 8));
     }
