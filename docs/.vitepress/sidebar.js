@@ -72,6 +72,7 @@ const tasks = [
     guide('Upgrading Synod', 'upgrades'),
     page('Commands and REST API', '/packages/cluster'),
     guide('Backup and restore', 'backup'),
+    guide('Disaster recovery', 'disaster-recovery'),
     guide('Replace a node', 'replace-a-node'),
     guide('Denial-of-service protection', 'attacks'),
   ]),

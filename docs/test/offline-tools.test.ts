@@ -96,7 +96,9 @@ it('a backup is verified, and a cluster is restored from it', async () => {
     await shown('backup', 'verify', 'monday.backup'),
     await shown('restore', 'monday.backup', '--data', 'restored', '--nodes', '3', '--cluster', 'shop'),
   ];
-  await expect(output.join('\n')).toMatchFileSnapshot('../generated/backup-restored.txt');
+  // The revision comes from the clock.
+  const printed = output.join('\n').replace(/revision \d{16}/, 'revision 1798329600000000');
+  await expect(printed).toMatchFileSnapshot('../generated/backup-restored.txt');
   bytes[100] = (bytes[100] ?? 0) ^ 1;
   await fs.writeFile(path.join(folder, 'tuesday.backup'), bytes);
   const refused = await shown('restore', 'tuesday.backup', '--data', 'never');

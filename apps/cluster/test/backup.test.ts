@@ -120,7 +120,7 @@ describe('a restored cluster', () => {
     const file = inFolder('a.backup');
     await fs.writeFile(file, Buffer.from(golden.replaceAll('\n', ''), 'hex'));
     for (const name of ['old', 'new'])
-      await succeed('restore', file, '--data', inFolder(name), '--cluster', 'same');
+      await succeed('restore', file, '--data', inFolder(name), '--cluster', 'same', '--keep-revisions');
     const bytes = await fs.readFile(file);
     bytes[100] = (bytes[100] ?? 0) ^ 1;
     await fs.writeFile(inFolder('damaged.backup'), bytes);

@@ -156,8 +156,8 @@ describe('the command line', () => {
     expect(await run('log-level')).toContain(` at ${url}`);
     const file = path.join(await temporaryDirectory('endpoints'), 'named-like.backup');
     expect(await run('export', file)).toMatch(/exported: revision 2, 1 key, 0 leases[\s\S]*--freeze/);
-    const restored = await runSynod(['restore', file, '--data', `${file}.data`, '--bump-revision', '100']);
-    expect(restored.stdout).toContain('revision 102, 1 key');
+    const restored = await runSynod(['restore', file, '--data', `${file}.data`]);
+    expect(restored.stdout).toMatch(/revision \d{16}, 1 key/);
   });
 });
 

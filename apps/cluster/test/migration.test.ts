@@ -38,7 +38,7 @@ test('history, leases and users move from etcd to Synod and back', async () => {
     code: 1,
     stderr: expect.stringContaining('user name is empty'),
   });
-  await synod(...importing, '--etcd-user', 'root:se:cret');
+  await synod(...importing, '--etcd-user', 'root:se:cret', '--keep-revisions');
   const cluster = await ClusterProcess.start({
     data: pathOf('imported'),
     nodes: 1,
@@ -88,8 +88,8 @@ test('synod etcd starts from a restored directory, but not from one in which etc
     code: 1,
     stderr: expect.stringContaining('etcd has run in it'),
   });
-  expect(await synod('restore', pathOf('etcd.db'), '--data', pathOf('from-file'))).toContain(
-    'revision 2, 1 key,',
+  expect(await synod('restore', pathOf('etcd.db'), '--data', pathOf('from-file'))).toMatch(
+    /revision \d{16}, 1 key,/,
   );
 
   await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));

@@ -72,7 +72,7 @@ describe('synod recover-quorum', () => {
     expect(done.stderr).toBe('');
     expect(done.code).toBe(0);
     expect(done.stdout).toMatch(
-      /new members +n1, from index \d+[\s\S]*removed +n2, n3[\s\S]*Done\. Start n1/,
+      /new members +n1, in a new epoch[\s\S]*removed +n2, n3[\s\S]*Done\. Start n1/,
     );
 
     const { url } = await startSurvivor();

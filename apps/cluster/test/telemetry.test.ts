@@ -133,8 +133,14 @@ it('serves every defined metric', async () => {
       .flatMap(([name, { etcd }]) => [name, ...etcd])
       .filter((name) => !all.join().includes(`# TYPE ${name} `));
   };
+  // These nodes have neither scheduled backups nor certificates.
+  const unused = [
+    'synod_backup_timestamp_seconds',
+    'synod_backup_interval_seconds',
+    'synod_certificate_expiry_timestamp_seconds',
+  ];
   const linuxOnly = process.platform === 'linux' ? [] : ['process_open_fds'];
-  await expect.poll(missing, patience).toEqual(['synod_certificate_expiry_timestamp_seconds', ...linuxOnly]);
+  await expect.poll(missing, patience).toEqual([...unused, ...linuxOnly]);
 });
 
 it('passes promtool check metrics', async (context) => {

@@ -55,7 +55,7 @@ export interface EmbeddedStore extends ApplicationNode {
   /** URL for other clients, such as `http://127.0.0.1:2379`; `undefined` without the option `serve`. */
   readonly endpoint: string | undefined;
   /**
-   * Writes a backup for `synod restore`, with every write that was acknowledged before this call. Works on every node, and
+   * Writes a backup for `restore` of the package `synod` or `synod restore`, with every write that was acknowledged before this call. Works on every node, and
    * writes continue meanwhile. The file appears when it is complete and durable, and only its owner can read it.
    *
    * @param file - Path of the file, which must not exist.

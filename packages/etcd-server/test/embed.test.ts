@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Connection, openChannels } from '@synod/etcd-client/wire';
-import { readBackupHeader } from '@synod/node/internal/backup';
+import { readBackupHeader } from '@synod/node/backup';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { connect, type EmbedOptions, embed } from '../src/index.js';

@@ -139,6 +139,11 @@ export class ClusterNode<Result> {
     });
   }
 
+  /** @internal */
+  get machine(): NodeOptions<Result>['machine'] {
+    return this.#options.machine;
+  }
+
   /** Lifecycle state. */
   get state(): NodeState {
     return this.#loop.state;

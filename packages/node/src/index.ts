@@ -56,7 +56,14 @@ export type { MemberOptions, MemberService } from './members/member-service.js';
 export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
 export type { NodeCounters, NodeStatus } from './node-status.js';
 export { openNode } from './open-node.js';
-export type { MemoryGauge, PeerNetwork, Platform, PlatformEvent } from './platform.js';
+export type {
+  BackupEvent,
+  BackupSchedule,
+  MemoryGauge,
+  PeerNetwork,
+  Platform,
+  PlatformEvent,
+} from './platform.js';
 export { memoryPlatform } from './platform.js';
 export { Scheduler, WorkQueue } from './scheduler.js';
 export type {
@@ -76,6 +83,7 @@ export type {
   StoreSettings,
 } from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
+export type { BackupHooks, CapturedState, RestorableMachine } from './state/backup-hooks.js';
 export type {
   CertificateEvent,
   Certificates,

@@ -1,7 +1,7 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
 export { isOverLimit } from './calls/retries.js';
-export { nextEpoch, recoveriesOf } from './identity/epoch.js';
+export { epochsDiffer, recoveriesOf } from './identity/epoch.js';
 export { timingOf } from './node-options.js';
 export { closePlatform } from './platform.js';
 export {
@@ -17,6 +17,7 @@ export { type NodeCaller, withAdvice } from './system/advice.js';
 export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
 export * from './system/certificates-in-use.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
+export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-file.js';
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
 export { paceInput, runInOrder } from './system/paced-input.js';
 export { descriptorLimit, heapLimit, memoryLimit } from './system/process-memory.js';

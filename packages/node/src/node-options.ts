@@ -8,6 +8,7 @@ import type {
   NodeId,
   StateMachine,
 } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
 import { parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import type { PeerCalls } from './calls/peer-calls.js';
 import type { EngineChoice } from './engines.js';
@@ -16,6 +17,7 @@ import type { NodeLimits } from './limits.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './members/addresses.js';
 import type { Platform } from './platform.js';
 import { type NodeSettings, parseSettings, type SettingOptions } from './settings/settings.js';
+import type { BackupHooks } from './state/backup-hooks.js';
 
 /** Timing of the consensus engine, derived from the settings `electionTimeoutMs` and `heartbeatMs`. */
 export interface NodeTiming {
@@ -42,7 +44,7 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   /** Id of this node. A node that replaces a lost one needs a new id. */
   readonly id: NodeId;
   /** The state machine. It must be new and empty: its state is restored from the snapshot and the log. */
-  readonly machine: StateMachine<Result>;
+  readonly machine: StateMachine<Result> & BackupHooks;
   /** Storage, transport and clock. */
   readonly platform: Platform;
   /**
@@ -123,6 +125,8 @@ export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSet
   }
   if (tuning !== undefined) parseInteger(tuning.timing.tickMs, 'tuning.timing.tickMs', 1, 60_000);
   if (join !== undefined) parseAddress(join, 'join');
+  if (settings.backupDirectory !== undefined && options.platform.backups === undefined)
+    throw new InvalidArgumentError('backupDirectory is set, but this node has no files: leave it out');
   return { ...settings, timing: tuning?.timing ?? timingOf(settings) };
 }
 

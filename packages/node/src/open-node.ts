@@ -69,6 +69,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       () => addresses.startSaving(founders),
       () => undefined,
     );
+    if (settings.backupDirectory !== undefined) platform.backups?.start(node, settings.backupDirectory);
     return node;
   } catch (error) {
     // The caller needs the first error, also when it is about a platform that cannot be closed.

@@ -12,14 +12,20 @@ import type { MemoryNetwork } from '@synod/core/memory';
 import { parseFunctions } from '@synod/core/toolkit';
 import type { WalEvent } from '@synod/storage-wal';
 import type { TransportEvent } from '@synod/transport-ws';
+import type { ClusterNode } from './cluster-node.js';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
 import { Scheduler } from './scheduler.js';
 import type { CertificateEvent, CertificatesInUse } from './system/certificates-in-use.js';
 import { systemClock, systemDefer } from './system/system-clock.js';
 
-/** An event of the storage, the transport or the certificates. */
-export type PlatformEvent = TransportEvent | WalEvent | CertificateEvent;
+/** An event of the storage, the transport, the certificates or the scheduled backups. */
+export type PlatformEvent = TransportEvent | WalEvent | CertificateEvent | BackupEvent;
+
+/** A scheduled backup was written, or has failed and is repeated within a minute. */
+export type BackupEvent =
+  | { readonly type: 'backupSaved'; readonly file: string; readonly bytes: number }
+  | { readonly type: 'backupFailed'; readonly reason: string };
 
 /** The environment of one node, from its start until it is closed. The node closes the storage and the transport. */
 export interface Platform {
@@ -43,8 +49,18 @@ export interface Platform {
   readonly directory?: string;
   /** Reloads certificates, and warns before they expire. Absent if the node has no sockets. */
   readonly certificates?: CertificatesInUse;
+  /** Writes backups at an interval. Absent if the node has no files. */
+  readonly backups?: BackupSchedule;
   /** Sets the receiver of the events of storage and transport. It also gets those from before this call. */
   onEvent?(listener: (event: PlatformEvent) => void): void;
+}
+
+/** The part of a platform that writes the backups of the setting `backupDirectory`. */
+export interface BackupSchedule {
+  /** Time of the newest backup of this node and epoch, in milliseconds since 1970; absent if none is known. */
+  newestMs?: number | undefined;
+  /** Writes backups until the node ends. */
+  start(node: ClusterNode<unknown>, directory: string): void;
 }
 
 /** The part of a platform that measures the memory of the process. */

@@ -1,9 +1,9 @@
-/** Takes, checks and restores backups. The file format is loaded at the first use. */
+/** Checks and restores the backups of `embed` and `open`, and recovers their quorum. The code is loaded at the first use. */
 import { DecodeError, type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeValue, parseKnown, parseNodeId, parseString } from '@synod/core/toolkit';
-import type { ClusterNode } from '@synod/node';
-import type { ReplicatedMachine } from './machine/replicated-machine.js';
-import { parseEngine } from './options.js';
+import { parseKnown, parseString } from '@synod/core/toolkit';
+import type { RestorableMachine } from '@synod/node';
+import type { Recovery } from '@synod/node/backup';
+import { beginEpoch } from './machine/epoch.js';
 
 /** Describes a backup. */
 export interface BackupInfo {
@@ -13,7 +13,7 @@ export interface BackupInfo {
   readonly node: NodeId;
   /** When it was taken, in milliseconds since 1970. */
   readonly createdMs: number;
-  /** Version of the machine that the state belongs to. */
+  /** Version of the machine that the state belongs to; 0 for the key-value store. */
   readonly version: number;
   /** Size of the file. */
   readonly bytes: number;
@@ -41,20 +41,26 @@ export interface RestoredCluster {
   readonly engine: EngineKind;
 }
 
-/**
- * After a restore, `context.index` continues from the time of day multiplied by this number. No cluster runs that many
- * handlers in a millisecond, so no earlier cluster has got as far, even if it was restored from the same backup.
- */
-const indexesPerMs = 1000;
+/** Options of {@link recoverQuorum}. */
+export interface RecoveryOptions {
+  /** Data directory of the node that continues. It must be closed. */
+  readonly directory: string;
+  /** All nodes that still have their data. The recovery is refused if they are a quorum. Default: only this node. */
+  readonly survivors?: readonly NodeId[] | undefined;
+  /** Changes nothing, and only checks and describes the directory. Default `false`. */
+  readonly dryRun?: boolean | undefined;
+}
+
+/** The file with which {@link recoverQuorum} tells the next `open` to complete the recovery. */
+export const recoveryFile = 'recover-quorum';
 
 /**
- * Creates the directories of a new cluster from a backup, with the state, timers, sessions, idempotency keys and version.
- * `context.index` and the tokens of leader tasks continue above all numbers of the old cluster, including those from after
- * the backup, provided that the clock of this machine is right. Counters in the state go back. So do the positions of events,
- * which therefore get a new `epoch`.
+ * Creates the directories of a new cluster from a backup of `embed` or `open`. This begins a new epoch: nodes of the old
+ * cluster are refused, and revisions, `context.index` and all fencing tokens continue above those of the old cluster,
+ * including those from after the backup, provided that the clock of this machine is right. Counters in a machine's state
+ * go back. So do the positions of its events, which therefore get a new `epoch`.
  *
- * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the directory is not empty or the backup comes from
- * the key-value store. Nothing is created then.
+ * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the directory is not empty. Nothing is created then.
  *
  * @example
  * ```ts
@@ -63,78 +69,81 @@ const indexesPerMs = 1000;
  * ```
  */
 export async function restore(options: RestoreOptions): Promise<RestoredCluster> {
-  const { file, ids } = parseKnown(options, 'options', ['file', 'directory', 'ids', 'cluster', 'engine']);
-  if (!Array.isArray(ids))
-    throw new InvalidArgumentError(
-      `ids is ${describeValue(ids)}: it must be an array such as ['n1', 'n2', 'n3']`,
-    );
-  const target = {
-    directory: parseString(options.directory, 'directory'),
-    ids: ids.map((id) => parseNodeId(id, 'an id in ids')),
-    cluster: options.cluster === undefined ? undefined : parseString(options.cluster, 'cluster'),
-    engine: options.engine === undefined ? undefined : parseEngine(options.engine),
-  };
-  const { applicationKind, createNodeDirectories } = await import('@synod/node/internal/backup');
-  const { identity } = await createNodeDirectories(target, applicationKind, async () => {
-    const { tree, root, header } = await load(file);
-    const nowMs = Math.max(Date.now(), header.createdMs, root.nowMs);
-    const index = Math.max(root.index + 1, nowMs * indexesPerMs);
-    tree.set(root, 'index', index);
-    tree.set(root, 'epoch', index);
-    // No task of the old cluster is current any more.
-    tree.delete(root, 'leaderToken');
-    return { header, machine: { snapshot: () => tree.snapshot(root) } };
-  });
-  return { cluster: identity.cluster, engine: identity.engine };
+  const { file } = parseKnown(options, 'options', ['file', 'directory', 'ids', 'cluster', 'engine']);
+  const { machine } = await machineFor(file);
+  const { cluster, engine } = await (await import('@synod/node/backup')).restore({ ...options, machine });
+  return { cluster, engine };
 }
 
 /**
- * Checks every byte of a backup, and that its state can be read.
+ * Checks every byte of a backup of `embed` or `open`, and that its state can be read.
  *
- * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the file is missing or comes from the key-value store.
+ * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the file is missing.
  */
 export async function verifyBackup(file: string): Promise<BackupInfo> {
-  const { header, root, fileBytes } = await load(file);
+  const { machine, version } = await machineFor(file);
+  const { header, fileBytes } = await (await import('@synod/node/backup')).readBackup(file, machine);
   const { cluster, node, createdMs } = header;
-  return { cluster, node, createdMs, version: root.version, bytes: fileBytes };
+  return { cluster, node, createdMs, version: version(), bytes: fileBytes };
 }
 
-/** Returns the bytes of a backup with every command that was answered before this call. Waits through elections. */
-export async function streamBackup(
-  node: ClusterNode<unknown>,
-  machine: ReplicatedMachine,
-  timeoutMs = node.requestTimeoutMs,
-): Promise<{ readonly body: Iterable<Uint8Array> }> {
-  const { applicationKind, takeBackup } = await import('@synod/node/internal/backup');
-  const source = { node: node.id, cluster: node.cluster, engine: node.engine };
-  const capture = () => ({ machineKind: applicationKind, revision: 0, keys: 0, content: machine.snapshot() });
-  return await node.retry((leftMs) => takeBackup(source, node, capture, leftMs), { timeoutMs });
+/**
+ * Makes one node of `embed` or `open` the only member, after a majority of its cluster was lost permanently. Like
+ * {@link restore}, this begins a new epoch. Open the node with its usual options afterwards, and let other nodes join with
+ * empty directories.
+ *
+ * **It can lose acknowledged writes**: those that only other nodes have stored. The writes at the end of this node's log
+ * take effect, even if they were never acknowledged.
+ *
+ * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum, and a
+ * SynodError `STORAGE_LOCKED` when the node is running.
+ */
+export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery> {
+  const { dryRun, ...target } = parseKnown(options, 'options', ['directory', 'survivors', 'dryRun']);
+  const backups = await import('@synod/node/backup');
+  const recovery = await backups.recoverQuorum(target);
+  if (dryRun) return recovery;
+  const { applicationKind, exists, readMachineKind, storeKind, writeNewFile } = await import(
+    '@synod/node/internal'
+  );
+  const kind = await readMachineKind(target.directory);
+  if (kind === storeKind) return await backups.recoverQuorum({ ...target, machine: await emptyStore() });
+  if (kind !== applicationKind)
+    throw new InvalidArgumentError(
+      `${target.directory} contains a state machine of your own: pass it to recoverQuorum of @synod/node/backup`,
+    );
+  const file = `${target.directory}/${recoveryFile}`;
+  if (!(await exists(file))) await writeNewFile(file, []);
+  return recovery;
 }
 
-/** Writes a backup of a running node to a new file. */
-export async function saveBackup(
-  node: ClusterNode<unknown>,
-  machine: ReplicatedMachine,
-  file: string,
-): Promise<void> {
-  const { checkAbsent, writeBackupFile } = await import('@synod/node/internal/backup');
-  await checkAbsent(parseString(file, 'file'));
-  await writeBackupFile(file, (await streamBackup(node, machine)).body);
+/** Returns a state machine that can read a backup, and the version of the state once it has read it. */
+async function machineFor(file: string): Promise<{ machine: RestorableMachine; version(): number }> {
+  const { machineKind } = await (await import('@synod/node/backup')).readBackupHeader(
+    parseString(file, 'file'),
+  );
+  if (machineKind === 'kv') return { machine: await emptyStore(), version: () => 0 };
+  if (machineKind === '')
+    throw new InvalidArgumentError(
+      `${file} contains a state machine of your own: pass it to @synod/node/backup`,
+    );
+  const tree = new (await import('./state/state-tree.js')).StateTree();
+  // The part of the replicated data that can be interpreted without the application's code.
+  let root = { version: 0, index: 0 };
+  const machine: RestorableMachine = {
+    machineKind: 'synod',
+    snapshot: () => tree.snapshot(root),
+    beginEpoch: (first) => beginEpoch(tree, root, first),
+    restore: () =>
+      tree.restore((read) => {
+        if (Object.keys(root).some((name) => typeof Reflect.get(read, name) !== 'number'))
+          throw new DecodeError('it is not the state of a machine');
+        root = read as typeof root;
+      }),
+  };
+  return { machine, version: () => root.version };
 }
 
-/** The part of the replicated data that can be interpreted without the machine. */
-type StoredRoot = Readonly<Record<'version' | 'index' | 'nowMs', number>>;
-
-async function load(file: string) {
-  const { applicationKind, readBackup, readBackupFile } = await import('@synod/node/internal/backup');
-  const { StateTree } = await import('./state/state-tree.js');
-  const tree = new StateTree();
-  let root: StoredRoot = { version: 0, index: 0, nowMs: 0 };
-  const reader = tree.restore((read) => {
-    if (Object.keys(root).some((name) => typeof Reflect.get(read, name) !== 'number'))
-      throw new DecodeError('it is not the state of a machine');
-    root = read as StoredRoot;
-  });
-  const summary = await readBackup(readBackupFile(parseString(file, 'file')), applicationKind, reader);
-  return { ...summary, tree, root };
+async function emptyStore() {
+  return new (await import('@synod/etcd-server/internal/embed')).KvStateMachine();
 }

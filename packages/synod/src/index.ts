@@ -60,11 +60,14 @@ export type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
 
 export type { HandlerOptions, Members, MonitoringOptions, RequestHandler } from '@synod/etcd-server/http';
 export type { ClusterMember, MemberOptions, NodeEvent, NodeSettings } from '@synod/node';
+export type { Recovery } from '@synod/node/backup';
 export type { ExplainDocument, NodeStatusDocument, RecordingRange, RecordOptions } from '@synod/telemetry';
 export {
   type BackupInfo,
+  type RecoveryOptions,
   type RestoredCluster,
   type RestoreOptions,
+  recoverQuorum,
   restore,
   verifyBackup,
 } from './backup.js';

@@ -131,5 +131,5 @@ it('the directory and the backup of another kind of state machine are refused', 
 
   const golden = new URL('../../../apps/cluster/test/golden/backup-v1.hex', import.meta.url);
   await writeFile(at('backup'), (await readFile(golden, 'utf8')).replaceAll('\n', ''), 'hex');
-  await expect(openRestored('new')).rejects.toThrow('the backup contains the key-value store');
+  await expect(openRestored('new')).rejects.toThrow('contains the key-value store');
 });

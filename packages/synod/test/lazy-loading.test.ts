@@ -7,7 +7,7 @@ import { machine, open } from '../src/index.js';
 
 const loaded = vi.hoisted(() => new Set<string>());
 vi.mock('@synod/telemetry', (original) => loaded.add('telemetry') && original());
-vi.mock('@synod/node/internal/backup', (original) => loaded.add('backups') && original());
+vi.mock('@synod/node/backup', (original) => loaded.add('backups') && original());
 
 it('a node loads telemetry and the backup format only when they are used', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'synod-lazy-'));

@@ -121,6 +121,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running out of memory"
           description: If its memory use grows further, the cluster refuses writes, or the process is killed. Run `synod status`, which names the limit. Raise that limit, or delete keys and compact.
+      - alert: SynodBackupOld
+        expr: time() - max by (job) (synod_backup_timestamp_seconds) > 2 * min by (job) (synod_backup_interval_seconds)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.job }} has no recent backup"
+          description: No node has written a scheduled backup for two intervals. A restore would lose all writes since the last one. Read the reason of `backupFailed` in the log. Check that the backup directory is writable and has space, and that the cluster has a leader.
       - alert: SynodSnapshotsFailing
         expr: synod_snapshot_failing == 1
         for: 5m

@@ -177,6 +177,17 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     action: 'Run `synod status`, which names the limit. Raise that limit, or delete keys and compact.',
   },
   {
+    name: 'SynodBackupOld',
+    severity: 'warning',
+    expr: 'time() - max by (job) (synod_backup_timestamp_seconds) > 2 * min by (job) (synod_backup_interval_seconds)',
+    for: '15m',
+    summary: '{{ $labels.job }} has no recent backup',
+    meaning:
+      'No node has written a scheduled backup for two intervals. A restore would lose all writes since the last one.',
+    action:
+      'Read the reason of `backupFailed` in the log. Check that the backup directory is writable and has space, and that the cluster has a leader.',
+  },
+  {
     name: 'SynodSnapshotsFailing',
     severity: 'warning',
     expr: 'synod_snapshot_failing == 1',

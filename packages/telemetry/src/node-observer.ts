@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, type NodeId, SynodError } from '@synod/core';
 import { parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
+import { backupBytes, takeBackup } from '@synod/node/backup';
 import type { ExplainDocument, Finding } from './documents/explain-documents.js';
 import { describeNode } from './documents/node-status.js';
 import type {
@@ -13,7 +14,7 @@ import type {
   Program,
 } from './documents/status-documents.js';
 import { describeCauses } from './events/causes.js';
-import { EventFeed, type FeedEvent } from './events/event-feed.js';
+import { EventFeed } from './events/event-feed.js';
 import { isNoteworthy, RepeatedEvents } from './events/frequent-events.js';
 import { logLineOf } from './events/log-lines.js';
 import { LogTail } from './events/log-tail.js';
@@ -22,7 +23,7 @@ import type { Observation } from './explain/cluster-view.js';
 import { ownFindings } from './explain/diagnose.js';
 import { answerStatusCalls, explainer, observeCluster } from './explain/observe-cluster.js';
 import { type FormatOptions, formatMetrics, type MetricValues } from './metrics/format.js';
-import { NodeMetrics } from './metrics/node-metrics.js';
+import { backupMetrics, NodeMetrics } from './metrics/node-metrics.js';
 import { NodeRecording, parseRecordOptions } from './recording/node-recording.js';
 import {
   type RecordingFile,
@@ -51,11 +52,6 @@ export interface ObserverOptions {
   readonly stateHash?: (() => string) | undefined;
   /** Describes a command in a few words, for the dashboard's log. Must not throw. Default: its size. */
   readonly describeCommand?: ((command: Uint8Array) => string) | undefined;
-  /**
-   * Takes a backup for `GET /v1/backup` within a time limit in milliseconds, and returns its bytes as they are produced.
-   * Default: the route answers `UNSUPPORTED`.
-   */
-  readonly backup?: ((timeoutMs: number) => Promise<Download>) | undefined;
 }
 
 /** A backup as it is sent to an operator. */
@@ -89,7 +85,6 @@ const optionNames: readonly (keyof ObserverOptions)[] = [
   'traces',
   'stateHash',
   'describeCommand',
-  'backup',
 ];
 /** Time after which the measurements tell a stopped peer from a paused or unreachable one, in milliseconds. */
 const warmUpMs = 4_000;
@@ -281,6 +276,7 @@ export class NodeObserver {
     for (const code of codes) this.#findingCodes.add(code);
     return {
       ...this.#metrics.values(this.status(), this.#node?.platform),
+      ...backupMetrics(this.#node),
       synod_finding: [...this.#findingCodes].map((code) => [code, codes.includes(code)]),
     };
   }
@@ -323,10 +319,19 @@ export class NodeObserver {
     throw new SynodError({ code: 'NO_RECORDING', message });
   }
 
-  /** @internal */
+  /**
+   * Takes a backup. An application waits for a leader. The program fails at once, so that its client can try another node.
+   *
+   * @internal
+   */
   async backup(timeoutMs: number): Promise<Download> {
-    if (this.#options.backup !== undefined) return await this.#options.backup(timeoutMs);
-    throw new SynodError({ code: 'UNSUPPORTED', message: `the program of ${this.id} takes no backups` });
+    const node = this.attached();
+    const take = (leftMs: number) => takeBackup(node, { timeoutMs: leftMs });
+    const isWaiting = this.#options.program === 'library';
+    const { header, content } = await (isWaiting ? node.retry(take, { timeoutMs }) : take(timeoutMs));
+    // A restored cluster has new members, so the members in the header are only for people.
+    const named = this.present(header);
+    return { headers: { 'synod-node': named.node }, body: backupBytes({ header: named, content }) };
   }
 
   /**
@@ -351,12 +356,12 @@ export class NodeObserver {
   }
 
   /**
-   * Returns an event as its readers get it. The program overrides it to insert the names of members.
+   * Returns a document as its readers get it. The program overrides it to insert the names of members.
    *
    * @internal
    */
-  protected present(event: FeedEvent): FeedEvent {
-    return event;
+  protected present<Document extends object>(document: Document): Document {
+    return document;
   }
 
   #observe({ event }: NodeEvent): void {

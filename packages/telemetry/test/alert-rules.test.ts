@@ -48,6 +48,11 @@ const faults: Record<string, Record<string, string>> = {
   SynodDiskFillingUp: { synod_storage_free_bytes: '1000+0x29 1000-20x29 400+0x70' },
   SynodStoreNearQuota: { synod_kv_size_bytes: gauge(94, 96), synod_kv_quota_bytes: gauge(100) },
   SynodMemoryLow: { synod_memory_low: gauge(0, 1) },
+  SynodBackupOld: {
+    'synod_backup_timestamp_seconds{instance="a"}': '0+60x29 1740+0x29 3600+60x70',
+    'synod_backup_timestamp_seconds{instance="b"}': gauge(0),
+    synod_backup_interval_seconds: gauge(60),
+  },
   SynodSnapshotsFailing: { synod_snapshot_failing: gauge(0, 1) },
   SynodPeerDisconnected: { synod_transport_peer_connected: gauge(1, 0) },
   SynodNetworkSlow: slow('synod_transport_peer_round_trip_seconds', 0.15),

@@ -10,7 +10,6 @@ const packages = fileURLToPath(new URL('../..', import.meta.url));
 /** Entry points for the packages of this repository, not for applications. */
 const internalEntries = [
   './internal',
-  './internal/backup',
   './internal/embed',
   './internal/http',
   './toolkit',

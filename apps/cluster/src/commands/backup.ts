@@ -2,8 +2,8 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { formatTerm } from '@synod/node';
-import { applicationKind, describeKind } from '@synod/node/internal';
-import { type BackupSummary, readBackupHeader, writeBackupFile } from '@synod/node/internal/backup';
+import { type BackupSummary, readBackupHeader, writeBackupFile } from '@synod/node/backup';
+import { applicationKind, describeKind, storeKind } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
@@ -104,7 +104,7 @@ function printSummary(file: string, { header, trailer, fileBytes }: BackupSummar
   const { cluster, node, engine, index, term, revision, keys, createdMs, membership } = header;
   printLine(`${paint.bold(file)}: ${fileBytes} bytes`);
   const state =
-    header.machineKind === undefined
+    header.machineKind === storeKind
       ? `revision ${revision}, ${formatAmount(keys, 'key')}`
       : describeKind(header.machineKind);
   printLine(`  state     ${state}, index ${index}, ${formatTerm(engine, term)}`);

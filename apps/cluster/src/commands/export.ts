@@ -10,7 +10,7 @@ import {
   type KvStateMachine,
   prepareEtcd,
 } from '@synod/etcd-server/internal';
-import { checkAbsent, readBackupFile, writeNewFile } from '@synod/node/internal/backup';
+import { checkAbsent, writeNewFile } from '@synod/node/internal';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { type Command, Option } from 'commander';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
@@ -135,7 +135,7 @@ function loadDisks(data: string): Promise<KvStateMachine> {
   return withTemporaryDirectory(async (directory) => {
     const file = path.join(directory, 'backup');
     const { confirmed, unreadable } = await makeOfflineBackup({ data, file, nowMs: Date.now() });
-    if (confirmed) return (await loadBackup(readBackupFile(file))).machine;
+    if (confirmed) return (await loadBackup(file)).machine;
     const reasons = [...unreadable].map(([node, why]) => ` (${node}: ${why})`).join('');
     throw new InvalidArgumentError(
       `--data: ${data} does not have the disks of a majority${reasons}, so acknowledged writes could be lost: ` +

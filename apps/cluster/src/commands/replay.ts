@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { readRecording } from '@synod/core/recording';
-import { writeNewFile } from '@synod/node/internal/backup';
+import { writeNewFile } from '@synod/node/internal';
 import { isNoteworthy, recordingExtension } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import {

@@ -2,13 +2,14 @@
 
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
-import { copyFromEtcd, isEtcdSnapshot, readEtcdSnapshot } from '@synod/etcd-server/internal';
+import { copyFromEtcd, isEtcdSnapshot, KvStateMachine, readEtcdSnapshot } from '@synod/etcd-server/internal';
+import { createCluster, type InitialState, type NewCluster, readBackupHeader } from '@synod/node/backup';
 import { applicationKind } from '@synod/node/internal';
-import { type NewCluster, readBackupFile, readBackupHeader } from '@synod/node/internal/backup';
 import type { Command } from 'commander';
 import { parseIds } from '../addresses.js';
+import { writeClusterIdentity } from '../local/cluster-directory.js';
 import { nodesMax } from '../local/local-cluster.js';
-import { describeStore, type LoadStore, loadBackup, restoreCluster } from '../offline/store-backup.js';
+import { describeStore, loadBackup } from '../offline/store-backup.js';
 import { addEtcdFlags, type EtcdFlags, parseEtcd } from './endpoint.js';
 import { withTemporaryDirectory } from './temporary-directory.js';
 import { paintFor, printLine } from './terminal.js';
@@ -19,8 +20,11 @@ interface RestoreFlags extends EtcdFlags {
   readonly ids?: string;
   readonly engine?: string;
   readonly cluster?: string;
-  readonly bumpRevision?: string;
+  readonly keepRevisions?: boolean;
 }
+
+/** Loads the store with which a new cluster begins. */
+type LoadStore = () => Promise<InitialState & { readonly machine: KvStateMachine }>;
 
 /** Adds the command. */
 export function addRestoreCommand(program: Command): void {
@@ -34,23 +38,22 @@ export function addRestoreCommand(program: Command): void {
     .option('--engine <name>', 'engine, raft or paxos (default: that of the backup, or raft)')
     .option('--cluster <name>', 'name of the new cluster (default: a random name)')
     .option(
-      '--bump-revision <n>',
-      'raise the revision by more than the number of lost writes, such as 1000000000',
+      '--keep-revisions',
+      'keep the history, and continue the revisions without a gap; only if no write followed the source',
     );
   addEtcdFlags(command).addHelpText('after', help).action(restore);
 }
 
 const help = `
 The kind of a file is recognized by its content. The whole source is checked first. If it is damaged, nothing is created,
-and the error names the reason. The directory is renamed to its final name when it is complete and durable.
+and the error names the reason. If the command is interrupted, run it again.
 
-The new cluster has the keys with their history and revisions, the leases, and the users and roles. Later writes are lost,
-so stop all writers of a running etcd first. The revisions of lost writes are used again unless you pass --bump-revision.
-Pass it if clients use locks, elections, watches or caches: fencing tokens then keep growing, and watches from before the
-restore are canceled, so that their clients read the keys again.
+The new cluster has the keys with their revisions, the leases, and the users and roles. Later writes are lost. It begins a
+new epoch: nodes of the old cluster are refused, also under the same name, and the revision continues from the time of day
+in microseconds. So fencing tokens keep growing, and watches from before are canceled, so that their clients read the keys
+again. Stop the old nodes, so that no client writes to them.
 
-The cluster and its nodes get a new identity, so nodes of the old cluster are refused. Stop the old nodes, so that no
-client writes to them.
+To move from an etcd whose writers have all stopped, --keep-revisions also keeps the history.
 
 Example:
   $ synod restore monday.backup --data ./restored --nodes 3
@@ -65,19 +68,21 @@ Exit code 18: the backup is damaged.`;
 
 async function restore(source: string, flags: RestoreFlags): Promise<void> {
   const options = parseNewCluster(flags);
-  const bumpRevision =
-    flags.bumpRevision === undefined
-      ? undefined
-      : parseInteger(Number(flags.bumpRevision), '--bump-revision', 1, 2 ** 50);
   const load = await storeIn(source, flags);
   if (load === undefined) {
-    if (bumpRevision === undefined) return await restoreApplication(source, options);
+    if (flags.keepRevisions !== true) return await restoreApplication(source, options);
     throw new InvalidArgumentError(
-      `--bump-revision is for the key-value store, but ${source} holds the state of an application, whose fencing tokens always keep growing: leave it out`,
+      `--keep-revisions is for the key-value store, but ${source} holds the state of an application: leave it out`,
     );
   }
-  const { identity, machine } = await restoreCluster({ bumpRevision, ...options }, load);
-  const { cluster, engine, nodes } = identity;
+  let machine = new KvStateMachine();
+  const loadAndKeep = async () => {
+    const state = await load();
+    machine = state.machine;
+    return state;
+  };
+  const target = { ...options, keepsNumbers: flags.keepRevisions };
+  const { cluster, engine, nodes } = await createCluster(target, loadAndKeep, writeClusterIdentity);
   printLine(
     `${paintFor(process.stdout).green('restored')}: ${cluster} (${engine}), ${nodes.join(', ')}, ${describeStore(machine)}`,
   );
@@ -109,7 +114,7 @@ async function storeIn(source: string, flags: EtcdFlags): Promise<LoadStore | un
     });
   if (await isEtcdSnapshot(source)) return async () => ({ machine: await readEtcdSnapshot(source) });
   if ((await readBackupHeader(source)).machineKind === applicationKind) return undefined;
-  return () => loadBackup(readBackupFile(source));
+  return () => loadBackup(source);
 }
 
 async function restoreApplication(file: string, options: NewCluster): Promise<void> {

@@ -154,7 +154,7 @@ const unsupportedFlags: readonly UnsupportedFlags[] = [
   { areRefused: true, reason: 'connect clients to the members', values: ['proxy'], allowed: 'off' },
   {
     areRefused: true,
-    reason: 'use "synod recover-quorum" (Raft), or restore a snapshot',
+    reason: 'use "synod recover-quorum", or restore a snapshot',
     booleans: ['force-new-cluster'],
   },
   {

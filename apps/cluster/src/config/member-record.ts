@@ -14,7 +14,7 @@ import {
   transportAddressOf,
 } from '@synod/etcd-server/internal';
 import type { SavedMembers } from '@synod/node';
-import { seedNode } from '@synod/node/internal/backup';
+import { seedNode } from '@synod/node/backup';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
@@ -59,6 +59,9 @@ async function readMemberRecord(flags: Flags, data: string, security: PeerSecuri
   if (restored !== undefined) {
     const record = foundingRecord(flags, restored.members, security);
     await seedNode(data, record.founders, record.engine, restored.machine);
+    flags.notes.push(
+      `the restored data continues at revision ${restored.machine.revision}. Unless etcdutl has raised it with --bump-revision, revisions and fencing tokens from after the snapshot are used again`,
+    );
     // The flags do not give these ids, so they are saved before the node is admitted.
     const { names: _, ...members } = record;
     await writeMemberFile(data, members);

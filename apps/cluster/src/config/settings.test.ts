@@ -37,6 +37,7 @@ const namesOf = (scope: keyof typeof settingTable) => Object.keys(settingTable[s
 function sampleOf(name: SettingName, program?: Program): readonly [unknown, string] {
   const { type, range } = settingTable.program[name];
   const fallback = parseSettings({}, 'program', program && { program })[name];
+  if (name === 'backupDirectory') return [path.join(root, 'backups'), path.join(root, 'backups')];
   if (type === 'positions') return [[{ index: 1207, term: 3 }], '1207@3'];
   if (type === 'list') return [['http://a:1', 'http://b:1'], 'http://a:1,http://b:1'];
   if (type === 'jwt')
@@ -73,6 +74,10 @@ const tlsFlags = await Promise.all(
   }),
 );
 
+const noBackups = { backupDirectory: undefined, backupIntervalMs: undefined, backupsKept: undefined };
+/** The setting for which any text is valid. */
+const anyText = 'backupDirectory';
+
 const hosts = {
   open: async (options: object) =>
     open({ ...options, machine: counter, id: 'n1', directory: await newDirectory() }),
@@ -106,7 +111,12 @@ describe.each([
     for (const sample of samplesOf(scope, program)) {
       // It has no directory and no TLS.
       const settings = host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
-      await expectToReach(settings, () => hosts[host]({ ...settings, ...(host === 'embed' && { serve }) }));
+      // A node in memory writes no backups.
+      const given = program === undefined ? { ...settings, ...noBackups } : settings;
+      const { backupDirectory, backupIntervalMs, backupsKept } = parseSettings(given, 'store');
+      await expectToReach({ ...given, backupDirectory, backupIntervalMs, backupsKept }, () =>
+        hosts[host]({ ...given, ...(host === 'embed' && { serve }) }),
+      );
     }
   });
 
@@ -125,7 +135,8 @@ describe.each([
 
   it('refuses a wrong value of every setting, and suggests names', async () => {
     for (const name of namesOf(scope))
-      for (const wrong of [-1, null, 'x']) await refused({ [name]: wrong }, `${name} is`);
+      for (const wrong of [-1, null, name === anyText ? [] : 'x'])
+        await refused({ [name]: wrong }, `${name} is`);
     await refused({ electionTimeout: 100 }, 'did you mean electionTimeoutMs');
     await refused({ timing: { heartbeatMs: 10 } }, 'write heartbeatMs directly');
   });
@@ -134,6 +145,7 @@ describe.each([
 it.each([
   ['open', 'connectionsMax', { connectionsMax: 5 }],
   ['embed', 'connectionsMax', { connectionsMax: 5 }],
+  ['open', 'backupsKept', { backupsKept: 5 }],
   ['embed', 'streamsMax', { streamsMax: 5 }],
   ['embed', 'servesJson', { servesJson: true }],
   ['embed', 'commonNameAuth', { commonNameAuth: true, serve: { port: 0, tls: { cert, key } } }],
@@ -187,7 +199,7 @@ describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
   });
 
   it('refuses a wrong value under the name that was used', async () => {
-    for (const name of namesOf('store')) {
+    for (const name of namesOf('store').filter((each) => each !== anyText)) {
       const [flag, variable] = [spellSetting(name, program), variableOf(name)];
       await expect(readFlags(program, [`${flag}=x`])).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',

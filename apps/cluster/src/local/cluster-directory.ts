@@ -7,7 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, isNodeId, type NodeId } from '@synod/core';
 import { fieldOf, parseJson } from '@synod/etcd-server/internal/http';
-import { writeNewFile } from '@synod/node/internal/backup';
+import { writeNewFile } from '@synod/node/internal';
 import { createDirectory } from '@synod/storage-wal';
 
 /** Identity of a cluster, as stored in its directory. */

@@ -12,13 +12,8 @@ import {
 } from '@synod/core';
 import { KvStateMachine, MemberNames } from '@synod/etcd-server/internal';
 import { withEngine } from '@synod/node';
-import { describeKind, readMachineKind, storeKind } from '@synod/node/internal';
-import {
-  type BackupHeader,
-  type BackupSummary,
-  backupBytes,
-  writeBackupFile,
-} from '@synod/node/internal/backup';
+import { type BackupHeader, type BackupSummary, backupBytes, writeBackupFile } from '@synod/node/backup';
+import { describeKind, epochsDiffer, readMachineKind, storeKind } from '@synod/node/internal';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../local/cluster-directory.js';
@@ -90,9 +85,11 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
         'these disks were never used by an engine, so there is nothing to back up',
       );
     const clusterOf = ({ contents }: Disk) => contents.identity.node?.clusterId ?? owner.clusterId;
-    if (disks.some((disk) => clusterOf(disk) !== owner.clusterId))
+    const isForeign = (disk: Disk) =>
+      clusterOf(disk) !== owner.clusterId || epochsDiffer(disk.contents.identity.node?.epoch, owner.epoch);
+    if (disks.some(isForeign))
       throw new InvalidArgumentError(
-        `--data: ${directory} contains nodes of several clusters: keep those of one`,
+        `--data: ${directory} contains nodes of several clusters or epochs: keep those of one`,
       );
     const checked = disks.map((each) => checkVotes(each, disks, unreadable));
     const log = committedLog(checked, kind, createMembership([...owner.founders].sort()));
@@ -182,7 +179,7 @@ async function backupOf(
   // A restored cluster has new members, so the members in the header are only for people.
   const members = names.inDocument({ node: disk.id, membership: log.membership });
   const header = { ...source, ...members, ...state, index: last.index, term: last.term };
-  const summary = await writeBackupFile(file, backupBytes(header, content));
+  const summary = await writeBackupFile(file, backupBytes({ header, content }));
   const stored = disk.contents.state.entries.filter(({ index }) => index > last.index).length;
   return { ...summary, confirmed: log.confirmed, entriesAfter: log.confirmed ? 0 : stored };
 }
@@ -226,7 +223,7 @@ async function stateOf(disk: Disk, log: CommittedLog) {
   }
   for (const { index, data } of commands) machine.apply(index, data);
   const { revision, keys } = machine.stats();
-  return { revision, keys, content: machine.snapshot() };
+  return { machineKind, revision, keys, content: machine.snapshot() };
 }
 
 async function readSnapshot({ contents }: Disk, write: (bytes: Uint8Array) => void): Promise<void> {

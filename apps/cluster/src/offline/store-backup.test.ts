@@ -4,12 +4,19 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership } from '@synod/core';
 import { encodeTransaction, KvStateMachine } from '@synod/etcd-server/internal';
-import { type BackupHeader, backupBytes, readBackupFile, writeBackupFile } from '@synod/node/internal/backup';
+import {
+  type BackupHeader,
+  backupBytes,
+  createCluster,
+  type NewCluster,
+  writeBackupFile,
+} from '@synod/node/backup';
 import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RestClient } from '../api/rest-client.js';
+import { writeClusterIdentity } from '../local/cluster-directory.js';
 import { makeOfflineBackup } from './offline-backup.js';
-import { loadBackup, restoreCluster, verifyBackupFile } from './store-backup.js';
+import { loadBackup, verifyBackupFile } from './store-backup.js';
 
 /** A store with three keys, and the backup header for it. */
 function smallState(): { readonly header: BackupHeader; readonly machine: KvStateMachine } {
@@ -24,14 +31,14 @@ function smallState(): { readonly header: BackupHeader; readonly machine: KvStat
   );
   const { revision, keys } = machine.stats();
   const membership = createMembership(['n1', 'n2', 'n3']);
-  const source = { cluster: 'synod-0a1b2c3d', node: 'n2', engine: 'raft' } as const;
+  const source = { cluster: 'synod-0a1b2c3d', node: 'n2', engine: 'raft', machineKind: 'kv' } as const;
   const header = { ...source, index: 5, term: 2, revision, keys, createdMs: 1_700_000_000_000, membership };
   return { header, machine };
 }
 
 function smallBackup(): Uint8Array {
   const { header, machine } = smallState();
-  return new Uint8Array(Buffer.concat([...backupBytes(header, machine.snapshot())]));
+  return new Uint8Array(Buffer.concat([...backupBytes({ header, content: machine.snapshot() })]));
 }
 
 let folder: string;
@@ -52,8 +59,8 @@ async function goldenBackup(): Promise<string> {
   return file;
 }
 
-function restoreFile({ file, ...options }: Parameters<typeof restoreCluster>[0] & { readonly file: string }) {
-  return restoreCluster(options, () => loadBackup(readBackupFile(file)));
+function restoreFile({ file, ...options }: NewCluster & { readonly file: string }) {
+  return createCluster(options, () => loadBackup(file), writeClusterIdentity);
 }
 
 describe('a backup', () => {
@@ -61,7 +68,7 @@ describe('a backup', () => {
     const file = await goldenBackup();
     const { header } = await verifyBackupFile(file);
     expect(header).toEqual(smallState().header);
-    const { machine } = await loadBackup(readBackupFile(file));
+    const { machine } = await loadBackup(file);
     expect(machine.get('color')).toMatchObject({ createRevision: 2, modRevision: 2, version: 1 });
     expect(machine.get(Uint8Array.of(0xff, 0))?.value).toEqual(Uint8Array.of(1, 2, 3));
     expect(machine.revision).toBe(4);
@@ -72,15 +79,18 @@ describe('backup files', () => {
   it('are verified including the state that they contain', async () => {
     const { header, machine } = smallState();
     const file = path.join(folder, 'a.backup');
-    await writeBackupFile(file, backupBytes(header, machine.snapshot()));
+    await writeBackupFile(file, backupBytes({ header, content: machine.snapshot() }));
     const verified = await verifyBackupFile(file);
     expect(verified).toMatchObject({ header, hash: machine.hash() });
     // Valid frames with an invalid state: written incorrectly, not damaged later.
     const wrong = path.join(folder, 'wrong.backup');
-    await writeBackupFile(wrong, backupBytes(header, [Buffer.from('synod-kv, but not really')]));
+    await writeBackupFile(wrong, backupBytes({ header, content: [Buffer.from('synod-kv, but not really')] }));
     await expect(verifyBackupFile(wrong)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
     const other = path.join(folder, 'other.backup');
-    await writeBackupFile(other, backupBytes({ ...header, revision: 77 }, machine.snapshot()));
+    await writeBackupFile(
+      other,
+      backupBytes({ header: { ...header, revision: 77 }, content: machine.snapshot() }),
+    );
     await expect(verifyBackupFile(other)).rejects.toThrow(
       'revision 77 and 3 keys, but the state has 4 and 3',
     );
@@ -111,7 +121,7 @@ describe('backup files', () => {
 describe('a restored cluster', () => {
   const restoredOn = async (file: string, engine: 'raft' | 'paxos', ids: readonly string[]) => {
     const directory = path.join(folder, `on-${engine}`);
-    await restoreFile({ file, directory, ids, engine, cluster: undefined });
+    await restoreFile({ file, directory, ids, engine, keepsNumbers: true });
     return directory;
   };
 
@@ -149,24 +159,24 @@ describe('a restored cluster', () => {
     expect([...few.unreadable.keys()].sort()).toEqual(['a', 'c', 'd', 'e']);
   });
 
-  it('can leave out the revisions of lost writes, and then refuses to replay earlier ones', async () => {
+  it('leaves out the revisions of lost writes, and then refuses to replay earlier ones', async () => {
     const [file, data] = [path.join(folder, 'bumped.backup'), path.join(folder, 'bumped')];
     await fs.writeFile(file, smallBackup());
+    const least = Date.now() * 1000;
     await restoreFile({
       file,
       directory: data,
       ids: ['a'],
       engine: 'raft',
       cluster: undefined,
-      bumpRevision: 1000,
     });
     const again = path.join(folder, 'again.backup');
     await makeOfflineBackup({ data, file: again, nowMs: 1 });
-    const { machine } = await loadBackup(readBackupFile(again));
+    const { machine } = await loadBackup(again);
     expect(machine.get('color')).toEqual(smallState().machine.get('color'));
     expect(() => [...machine.changesSince(10)]).toThrow(expect.objectContaining({ code: 'COMPACTED' }));
     machine.apply(9, encodeTransaction({ success: [{ type: 'put', key: 'lock', value: '' }] }));
-    expect(machine.get('lock')?.createRevision).toBe(1005);
+    expect(machine.get('lock')?.createRevision).toBeGreaterThan(least);
   });
 
   it('does not count a disk that was wiped and initialized again with the same id', async () => {

@@ -4,6 +4,7 @@ import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { createClient } from '@synod/etcd-client/wire';
 import { parseUrls } from '@synod/node';
+import { saveBackup } from '@synod/node/backup';
 import {
   applicationOptionNames,
   checkEffects,
@@ -15,7 +16,6 @@ import {
   warnOfLowMemory,
   withAdvice,
 } from '@synod/node/internal';
-import { checkAbsent, writeBackupFile } from '@synod/node/internal/backup';
 import { isLoopback } from '@synod/node/system';
 import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';
@@ -25,6 +25,8 @@ import type { ClientPortOptions } from './client-port.js';
 import { directChannel } from './direct-channel.js';
 import { StoreHost } from './store-host.js';
 import { StoreObserver } from './store-observer.js';
+
+export { KvStateMachine } from '../kv/index.js';
 
 const serveNames: readonly (keyof ServeOptions)[] = [
   'port',
@@ -93,10 +95,7 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     metrics: () => observer.metrics(),
     recording: (range) => observer.recording(range),
     requestHandler: async (handlerOptions) => createRequestHandler(observer, handlerOptions),
-    async backup(file) {
-      await checkAbsent(parseString(file, 'file'));
-      await writeBackupFile(file, (await observer.backup(node.requestTimeoutMs)).body);
-    },
+    backup: async (file) => void (await saveBackup(node, file)),
     close: () => (closed ??= close()),
     [Symbol.asyncDispose]: () => (closed ??= close()),
   };

@@ -1,12 +1,11 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
-import { BackupReader } from '@synod/node/internal/backup';
+import { backupBytes, readBackup, takeBackup } from '@synod/node/backup';
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
 import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/internal.js';
 import { KvStateMachine } from '../kv/index.js';
-import { type LiveStore, liveBackup } from './store-observer.js';
 
 const servers: HttpServer[] = [];
 
@@ -15,24 +14,27 @@ afterEach(async () => {
 });
 
 /** Returns a store of some megabytes with a node that answers every read at once. */
-function bigStore(): { readonly machine: KvStateMachine; readonly store: LiveStore } {
+function bigStore(): { readonly machine: KvStateMachine; readonly store: ClusterNode<unknown> } {
   const machine = new KvStateMachine();
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
   const applied = { index: 40, term: 3, membership: createMembership(['n1']) };
   const node: Partial<ClusterNode<unknown>> = {
+    id: 'n1',
+    cluster: 'test',
+    engine: 'raft',
+    machine,
     read: (query) => Promise.resolve(query()),
     status: () => ({ applied }) as ReturnType<ClusterNode<unknown>['status']>,
   };
-  return { machine, store: { node: node as ClusterNode<never>, machine } };
+  return { machine, store: node as ClusterNode<unknown> };
 }
 
 async function serve(
-  store: LiveStore,
+  store: ClusterNode<unknown>,
   limits?: DownloadLimits,
 ): Promise<{ readonly port: number; readonly url: string }> {
-  const backup = (timeoutMs: number) =>
-    liveBackup({ node: 'n1', cluster: 'test', engine: 'raft' }, store, timeoutMs);
+  const backup = async () => ({ body: backupBytes(await takeBackup(store)) });
   const server = new HttpServer([backupRoute({ backup }, limits)]);
   servers.push(server);
   const port = await server.listen({ host: '127.0.0.1', port: 0 });
@@ -61,16 +63,16 @@ describe('a live backup', () => {
     const { url } = await serve(store);
     const hash = machine.hash();
     const copy = new KvStateMachine();
-    const restore = copy.restore();
-    const reader = new BackupReader({ chunk: (bytes) => restore.write(bytes) });
     let index = 40;
-    for await (const chunk of download(url)) {
-      reader.write(chunk);
-      machine.apply(++index, encodePut({ key: `key-${index % 50}`, value: 'other' }));
+    async function* whileWriting(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of download(url)) {
+        yield chunk;
+        machine.apply(++index, encodePut({ key: `key-${index % 50}`, value: 'other' }));
+      }
     }
-    restore.finish();
+    const { header } = await readBackup(whileWriting(), copy);
     expect(index).toBeGreaterThan(45);
-    expect(reader.finish().header).toMatchObject({ node: 'n1', index: 40, term: 3, revision: 41, keys: 40 });
+    expect(header).toMatchObject({ node: 'n1', index: 40, term: 3, revision: 41, keys: 40 });
     expect(copy.hash()).toBe(hash);
     expect(machine.hash()).not.toBe(hash);
   });

@@ -1,12 +1,10 @@
-/** Adds the key-value store to the observer of a node: its status, alarms, metrics, backups and the names of its members. */
+/** Adds the key-value store to the observer of a node: its status, alarms, metrics and the names of its members. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ownerOnly } from '@synod/core/toolkit';
 import { frozenMessage } from '@synod/etcd-client/wire';
-import type { ClusterNode, MemberRequest, NodeOptions } from '@synod/node';
-import { type BackupHeader, takeBackup } from '@synod/node/internal/backup';
+import type { MemberRequest, NodeOptions } from '@synod/node';
 import {
-  type Download,
   type MembersDocument,
   type MetricValues,
   NodeObserver,
@@ -16,11 +14,11 @@ import {
   type RecordingRange,
   type StatusDetail,
 } from '@synod/telemetry';
-import { type FeedEvent, formatAmount, formatBytes, type RecordingFile } from '@synod/telemetry/internal';
+import { formatAmount, formatBytes, type RecordingFile } from '@synod/telemetry/internal';
 import type { EtcdServer, OpenStore } from '../etcd-server.js';
 import { type HttpRequest, readTimeoutMs } from '../http/http-request.js';
 import { operatorRoutes } from '../http/operator-routes.js';
-import { RestError, startingError } from '../http/rest-errors.js';
+import { startingError } from '../http/rest-errors.js';
 import type { HttpHandler, HttpRoute } from '../http/routes.js';
 import type { KvStateMachine } from '../kv/index.js';
 import type { NamedMember } from '../members/cluster-members.js';
@@ -37,12 +35,6 @@ interface ObservedPort {
   readonly web: { readonly connections: number };
   readonly protocols: { readonly traffic: { readonly receivedBytes: number; readonly sentBytes: number } };
   readonly login: { authorize(request: HttpRequest): Promise<void> };
-}
-
-/** The store of a running node. */
-export interface LiveStore {
-  readonly node: Pick<ClusterNode<unknown>, 'read' | 'status'>;
-  readonly machine: KvStateMachine;
 }
 
 const alarmMessages = {
@@ -207,20 +199,6 @@ export class StoreObserver extends NodeObserver {
     await this.#opened().server.backend.kv.setFrozen(frozen);
   }
 
-  /** An application waits for a leader. The program fails at once, so that its client can try another node. */
-  override async backup(timeoutMs: number): Promise<Download> {
-    const [{ node, machine }, names] = [this.#opened(), this.names()];
-    // A restored cluster has new members, so the members in the header are only for people.
-    const status = () => {
-      const { applied, ...rest } = node.status();
-      return { ...rest, applied: applied && names.inDocument(applied) };
-    };
-    const source = { node: names.inText(this.id), cluster: this.#options.cluster, engine: node.engine };
-    const take = (leftMs: number) =>
-      liveBackup(source, { machine, node: { read: node.read.bind(node), status } }, leftMs);
-    return await (this.isProgram ? take(timeoutMs) : node.retry(take, { timeoutMs }));
-  }
-
   /** @param request - On the program's port, its login is checked again once the entries in the files are applied. */
   override async recordedFiles(
     range: RecordingRange,
@@ -238,8 +216,8 @@ export class StoreObserver extends NodeObserver {
     await Promise.all([super.close(), this.#namesSaved]);
   }
 
-  protected override present(event: FeedEvent): FeedEvent {
-    return this.names().inDocument(event);
+  protected override present<Document extends object>(document: Document): Document {
+    return this.names().inDocument(document);
   }
 
   #opened(): OpenStore {
@@ -307,26 +285,4 @@ function watchProblems({ watchService }: EtcdServer, withClients: boolean): read
   const whose = addresses.length === 0 ? '' : ` of ${addresses.join(', ')}`;
   const message = `${formatAmount(clients.length, 'watch stream')}${whose} cannot keep up: the client reads its events too slowly or not at all`;
   return [{ code: 'WATCH_SLOW', message }];
-}
-
-/**
- * Takes a backup that contains every write that was acknowledged before this call. The store takes a consistent snapshot
- * without copying keys, and the snapshot is streamed while writes continue.
- */
-export async function liveBackup(
-  source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
-  { node, machine }: LiveStore,
-  timeoutMs: number,
-): Promise<Download> {
-  const capture = () => {
-    if (hasAlarm(machine, 'CORRUPT')) {
-      const message =
-        'the CORRUPT alarm is active, so a backup could contain wrong data: replace the member whose state differs, and clear the alarm';
-      throw new RestError({ code: 'CORRUPT', message });
-    }
-    const { revision, keys } = machine.stats();
-    return { revision, keys, content: machine.snapshot() };
-  };
-  const { header, body } = await takeBackup(source, node, capture, timeoutMs);
-  return { headers: { 'synod-node': source.node, 'synod-revision': String(header.revision) }, body };
 }

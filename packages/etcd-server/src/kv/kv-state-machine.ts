@@ -8,6 +8,7 @@ import {
   type StateMachine,
   type StateMachineRestore,
   type Steps,
+  SynodError,
 } from '@synod/core';
 import { CallbackGuard, finishSteps, invariant, parseInteger } from '@synod/core/toolkit';
 import { type CommandTag, splitTag } from './commands/command-format.js';
@@ -96,6 +97,8 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   readonly readsCommandsInPlace = true;
   /** Versions are immutable, so a snapshot can be read while commands are applied. */
   readonly hasLazySnapshots = true;
+  /** Marks the backups of a store. */
+  readonly machineKind = 'kv';
   protected store: KeyValueStore;
   readonly #options: KvOptions;
   readonly #guard = new CallbackGuard(() => {});
@@ -292,15 +295,28 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   }
 
   /**
-   * Raises the revision and compacts the history, so that a store from a backup does not use lost revisions again and
-   * cancels the watches of earlier ones. Like {@link load}, this is not replicated.
+   * Returns the content of a backup.
    *
-   * @param count - Number of revisions to leave out.
-   * @throws InvalidArgumentError when it is not an integer from 1, or the revision would exceed 2^52.
+   * @throws SynodError `CORRUPT` while that alarm is active.
    */
-  skipRevisions(count: number): void {
-    this.store.revision += parseInteger(count, 'count', 1, 2 ** 52 - this.revision);
+  captureBackup(): { readonly revision: number; readonly keys: number; readonly content: Iterable<Bytes> } {
+    if (this.alarms.some(({ type }) => type === 'CORRUPT')) {
+      const message =
+        'the CORRUPT alarm is active, so a backup could contain wrong data: replace the member whose state differs, and clear the alarm';
+      throw new SynodError({ code: 'CORRUPT', message });
+    }
+    return { revision: this.revision, keys: this.store.keys.size, content: this.snapshot() };
+  }
+
+  /**
+   * Raises the revision and compacts the history, so that a recovered store does not use lost revisions again and cancels
+   * the watches of earlier ones. Like {@link load}, this is not replicated.
+   */
+  beginEpoch(first: number): void {
+    this.store.revision = Math.max(first, this.revision + 2);
     finishSteps(this.store.keys.compact(this.revision));
+    // The logins of the old epoch end, so that its tokens are not valid at a copy.
+    this.store.metadata.set(['auth/keys', undefined]);
   }
 
   #emptyStore(): KeyValueStore {

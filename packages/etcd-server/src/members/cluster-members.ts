@@ -6,6 +6,7 @@
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
 import type { Decoded, Wire } from '@synod/etcd-client/wire';
 import type { ClusterNode, MemberRequest } from '@synod/node';
+import { recoveriesOf } from '@synod/node/internal';
 import { etcdError } from '../errors.js';
 import { encodeControl } from '../kv/index.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
@@ -35,8 +36,6 @@ const catchUpMs = 1_500;
 
 /** The members as etcd's clients see and change them. Changes work on any node. */
 export class ClusterMembers {
-  /** An unsigned 64-bit id, the same on all nodes. */
-  readonly clusterId: bigint;
   /** Returns the member id of a node. */
   readonly idOf = numericIdOf;
   readonly #kv: ReplicatedKv;
@@ -44,6 +43,7 @@ export class ClusterMembers {
   readonly #initial: readonly NamedMember[];
   readonly #isStrict: boolean;
   readonly #learnersMax: number;
+  #clusterId = 0n;
   #isPromoting = false;
 
   constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean, learnersMax: number) {
@@ -52,7 +52,17 @@ export class ClusterMembers {
     this.#initial = initial;
     this.#isStrict = isStrict;
     this.#learnersMax = learnersMax;
-    this.clusterId = numericIdOf(kv.node.cluster);
+  }
+
+  /**
+   * An unsigned 64-bit id, the same on all nodes; 0 until a new node knows its epoch. It changes with each restore or
+   * recovery, from which clients learn of the new epoch. Otherwise it depends only on the name, as in etcd.
+   */
+  get clusterId(): bigint {
+    const { cluster, epoch } = this.#node;
+    if (this.#clusterId === 0n && epoch !== undefined)
+      this.#clusterId = numericIdOf(recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch}`);
+    return this.#clusterId;
   }
 
   /** Returns the members that this node knows, as etcd's API describes them. */

@@ -15,6 +15,8 @@ const batchMax = { keys: 128, bytes: 1024 * 1024 };
 /** The key that is written to raise etcd's revision. */
 const scratchKey = Buffer.from('\0synod/revision');
 const writesInFlight = 1000;
+/** More writes than this would take days. */
+const raiseMax = 1e9;
 const compactionRevisions = 100_000;
 
 /**
@@ -72,6 +74,10 @@ async function prepare(etcd: Connection, url: string, target: number): Promise<v
   if (count > 0)
     throw new InvalidArgumentError(
       `${url} already has keys (${count}): use an empty etcd, so that no data is overwritten`,
+    );
+  if (target - (header?.revision ?? 0) > raiseMax)
+    throw new InvalidArgumentError(
+      `the store has revision ${target}, as after a restore, and writes cannot raise the revision of ${url} that far: export to a file, and use etcdctl snapshot restore`,
     );
   for (let revision = header?.revision ?? 0; revision < target; ) {
     const length = Math.min(target - revision, writesInFlight);

@@ -63,6 +63,12 @@ export const nodeSettings = {
    * and use the same list on all nodes.
    */
   skipCommands: positions(),
+  /** Directory to which this node writes backups at an interval. It belongs on another disk than the data. */
+  backupDirectory: text('DIR'),
+  /** Time between two backups in the backup directory, in milliseconds. */
+  backupIntervalMs: integer(3_600_000, [100, timerDelayMsMax], { needs: ['backupDirectory'] }),
+  /** Number of this node's backups to keep in the backup directory. Those from before a restore or recovery all stay. */
+  backupsKept: integer(24, [1], { needs: ['backupDirectory'] }),
 };
 
 /** Settings of the key-value store. They may differ between nodes, and change at a restart. */

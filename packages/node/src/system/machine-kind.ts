@@ -1,7 +1,7 @@
 /** The file `machine` in a data directory. It names the kind of state machine that can interpret the log. */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SynodError } from '@synod/core';
+import { InvalidArgumentError, SynodError } from '@synod/core';
 import { ownerOnly } from '@synod/core/toolkit';
 
 /** Kind of the key-value store, which the program `synod` runs. */
@@ -43,8 +43,17 @@ export async function claimDirectory(directory: string, kind: string, isUsed: bo
   throw new SynodError({ code: 'IDENTITY_MISMATCH', message });
 }
 
+/** Refuses the data of one kind of state machine for another. Data or a machine without a kind passes. */
+export function checkKind(subject: string, found: string | undefined, needed: string | undefined): void {
+  if (!found || !needed || found === needed) return;
+  throw new InvalidArgumentError(
+    `${subject} contains ${describeKind(found)}, but this operation needs ${describeKind(needed)}`,
+  );
+}
+
 /** Names a kind in a message. */
 export function describeKind(kind: string): string {
   if (kind === storeKind) return 'the key-value store of the program synod';
+  if (kind === '') return 'a state machine that names no kind';
   return kind === applicationKind ? 'a machine of the package synod' : `a state machine of the kind ${kind}`;
 }

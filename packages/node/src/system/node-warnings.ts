@@ -44,6 +44,7 @@ function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {
     return `${id} keeps the old certificate of the ${event.use}, because the new one is invalid: ${event.reason}`;
   if (type === 'storageFull') return `${id} has a full disk: free some space`;
   if (type === 'snapshotFailed') return `${id} cannot compact its log: ${event.reason}`;
+  if (type === 'backupFailed') return `${id} cannot write its scheduled backup: ${event.reason}`;
   if (type === 'listenerFailed' || type === 'callbackFailed')
     return `${id} has a problem with its connections: ${event.reason}`;
   if (type !== 'refused' && type !== 'refusedByPeer' && type !== 'peerRefused') return undefined;

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { BlockList, isIP } from 'node:net';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
-import { describeValue, parseKnown } from '@synod/core/toolkit';
+import { describeThrown, describeValue, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
@@ -13,7 +13,7 @@ import {
   type WebSocketTransport,
 } from '@synod/transport-ws';
 import { parseAddress } from '../members/addresses.js';
-import type { PeerNetwork, Platform, PlatformEvent } from '../platform.js';
+import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
@@ -171,6 +171,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
   return {
     directory,
     certificates,
+    backups: backupSchedule((event) => listener(event)),
     storage,
     transport,
     network,
@@ -186,6 +187,18 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
       for (const event of early.splice(0)) given(event);
     },
   };
+}
+
+/** Returns a schedule whose code is loaded when it starts. */
+function backupSchedule(emit: (event: BackupEvent) => void): BackupSchedule {
+  const schedule: BackupSchedule = {
+    start: (node, directory) =>
+      void import('./backup/backup-schedule.js').then(
+        ({ runBackups }) => runBackups(node, directory, schedule, emit),
+        (error: unknown) => emit({ type: 'backupFailed', reason: describeThrown(error) }),
+      ),
+  };
+  return schedule;
 }
 
 function withoutSource({ source: _, ...tls }: TransportTls & { readonly source?: unknown }): TransportTls {

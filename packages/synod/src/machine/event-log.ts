@@ -18,7 +18,7 @@ export interface EventLog<Event> {
 export interface LoggedEvent<Event> {
   /** Position in the log. To continue after this event, begin at `position + 1`. */
   readonly position: number;
-  /** The epoch in which the position is valid. It changes when the cluster is restored from a backup. */
+  /** The epoch in which the position is valid. It changes with each restore or recovery of a quorum. */
   readonly epoch: number;
   /** A copy of the event. */
   readonly event: Event;
@@ -56,7 +56,7 @@ export function pageOf(log: unknown, cursor: EventCursor, epoch: number): Logged
   if (known !== epoch)
     throw new SynodError({
       code: 'EVENTS_RESTORED',
-      message: `position ${from} is from epoch ${known}, but a restore from a backup has begun epoch ${epoch}, in which it may mean another event: rebuild the consumer's data from the state, and continue with the new epoch`,
+      message: `position ${from} is from epoch ${known}, but a restore or recovery has begun epoch ${epoch}, in which it may mean another event: rebuild the consumer's data from the state, and continue with the new epoch`,
     });
   if (from > next)
     throw new InvalidArgumentError(

@@ -12,6 +12,7 @@ import { StateAccessError } from '../state/draft.js';
 import { copyPlain, PlainDataError } from '../state/plain-data.js';
 import { StateTree } from '../state/state-tree.js';
 import { type ReadListener, Transaction } from '../state/transaction.js';
+import { beginEpoch } from './epoch.js';
 import type { Machine } from './machine.js';
 import { type HandlerChecks, type HandlerRun, runHandler, type TimerRecord } from './run-handler.js';
 import { type Handler, type MachineVersion, Versions } from './versions.js';
@@ -49,7 +50,7 @@ interface Root extends Record<string, unknown> {
   index: number;
   /** The token that a leader got last. */
   leaderToken?: number;
-  /** Identifies the last restore from a backup. */
+  /** Identifies the last restore or recovery. */
   epoch?: number;
   nowMs: number;
   uptimeMs: number;
@@ -114,7 +115,7 @@ export class MachineState {
     return this.#versions.newest.number;
   }
 
-  /** Identifies the last restore from a backup; 0 if there was none. */
+  /** Identifies the last restore or recovery; 0 if there was none. */
   get epoch(): number {
     return this.#root.epoch ?? 0;
   }
@@ -241,6 +242,11 @@ export class MachineState {
   /** Must be called after each entry of the log. Storing the index after each handler would cost more than many handlers. */
   saveIndex(): void {
     if (this.index !== this.#root.index) this.tree.set(this.#root, 'index', this.index);
+  }
+
+  /** Continues the numbers in a new epoch. The state must be saved as a snapshot before it is used. */
+  beginEpoch(first: number): void {
+    beginEpoch(this.tree, this.#root, first);
   }
 
   /** Writes everything to a snapshot, in pieces. */

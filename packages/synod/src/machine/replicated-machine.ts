@@ -31,6 +31,7 @@ export interface MachineListener {
 export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
   readonly readsCommandsInPlace = true;
   readonly hasLazySnapshots = true;
+  readonly machineKind = 'synod';
   /** The state. */
   readonly state: MachineState;
   /** Log index of the entry that is being applied, or was applied last. */
@@ -88,6 +89,10 @@ export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
       this.#listener.restored?.();
       this.#listener.changed?.();
     });
+  }
+
+  beginEpoch(first: number): void {
+    this.state.beginEpoch(first);
   }
 
   #handle(index: LogIndex, request: LogRequest): Outcome | undefined {

@@ -14,7 +14,6 @@ import {
 } from '@synod/node';
 import { warn, withAdvice } from '@synod/node/internal';
 import type { ExplainDocument, NodeObserver, NodeStatusDocument, RecordingRange } from '@synod/telemetry';
-import { saveBackup, streamBackup } from '../backup.js';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { NodeChecks } from '../machine/determinism.js';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
@@ -83,9 +82,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       send: (request, freesSpace) => this.#opened().submit(request, { freesSpace }),
       explain: () => this.#explain(),
     });
-    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version, (timeoutMs) =>
-      streamBackup(this.#running(), this.#machine, timeoutMs),
-    );
+    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine.version);
     this.commands = this.#callsOf(parts.machine);
     this.failed = new Promise((_, reject) => {
       this.#reject = reject;
@@ -165,7 +162,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async backup(file: string): Promise<void> {
-    await saveBackup(this.#running(), this.#machine, file);
+    const { saveBackup } = await import('@synod/node/backup');
+    await saveBackup(this.#running(), file);
   }
 
   async status(): Promise<NodeStatusDocument> {

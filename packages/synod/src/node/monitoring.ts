@@ -26,7 +26,6 @@ export class Monitoring {
     { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
     machine: ReplicatedMachine,
     version: number,
-    backup: ObserverOptions['backup'],
   ) {
     this.#options = {
       id,
@@ -34,7 +33,6 @@ export class Monitoring {
       version: String(version),
       stateHash: () => machine.digest().toString(16),
       describeCommand: describeEntry,
-      backup,
     };
   }
 

@@ -13,6 +13,7 @@ import type { ServeOptions } from '../clients/client-server.js';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
+import { completeRecovery } from './pending-recovery.js';
 import { openReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
 
 /** Options of {@link open}. */
@@ -38,11 +39,13 @@ export async function openMachine<State, Commands, Views>(
   const { machine, serve, id, directory, monitoring } = options;
   const given = { connectionsMax: options.connectionsMax };
   const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });
-  checkEffects({ ...given, clientListen: serve });
+  const { backupDirectory, backupIntervalMs, backupsKept } = options;
+  checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
   parseMachine(machine);
   const setup = setupOf(machine);
-  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
   const isChecked = process.env.NODE_ENV !== 'production';
+  await completeRecovery(directory, machine, settings, isChecked);
+  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
   const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
   const node = new MachineNode({
     machine,

@@ -101,6 +101,10 @@ const storage = {
     labels: ['action'],
     panel: 'Snapshot traffic',
   }),
+  synod_backup_timestamp_seconds: gauge(
+    'Time of the newest scheduled backup of this node, since 1970; 0 if there is none.',
+  ),
+  synod_backup_interval_seconds: gauge('Time between two scheduled backups. Absent without a schedule.'),
   synod_kv_keys: gauge('Keys in the store.', { etcd: ['etcd_debugging_mvcc_keys_total'], panel: 'Keys' }),
   synod_kv_size_bytes: gauge('Size of the store with its history.', {
     etcd: ['etcd_mvcc_db_total_size_in_bytes', 'etcd_mvcc_db_total_size_in_use_in_bytes'],

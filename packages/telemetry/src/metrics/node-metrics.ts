@@ -109,3 +109,12 @@ export function serverMetrics(
     ]),
   };
 }
+
+/** Returns the metrics of scheduled backups, if the node has a schedule. */
+export function backupMetrics(node: ClusterNode<unknown> | undefined): MetricValues {
+  if (node?.settings.backupDirectory === undefined) return {};
+  return {
+    synod_backup_timestamp_seconds: (node.platform.backups?.newestMs ?? 0) / 1000,
+    synod_backup_interval_seconds: node.settings.backupIntervalMs / 1000,
+  };
+}

@@ -5,16 +5,17 @@ import { createMembership } from '@synod/core';
 import { crc32c, sealFrame } from '@synod/integrity';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { partialSuffix, writeBackupFile } from './backup-file.js';
+import { partialSuffix } from '../new-file.js';
+import { writeBackupFile } from './backup-file.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, backupBytes } from './backup-format.js';
 
 const header: BackupHeader = {
-  ...({ cluster: 'synod-0a1b2c3d', node: 'n2', engine: 'raft' } as const),
+  ...({ cluster: 'synod-0a1b2c3d', node: 'n2', engine: 'raft', machineKind: 'kv' } as const),
   ...{ index: 5, term: 2, revision: 4, keys: 3, createdMs: 1_700_000_000_000 },
   membership: createMembership(['n1', 'n2', 'n3']),
 };
 const state = [new Uint8Array(100).map((_, at) => at)];
-const smallBackup = () => new Uint8Array(Buffer.concat([...backupBytes(header, state)]));
+const smallBackup = () => new Uint8Array(Buffer.concat([...backupBytes({ header, content: state })]));
 
 function readWhole(bytes: Uint8Array): ReturnType<BackupReader['finish']> {
   const reader = new BackupReader();
@@ -35,7 +36,7 @@ describe('the backup format', () => {
   it('does not change, compared with a golden file', async () => {
     // If this changes, the format version must be increased.
     const content = [new Uint8Array(70).fill(1), Uint8Array.of(2, 3)];
-    const bytes = Buffer.concat([...backupBytes(header, content)]);
+    const bytes = Buffer.concat([...backupBytes({ header, content })]);
     const lines = bytes.toString('hex').match(/.{1,64}/g) ?? [];
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../../test/golden/backup-frames-v1.hex');
   });
@@ -94,8 +95,8 @@ describe('the backup format', () => {
 
   it('detects chunks that are missing, duplicated, reordered or from another backup', () => {
     const chunkContents = [1, 2, 3].map((byte) => new Uint8Array(70_000).fill(byte));
-    const frames = [...backupBytes(header, chunkContents)];
-    const others = [...backupBytes({ ...header, createdMs: 1 }, chunkContents)];
+    const frames = [...backupBytes({ header, content: chunkContents })];
+    const others = [...backupBytes({ header: { ...header, createdMs: 1 }, content: chunkContents })];
     expect(frames).toHaveLength(8);
     expect(readWhole(Buffer.concat(frames)).trailer.bytes).toBe(210_000);
     const [first, second, third, ...rest] = frames;
@@ -137,7 +138,7 @@ describe('backup files', () => {
     const folder = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-backup-'));
     onTestFinished(() => fs.rm(folder, { recursive: true }));
     const file = path.join(folder, 'a.backup');
-    const [first, ...rest] = [...backupBytes(header, state)];
+    const [first, ...rest] = [...backupBytes({ header, content: state })];
     async function* cutOff(): AsyncGenerator<Uint8Array> {
       if (first !== undefined) yield first;
       expect(await fs.readdir(folder)).toEqual([`a.backup${partialSuffix}`]);

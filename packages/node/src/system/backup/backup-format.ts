@@ -30,7 +30,9 @@ import {
   type Term,
   writeMembership,
 } from '@synod/core';
+import { parseObject } from '@synod/core/toolkit';
 import { crc32c, type FrameDamage, frameOverheadBytes, openFrame, sealFrame } from '@synod/integrity';
+import { storeKind } from '../machine-kind.js';
 
 /** Header of a backup. */
 export interface BackupHeader {
@@ -44,8 +46,8 @@ export interface BackupHeader {
   readonly index: LogIndex;
   /** Term or ballot of that entry. */
   readonly term: Term;
-  /** Kind of the state machine. Absent for the key-value store. */
-  readonly machineKind?: string;
+  /** Kind of the state machine: `kv` for the key-value store, and empty if the machine names none. */
+  readonly machineKind: string;
   /** Revision of the key-value store; 0 for other machines. */
   readonly revision: number;
   /** Number of keys in the key-value store; 0 for other machines. */
@@ -54,6 +56,14 @@ export interface BackupHeader {
   readonly createdMs: number;
   /** Membership at that index. Informational only: a restored cluster gets its own members. */
   readonly membership: Membership;
+}
+
+/** A backup before it is encoded. */
+export interface Backup {
+  /** The header. */
+  readonly header: BackupHeader;
+  /** A snapshot of the machine, in pieces of any size. */
+  readonly content: Iterable<Uint8Array>;
 }
 
 /** Trailer of a backup, which summarizes its chunks. */
@@ -100,10 +110,10 @@ export class BackupDamagedError extends SynodError {
 /**
  * Yields the bytes of a backup as a stream, so that it is never completely in memory.
  *
- * @param content - A snapshot of the machine, in pieces of any size.
  * @returns The header, then a frame for each chunk, then the trailer.
  */
-export function* backupBytes(header: BackupHeader, content: Iterable<Uint8Array>): Generator<Uint8Array> {
+export function* backupBytes(backup: Backup): Generator<Uint8Array> {
+  const { header, content } = parseObject(backup, 'backup');
   const headerFrame = encodeBackupHeader(header);
   yield headerFrame;
   let written = noChunks;
@@ -132,7 +142,7 @@ function encodeBackupHeader(header: BackupHeader): Uint8Array {
   for (const number of [header.index, header.term, header.revision, header.keys, header.createdMs])
     writer.varint(number);
   writeMembership(writer, header.membership);
-  if (header.machineKind !== undefined) writer.string(header.machineKind);
+  if (header.machineKind !== storeKind) writer.string(header.machineKind);
   return sealFrame(writer.view());
 }
 
@@ -158,9 +168,9 @@ function decodeBackupHeader(payload: Uint8Array): BackupHeader {
   const position = { index: reader.varint(), term: reader.varint() };
   const state = { revision: reader.varint(), keys: reader.varint(), createdMs: reader.varint() };
   const membership = readMembership(reader);
-  const machine = reader.remaining > 0 ? { machineKind: reader.string() } : {};
+  const machineKind = reader.remaining > 0 ? reader.string() : storeKind;
   reader.end();
-  return { cluster, node, engine, ...position, ...state, membership, ...machine };
+  return { cluster, node, engine, ...position, ...state, membership, machineKind };
 }
 
 /**

@@ -1,29 +1,52 @@
 /** Takes a backup of a running node. */
 import { SynodError } from '@synod/core';
+import { parseFunctions, parseKnown } from '@synod/core/toolkit';
+import type { CallOptions } from '../../calls/call-table.js';
 import type { ClusterNode } from '../../cluster-node.js';
-import { type BackupHeader, backupBytes } from './backup-format.js';
+import type { CapturedState } from '../../state/backup-hooks.js';
+import { checkAbsent } from '../new-file.js';
+import { writeBackupFile } from './backup-file.js';
+import { type Backup, type BackupSummary, backupBytes } from './backup-format.js';
 
-/** The state of a machine at one moment. The machine may change while `content` is read. */
-export interface CapturedState extends Pick<BackupHeader, 'machineKind' | 'revision' | 'keys'> {
-  readonly content: Iterable<Uint8Array>;
+/**
+ * Writes a backup with every command that was acknowledged before this call. It works on every node and waits through
+ * elections. The file appears when it is complete and durable, and only its owner can read it.
+ *
+ * @param file - Path of the file, which must not exist.
+ * @throws InvalidArgumentError when the file exists, the errors of `ClusterNode.retry`, and those of the file system.
+ */
+export async function saveBackup(node: ClusterNode<unknown>, file: string): Promise<BackupSummary> {
+  await checkAbsent(file);
+  const backup = await node.retry((timeoutMs) => takeBackup(node, { timeoutMs }));
+  return await writeBackupFile(file, backupBytes(backup));
 }
 
-/** Takes a backup that contains every write that was acknowledged before this call. Writes continue meanwhile. */
-export function takeBackup(
-  source: Pick<BackupHeader, 'node' | 'cluster' | 'engine'>,
-  node: Pick<ClusterNode<unknown>, 'read' | 'status'>,
-  capture: () => CapturedState,
-  timeoutMs: number,
-): Promise<{ readonly header: BackupHeader; readonly body: Iterable<Uint8Array> }> {
-  const take = () => {
+/**
+ * Makes one attempt to take a backup with every command that was acknowledged before this call. Commands continue while
+ * its content is read. Pass the result to {@link backupBytes} to send it somewhere else than to a file.
+ *
+ * @throws the errors of `ClusterNode.read`.
+ */
+export async function takeBackup(node: ClusterNode<unknown>, options: CallOptions = {}): Promise<Backup> {
+  parseKnown(options, 'options', ['timeoutMs', 'signal']);
+  const { id, cluster, engine, machine } = parseFunctions(node, 'node', ['read']);
+  const take = (): Backup => {
     const { applied } = node.status();
     if (applied === undefined) {
       const message = 'the state of this node is being replaced by a snapshot from the leader: try again';
       throw new SynodError({ code: 'NOT_READY', message, retryable: true });
     }
-    const { content, ...state } = capture();
-    const header = { ...source, ...applied, ...state, createdMs: Date.now() };
-    return { header, body: backupBytes(header, content) };
+    const { content, revision = 0, keys = 0 } = capture(machine);
+    const source = { node: id, cluster, engine, machineKind: machine.machineKind ?? '' };
+    return { header: { ...source, ...applied, revision, keys, createdMs: Date.now() }, content };
   };
-  return node.read(take, { timeoutMs });
+  return await node.read(take, options);
+}
+
+function capture(machine: ClusterNode<unknown>['machine']): CapturedState {
+  if (machine.captureBackup !== undefined) return machine.captureBackup();
+  const pieces = machine.snapshot();
+  return {
+    content: machine.hasLazySnapshots ? pieces : Array.from(pieces, (piece) => new Uint8Array(piece)),
+  };
 }

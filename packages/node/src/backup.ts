@@ -1,0 +1,34 @@
+/**
+ * Backups of any state machine, and the recovery from a lost majority. Each restore, import and recovery begins a new
+ * epoch: nodes of the old one are refused, and the log index continues above every index that they can have reached. A
+ * state machine that hands out numbers of its own implements `beginEpoch` of `BackupHooks`.
+ *
+ * @example
+ * ```ts
+ * await saveBackup(node, 'monday.backup');
+ * const { cluster } = await restore({ file: 'monday.backup', machine: new Counter(), directory: 'restored', ids: ['n1'] });
+ * ```
+ *
+ * @module backup
+ */
+
+export { type Chunks, readBackup, readBackupHeader, writeBackupFile } from './system/backup/backup-file.js';
+export {
+  type Backup,
+  BackupDamagedError,
+  type BackupHeader,
+  type BackupSummary,
+  type BackupTrailer,
+  backupBytes,
+} from './system/backup/backup-format.js';
+export { saveBackup, takeBackup } from './system/backup/live-backup.js';
+export {
+  type CreatedCluster,
+  createCluster,
+  type InitialState,
+  type NewCluster,
+  type RestoreOptions,
+  restore,
+  seedNode,
+} from './system/backup/new-cluster.js';
+export { type Recovery, type RecoveryOptions, recoverQuorum } from './system/backup/quorum-recovery.js';

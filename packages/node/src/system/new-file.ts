@@ -1,0 +1,57 @@
+/**
+ * Creates files that must be complete. A file is written under a temporary name and renamed once it is durable, so an
+ * interrupted write is never mistaken for a complete one.
+ */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { InvalidArgumentError } from '@synod/core';
+import { ownerOnly, parseString } from '@synod/core/toolkit';
+import { nodeFileSystem } from '@synod/storage-wal';
+
+/** Suffix of the file name while a file is being written. */
+export const partialSuffix = '.partial';
+
+/**
+ * Creates a file and writes the bytes to it. Only the owner can read the file, because the data can include
+ * secrets. If writing fails, the file is removed.
+ *
+ * @throws InvalidArgumentError when the file exists.
+ */
+export async function writeNewFile(
+  file: string,
+  bytes: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): Promise<void> {
+  await checkAbsent(file);
+  const partial = file + partialSuffix;
+  try {
+    await fs.writeFile(partial, bytes, { mode: ownerOnly.file, flush: true });
+    await fs.rename(partial, file);
+    await syncDirectory(path.dirname(file));
+  } catch (error) {
+    await fs.rm(partial, { force: true });
+    throw error;
+  }
+}
+
+/** Syncs a directory, so that renamed and created files in it are durable. */
+export async function syncDirectory(directory: string): Promise<void> {
+  await nodeFileSystem(directory).syncDirectory('.');
+}
+
+/**
+ * Checks that a path does not exist.
+ *
+ * @throws InvalidArgumentError when it exists.
+ */
+export async function checkAbsent(file: string): Promise<void> {
+  if (await exists(parseString(file, 'file')))
+    throw new InvalidArgumentError(`${file} already exists: choose another name, or remove it first`);
+}
+
+/** Returns whether a path exists. */
+export function exists(file: string): Promise<boolean> {
+  return fs.lstat(file).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,176 @@
+/** Backups, restores and the recovery of a quorum for a state machine of the user's own, on the real disk. */
+import * as fs from 'node:fs/promises';
+import { join } from 'node:path';
+import { createMembership, type EngineKind, type Entry } from '@synod/core';
+import { openWalDirectory, useWalDirectory } from '@synod/storage-wal';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
+import { type NodeOptions, openNode } from '../src/index.js';
+import { openSystemPlatform } from '../src/system.js';
+import { add, Counter } from './counter.js';
+
+let folder = '';
+const at = (...names: string[]) => join(folder, ...names);
+
+beforeEach(async () => {
+  folder = await temporaryDirectory('node-backup');
+});
+
+afterAll(cleanUp);
+
+async function start(directory: string, options: Partial<NodeOptions<unknown>> = {}) {
+  const machine = new Counter();
+  const platform = await openSystemPlatform({ id: 'n1', cluster: 'c', directory, listen: { port: 0 } });
+  const node = await openNode({ id: 'n1', machine, platform, electionTimeoutMs: 100, ...options });
+  onTestFinished(() => node.stop());
+  await node.ready();
+  return {
+    node,
+    total: () => node.read(() => machine.total),
+    add: (n: number) => node.retry(() => node.submit(add(n))),
+  };
+}
+
+/** Creates the directory of n1, one of three nodes. Its log has commands that add their own index. */
+async function survivor(engine: EngineKind, indexes: readonly number[]): Promise<string> {
+  const storage = await openWalDirectory(at('n1'));
+  await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'c' });
+  const entries = indexes.map((index): Entry => ({ index, term: 1025, kind: 'command', data: add(index) }));
+  await storage.save({
+    receipt: { sequence: 1, last: undefined },
+    entries,
+    identity: { engine, promisedMs: 0 },
+  });
+  await storage.close();
+  return at('n1');
+}
+
+describe.each(['raft', 'paxos'] as const)('on %s', (engine) => {
+  it('each restore of one backup continues the log index above that of all earlier epochs', async () => {
+    const old = await start(at('old'), { engine });
+    await old.add(5);
+    await saveBackup(old.node, at('backup'));
+    let highest = await old.add(1);
+    for (const name of ['first', 'second']) {
+      await restore({
+        file: at('backup'),
+        machine: new Counter(),
+        directory: at(name),
+        ids: ['n1'],
+        cluster: 'c',
+      });
+      const restored = await start(at(name, 'n1'), { engine });
+      expect(await restored.total()).toBe(5);
+      const index = await restored.add(2);
+      expect(index).toBeGreaterThan(highest);
+      highest = await restored.add(2);
+      await restored.node.stop();
+      expect(await (await start(at(name, 'n1'), { engine })).total()).toBe(9);
+    }
+  });
+
+  it('a survivor continues alone with its whole log, also after a repeated recovery', async () => {
+    const directory = await survivor(engine, [1, 2, 3]);
+    expect(await recoverQuorum({ directory })).toEqual({
+      id: 'n1',
+      before: createMembership(['n1', 'n2', 'n3']),
+      logEnd: { index: 3, term: 1025 },
+    });
+    await expect(recoverQuorum({ directory, survivors: ['n2'] })).rejects.toThrow(
+      'n1, n2 are still a quorum',
+    );
+    const least = Date.now() * 1000;
+    for (let run = 0; run < 2; run++) await recoverQuorum({ directory, machine: new Counter() });
+    const recovered = await start(directory, { engine, founders: ['n1', 'n2', 'n3'] });
+    expect(await recovered.add(10)).toBeGreaterThan(least);
+    expect(await recovered.total()).toBe(16);
+    await expect(recoverQuorum({ directory })).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
+  });
+});
+
+it('a recovery applies no command that is skipped or follows a gap in the log', async () => {
+  const machine = new Counter();
+  const directory = await survivor('paxos', [1, 2, 3, 5]);
+  await recoverQuorum({ directory, machine, skipCommands: [{ index: 2, term: 1025 }] });
+  expect(machine.total).toBe(4);
+});
+
+describe('a new cluster', () => {
+  const create = (addFiles?: (directory: string) => Promise<void>) =>
+    createCluster(
+      { directory: at('new'), ids: ['a', 'b'] },
+      async () => ({ machine: new Counter() }),
+      addFiles,
+    );
+
+  it('replaces what an interrupted call has prepared', async () => {
+    await fs.mkdir(at('new', '.restoring', 'unfinished', 'other'), { recursive: true });
+    await create();
+    expect(await fs.readdir(at('new'))).toEqual(['a', 'b']);
+  });
+
+  it('is completed, and not replaced, if the call was interrupted while it moved the directories', async () => {
+    await create();
+    await fs.mkdir(at('new', '.restoring', 'finished'), { recursive: true });
+    await fs.rename(at('new', 'b'), at('new', '.restoring', 'finished', 'b'));
+    await expect(create()).rejects.toThrow('is not empty (a, b)');
+    expect(await fs.readdir(at('new'))).toEqual(['a', 'b']);
+  });
+
+  it('is not disturbed by a second call at the same time', async () => {
+    await create(() => expect(create()).rejects.toMatchObject({ code: 'STORAGE_LOCKED' }));
+    expect(await fs.readdir(at('new'))).toEqual(['a', 'b']);
+    await useWalDirectory(at('new', 'a'), async (files) => expect(await files.list('.')).toContain('wal'));
+  });
+
+  it('is refused if the clock gives no number above those of the data', async () => {
+    await create();
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 3_600_000);
+    onTestFinished(() => now.mockRestore());
+    await createCluster({ directory: at('one'), ids: ['a'] }, async () => ({ machine: new Counter() }));
+    now.mockReturnValue(Date.now() - 1000);
+    const recovering = recoverQuorum({ directory: at('one', 'a'), machine: new Counter() });
+    await expect(recovering).rejects.toThrow('correct the clock');
+  });
+});
+
+describe('scheduled backups', () => {
+  it('keep the newest ones, leave other files alone, and continue their interval after a restart', async () => {
+    const saved: string[] = [];
+    const options = (backupIntervalMs: number): Partial<NodeOptions<unknown>> => ({
+      backupDirectory: at('backups'),
+      backupIntervalMs,
+      backupsKept: 2,
+      onEvent: ({ event }) => void (event.type === 'backupSaved' && saved.push(event.file)),
+    });
+    const foreign = at('backups', 'n1-1-0123456789abcdef-2020-01-01T00-00-00.000Z.backup');
+    await fs.mkdir(at('backups'));
+    await fs.writeFile(foreign, '');
+    const first = await start(at('n1'), options(100));
+    await first.add(7);
+    const count = saved.length;
+    await vi.waitUntil(() => saved.length >= count + 3, { timeout: 60_000 });
+    await first.node.stop();
+
+    const { node } = await start(at('n1'), options(3_600_000));
+    const newestMs = await vi.waitUntil(() => node.platform.backups?.newestMs, { timeout: 60_000 });
+    const own = async () =>
+      (await fs.readdir(at('backups'))).map((name) => at('backups', name)).filter((file) => file !== foreign);
+    await expect.poll(own, { timeout: 60_000 }).toHaveLength(2);
+    await fs.access(foreign);
+    const machine = new Counter();
+    const { header } = await readBackup((await own())[1] ?? '', machine);
+    expect([machine.total, header.createdMs >= newestMs]).toEqual([7, true]);
+  });
+
+  it('report a directory that cannot be written, and succeed once it can', async () => {
+    const types = new Set<string>();
+    await fs.writeFile(at('backups'), '');
+    const settings = { backupDirectory: at('backups'), backupIntervalMs: 100 };
+    await start(at('n1'), { ...settings, onEvent: ({ event }) => void types.add(event.type) });
+    await vi.waitUntil(() => types.has('backupFailed'), { timeout: 60_000 });
+    await fs.rm(at('backups'));
+    await vi.waitUntil(() => types.has('backupSaved'), { timeout: 60_000 });
+  });
+});
