@@ -108,7 +108,7 @@ export class EtcdServer {
     };
     // An ordinary election or a transfer of the leadership does not fail the calls that require a leader.
     const hasLeader = () =>
-      node.leader !== undefined || this.#clock.now() - this.#leaderSeenMs < settings.failoverMs;
+      this.#followsLeader || this.#clock.now() - this.#leaderSeenMs < settings.failoverMs;
     this.#gate = new CallGate(services, hasLeader, backend.scheduler);
     this.services = this.#gate.services;
     this.#unsubscribe = node.onEvent((event) => this.#handleEvent(event));
@@ -153,6 +153,12 @@ export class EtcdServer {
     this.backend.kv.close();
   }
 
+  /** A node that makes no progress counts as one without a leader, which is what makes etcd's clients leave a member. */
+  get #followsLeader(): boolean {
+    const { node } = this.backend.kv;
+    return node.leader !== undefined && !node.isBehind;
+  }
+
   /** Repeats a step until it returns `true`, also after errors that pass. The step must be idempotent. */
   async #repeat(step: () => Promise<boolean>): Promise<void> {
     const { ended } = this.backend.kv.node;
@@ -178,7 +184,7 @@ export class EtcdServer {
     this.#memoryAlarm?.tick(nowMs);
     if (this.#reclaimed !== machine.compactRevision && !machine.reclaim())
       this.#reclaimed = machine.compactRevision;
-    if (kv.node.leader !== undefined) this.#leaderSeenMs = nowMs;
+    if (this.#followsLeader) this.#leaderSeenMs = nowMs;
     // Wait three election timeouts, as etcd does, so that an ordinary election does not end any stream.
     else if (nowMs - this.#leaderSeenMs > 3 * settings.failoverMs) this.#gate.endStreamsThatRequireLeader();
   }

@@ -135,7 +135,9 @@ class Cluster implements Etcd {
     }));
     this.nodes = this.founders.map(({ id }, at) => this.#createNode(id, at));
     // Looked up for each call, so that the client reaches added nodes and leaves stopped, removed and cut-off ones.
-    const serving = () => this.#members.find(({ running }) => running?.node.leader !== undefined)?.running;
+    const serving = () =>
+      this.#members.find(({ running }) => running?.node.leader !== undefined && !running.node.isBehind)
+        ?.running;
     this.client = createClient([directChannel('the cluster', serving)]);
   }
 

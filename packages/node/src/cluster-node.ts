@@ -174,6 +174,11 @@ export class ClusterNode<Result> {
     return this.#hasCaughtUp;
   }
 
+  /** Whether no barrier has completed for some seconds, although this node requests them itself. Clients should leave it. */
+  get isBehind(): boolean {
+    return this.#loop.progress.isBehind;
+  }
+
   /**
    * The error with which calls are refused because the state differs from that of the other nodes; otherwise
    * `undefined`. It survives restarts. While it is set, nothing may be answered from the state machine directly, such as
@@ -397,7 +402,11 @@ export class ClusterNode<Result> {
     const isMember = membership.members.some(({ id }) => id === this.id);
     const isRemoved =
       !isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex);
-    const isServing = status.state === 'running' && this.leader !== undefined && !status.diverged;
+    const isServing =
+      status.state === 'running' &&
+      this.leader !== undefined &&
+      !status.diverged &&
+      status.stall === undefined;
     const peers = this.knownPeers().map(({ id }) => id);
     const reason = this.ended.aborted
       ? this.ended.reason.message

@@ -9,8 +9,13 @@ import type { NodeLoop, NodeState } from './loop/node-loop.js';
 export interface NodeStatus {
   /** Lifecycle state. */
   readonly state: NodeState;
-  /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
+  /** Whether the node should get requests: it is a running member, knows a leader, and has made progress recently. */
   readonly isReady: boolean;
+  /**
+   * How the node has stopped making progress, if it has: for four seconds, or two election timeouts if that is longer, it
+   * has completed no read barrier, or its disk no write.
+   */
+  readonly stall: string | undefined;
   /** Whether the node knows that its removal from the cluster is complete. */
   readonly isRemoved: boolean;
   /** Why the node has failed, what it waits for, or which peers it cannot work with; `undefined` if all is well. */
@@ -97,6 +102,7 @@ export function statusOf(loop: NodeLoop): LoopStatus {
   const { state } = applier;
   return {
     state: loop.state,
+    stall: loop.isRunning ? loop.progress.describe() : undefined,
     explanation: explain(loop, engine.explanation),
     engine: { ...engine, membership: copyMembership(engine.membership) },
     appliedIndex: applier.index,

@@ -81,6 +81,7 @@ export function describeWaiting(
       `it again with "synod member add ${id}=URL", where URL is its peer address`
     );
   }
+  if (status.stall !== undefined && leader !== undefined) return status.stall;
   const hasLeader = status.state !== 'starting' && leader !== undefined;
   for (const peer of peers) {
     if (problemByPeer.has(peer) || status.connected.includes(peer)) continue;

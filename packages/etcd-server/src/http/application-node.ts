@@ -30,8 +30,8 @@ export interface ApplicationNode {
   /** The leader as far as this node knows; it can be this node. */
   readonly leader: NodeId | undefined;
   /**
-   * Whether this node should get requests, for a readiness probe: it is a running member, knows a leader, and has caught
-   * up since its start. It becomes `false` as soon as `close` is called.
+   * Whether this node should get requests, for a readiness probe: it is a running member, knows a leader, and has made
+   * progress in the last few seconds. It becomes `false` as soon as `close` is called.
    */
   readonly isReady: boolean;
   /** Lists and changes the members of the cluster. */

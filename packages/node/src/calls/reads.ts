@@ -76,6 +76,8 @@ interface ReadableState {
   readonly isReadable: boolean;
 }
 
+/** Time for which a barrier without reads is kept, in milliseconds. */
+const probeMsMax = 10_000;
 const modes: readonly ReadMode[] = ['index', 'lease', 'quorum'];
 
 /** Reads of one node. */
@@ -88,6 +90,9 @@ export class Reads {
   /** Time at which the first queued read of each mode was requested. */
   readonly #queuedMs: Record<ReadMode, number> = { index: 0, lease: 0, quorum: 0 };
   #lastContext = 0;
+  #isProbeQueued = false;
+  /** Number of barriers that were confirmed, and that the state machine has reached. */
+  completedBarriers = 0;
   /** The local state contains everything that was committed up to this time. */
   #freshMs = Number.NEGATIVE_INFINITY;
   readonly counts = { reads: 0, readBarriers: 0, boundedReadsLocal: 0 };
@@ -150,6 +155,12 @@ export class Reads {
     });
   }
 
+  /** Requests a barrier without a read, to learn whether the node makes progress. */
+  probe(): void {
+    if (this.#queued.index.length === 0) this.#queuedMs.index = this.#clock.now();
+    this.#isProbeQueued = true;
+  }
+
   /** Whether a lease read is queued. Such a read is only safe if the engine knows the current time. */
   get trustsTime(): boolean {
     return this.#queued.lease.length > 0;
@@ -163,15 +174,17 @@ export class Reads {
   /** Requests one barrier from the engine for all queued reads of each mode. */
   submit(engine: ConsensusEngine<EngineMessage>): void {
     for (const mode of modes) {
-      if (this.#queued[mode].length === 0) continue;
+      const isProbe = mode === 'index' && this.#isProbeQueued;
+      if (this.#queued[mode].length === 0 && !isProbe) continue;
       const reads = this.#queued[mode].filter((read) => this.#calls.get(read) !== undefined);
       this.#queued[mode] = [];
-      if (reads.length === 0) continue;
+      if (reads.length === 0 && !isProbe) continue;
       const context = ++this.#lastContext;
       this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode], index: undefined });
-      this.counts.readBarriers++;
+      if (reads.length > 0) this.counts.readBarriers++;
       engine.step({ type: 'read', context, mode });
     }
+    this.#isProbeQueued = false;
   }
 
   /** Processes confirmed barriers. */
@@ -188,6 +201,7 @@ export class Reads {
     for (const [context, { index, reads, askedMs }] of this.#barriers) {
       if (index === undefined || index > appliedIndex) continue;
       this.#barriers.delete(context);
+      this.completedBarriers++;
       if (askedMs > this.#freshMs) this.#freshMs = askedMs;
       for (const read of reads) this.#calls.take(read)?.answer();
     }
@@ -203,7 +217,8 @@ export class Reads {
 
   tick(): void {
     this.#calls.tick();
-    for (const [context, { reads }] of this.#barriers) {
+    for (const [context, { reads, askedMs }] of this.#barriers) {
+      if (reads.length === 0 && this.#clock.now() - askedMs < probeMsMax) continue;
       if (reads.every((read) => this.#calls.get(read) === undefined)) this.#barriers.delete(context);
     }
   }

@@ -64,6 +64,7 @@ import { SkipAgreement } from '../state/skip-agreement.js';
 import { readStateMessage, StateCheck } from '../state/state-check.js';
 import type { LoopCore } from './loop-core.js';
 import { PeerOutbox, payloadKinds } from './payloads.js';
+import { ProgressWatch } from './progress-watch.js';
 import type { RecoveredNode } from './recovery.js';
 import { Ticker } from './ticker.js';
 
@@ -107,6 +108,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly outbox: PeerOutbox;
+  readonly progress: ProgressWatch;
 
   state: NodeState = 'starting';
   isRunning = false;
@@ -176,6 +178,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.sender = new SnapshotSender(this);
     this.receiver = new SnapshotReceiver(this);
     this.outbox = new PeerOutbox(this);
+    this.progress = new ProgressWatch(this, node.electionMs);
     // The executor calls these in the order that the engine requires: no message is sent before the save it relies on.
     this.#executor = new EffectExecutor({
       send: (messages) => this.outbox.send(messages),
@@ -234,7 +237,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
    * so a leader whose disk hangs loses its followers instead of continuing to lead without being able to write.
    */
   #isStalled(): boolean {
-    if (this.savesInFlight >= this.limits.savesInFlightMax) return true;
+    if (this.savesInFlight >= this.limits.savesInFlightMax || this.progress.mustStopLeading) return true;
     if (this.storage.space?.isFull !== true) return false;
     let bytes = 0;
     for (const { write } of this.#executor.pending)
@@ -363,6 +366,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.sender.tick();
     this.receiver.tick();
     this.skips.tick();
+    this.progress.tick();
     // Retries a failed snapshot, or starts one that became due while the previous one was being written.
     this.taker.takeIfDue();
     this.#tickEngine();

@@ -44,6 +44,7 @@ export interface RecoveredNode<Result> {
   readonly snapshot: SnapshotMeta | undefined;
   readonly snapshotInterval: SnapshotInterval;
   readonly tickMs: number;
+  readonly electionMs: number;
   readonly limits: Limits;
   readonly sharedSettings: SharedSettings;
   /** Commands that are not passed to the state machine. */
@@ -114,6 +115,7 @@ export function recoverNode<Result>(
     snapshot: recovered.snapshot,
     snapshotInterval: { entries: snapshotEntries, bytes: settings.snapshotBytes },
     tickMs,
+    electionMs: tickMs * electionTicks,
     limits,
     sharedSettings: sharedSettings(engine.status(), tickMs, options.machine, sizes),
     skips: resolveSkips(settings.skipCommands, marks, recovered.snapshot?.index ?? 0),

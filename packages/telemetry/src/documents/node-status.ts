@@ -17,6 +17,7 @@ export function describeNode(
   const { state, isReady, reason, engine, founders, admission, ...rest } = node.status();
   const {
     applied: _,
+    stall,
     isRemoved: _removed,
     mismatches: _mismatches,
     connected: _connected,
@@ -42,6 +43,7 @@ export function describeNode(
     founders,
     state,
     ready: isReady,
+    ...(stall !== undefined && { stall }),
     ...(reason !== undefined && { reason }),
     ...(problems.length > 0 && { problems }),
     addresses: { peer, client },

@@ -28,13 +28,16 @@ export function unexplainedFault(node: ObservedNode, view: ClusterView): Symptom
     };
   if (
     status.state !== 'running' ||
+    status.stall !== undefined ||
     (view.leader !== undefined && (status.signals?.lastedMs.noLeader ?? 0) > limits.silentMs)
   )
     return {
       ...about,
       code: 'NODE_NOT_READY',
       cause:
-        status.state === 'running' ? `${id} knows no leader.` : `${id} is in the state "${status.state}".`,
+        status.state === 'running'
+          ? `${id} ${status.stall === undefined ? 'knows no leader' : 'makes no progress'}.`
+          : `${id} is in the state "${status.state}".`,
       effect: 'Clients must use other nodes.',
       evidence: [{ node: id, fact: status.reason ?? status.state }],
       next: `If this persists, read the log of ${id}.`,
