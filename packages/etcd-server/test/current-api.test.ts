@@ -109,9 +109,9 @@ async function moveLeader(etcd: Etcd): Promise<void> {
 }
 
 test.for(['raft', 'paxos'] as const)(
-  'with checkpoints, a new leader grants a lease only the rest of its TTL, unless it was renewed (%s)',
+  'a new leader grants a lease only the rest of its TTL, unless it was renewed (%s)',
   async (engine) => {
-    const etcd = await started({ nodes: 3, engine, checkpointsLeases: true });
+    const etcd = await started({ nodes: 3, engine });
     const call = jsonClient(etcd);
     const ttlOf = async (ID: number) => Number((await call('lease/timetolive', { ID })).TTL);
     for (const ID of [1, 2]) await call('lease/grant', { ID, TTL: 1000 });

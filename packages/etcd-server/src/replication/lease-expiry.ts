@@ -228,8 +228,8 @@ export class LeaseExpiry {
     const renewedMs = nowMs - (isInherited ? this.#kv.machine.leaseUsedMs(id) : 0);
     const deadlineMs = renewedMs + this.#ttlMs(id) + (isInherited ? this.#graceMs : 0);
     // Clients renew after a third of the TTL, so a lease that is in use needs no checkpoint.
-    const waitMs = isInherited ? checkpointing.msMin : Math.min(this.#ttlMs(id) / 2, checkpointing.msMax);
-    const checkpointMs = this.#checkpoints ? nowMs + waitMs : Number.POSITIVE_INFINITY;
+    const waitMs = checkpointing.msMin + (isInherited ? 0 : this.#ttlMs(id) / 3);
+    const checkpointMs = this.#checkpoints ? checkpointTime(nowMs, waitMs) : Number.POSITIVE_INFINITY;
     this.#timers.set(id, {
       id,
       deadlineMs,
@@ -280,13 +280,11 @@ export class LeaseExpiry {
 
   #checkpoint(ids: readonly bigint[], nowMs: number): void {
     // The longer this leader has lasted, the less likely is an election soon.
-    const waitMs = Math.min(
-      Math.max(checkpointing.msMin, (nowMs - this.#takeoverMs) / 4),
-      checkpointing.msMax,
-    );
+    const waitMs = (nowMs - this.#takeoverMs) / 4;
     for (const id of ids) {
       const timer = this.#timers.get(id);
-      if (timer !== undefined) timer.checkpointMs = nowMs + waitMs;
+      if (timer !== undefined)
+        timer.checkpointMs = checkpointTime(nowMs, Math.min(waitMs, this.#ttlMs(id) / 20));
     }
     const usedMsOf = (id: bigint): number => {
       this.#checkpointed.set(id, ++this.#lastCheckpoint);
@@ -338,4 +336,10 @@ export class LeaseExpiry {
   #ttlMs(id: bigint): number {
     return (this.#kv.machine.leaseTtl(id) ?? 0) * 1000;
   }
+}
+
+/** Returns the time of the next checkpoint. It is rounded, so that many leases share one sweep and one command. */
+function checkpointTime(nowMs: number, waitMs: number): number {
+  const { msMin, msMax } = checkpointing;
+  return Math.round((nowMs + Math.min(Math.max(msMin, waitMs), msMax)) / msMin) * msMin;
 }

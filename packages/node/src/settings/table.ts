@@ -105,7 +105,7 @@ export const storeSettings = {
     etcdSyntax: 'duration',
   }),
   /** Whether the leader stores how much of its TTL each lease has used, so that an election does not renew it. */
-  checkpointsLeases: boolean(false, { etcd: 'enable-lease-checkpoint' }),
+  checkpointsLeases: boolean(true, { etcd: 'enable-lease-checkpoint' }),
   /** Whether a diverged node raises the alarm `CORRUPT`, which stops the whole cluster. Otherwise it stops only itself. */
   corruptAlarm: boolean(true, offExceptInEtcd),
   /** Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. Not in `startEtcd`. */

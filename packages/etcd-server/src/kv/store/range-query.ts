@@ -102,12 +102,15 @@ function* collectSorted(
   // of the range.
   for (let first: string | undefined = start; first !== undefined; ) {
     const interval = { first, end };
+    // A key that sorts after this one cannot be in the result.
+    const last = found[countMax - 1];
     first = undefined;
     yield* keys.scan(interval, revision, (position) => {
       const kv = versionAt(position);
       addWork(sizeAt(position));
       const rank = target === 'key' ? scanned++ : kv[target];
-      if (matchesFilter(kv, request)) found.push({ segment: position.segment, row: position.row, rank });
+      if (matchesFilter(kv, request) && (last === undefined || sign * compareRanks(rank, last.rank) < 0))
+        found.push({ segment: position.segment, row: position.row, rank });
       if (found.length >= 2 * countMax + 64) first = successorOf(textOf(kv.key));
       return first === undefined;
     });
