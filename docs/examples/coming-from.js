@@ -11,11 +11,8 @@ await session.close();
 console.log(await members.get('alice'));
 
 // Curator's InterProcessMutex, `consul lock`, `redlock.using()`, etcd3's `lock().do()`.
-const lock = await client.lock('invoices');
-try {
-  await client.keys('counters/').update('invoice', (last = 0) => last + 1, { when: [lock.guard] });
-} finally {
-  await lock.release();
-}
+await client.withLock('invoices', async ({ guard }) => {
+  await client.keys('counters/').update('invoice', (last = 0) => last + 1, { when: [guard] });
+});
 
 await client.close();

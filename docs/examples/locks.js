@@ -6,13 +6,15 @@ const store = await embed({ id: 'n1', directory: 'data/locks' });
 const { client } = store;
 // #endregion open
 
+// #region with-lock
+await client.withLock('restock', async () => {
+  console.log('a second attempt gets', await client.tryLock('restock'));
+});
+// #endregion with-lock
+
 // #region lock
 const lock = await client.lock('restock', { timeoutMs: 30_000 });
-try {
-  console.log('a second attempt gets', await client.tryLock('restock'));
-} finally {
-  await lock.release();
-}
+await lock.release();
 // #endregion lock
 
 // #region guard

@@ -127,7 +127,7 @@ test.runIf(process.env.SYNOD_LONG)(
       expect((await runSynod(['export', '--unfreeze', ...source])).code).toBe(0);
       expect((await flags.get('dark'))?.value).toBe(false);
       await Promise.all(Array.from({ length: 1500 }, () => flags.put('dark', true)));
-      lastToken = (await client.lock('job')).token;
+      lastToken = await client.withLock('job', ({ token }) => token);
       await client.close();
     } finally {
       await Promise.all(stores.map((store) => store.close()));
@@ -142,6 +142,6 @@ test.runIf(process.env.SYNOD_LONG)(
     const keys = [];
     for await (const { key, value } of client.keys('', 'text').list()) keys.push([key, value]);
     expect(keys).toEqual([['flags/dark', 'true']]);
-    expect((await client.lock('job')).token).toBeGreaterThan(lastToken);
+    expect(await client.withLock('job', ({ token }) => token)).toBeGreaterThan(lastToken);
   },
 );

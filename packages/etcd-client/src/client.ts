@@ -1,14 +1,23 @@
 /** The client: the one object from which keys, locks, elections and the registry are reached. */
-import { invariant, parseKnown } from '@synod/core/toolkit';
+import { parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
 import { Connection } from './connection/connection.js';
 import { type ClientOptions, type ConnectOptions, openChannels, optionNames } from './connection/settings.js';
+import type { CloseOptions } from './connection/shutdown.js';
 import { parseFormat, type Schema } from './keys/formats.js';
 import { type Keys, PrefixKeys } from './keys/keys.js';
 import { Prefix } from './keys/ranges.js';
 import { type Transaction, type TransactionResult, transact } from './keys/transaction.js';
 import { type Leader, type LeadOptions, lead, observeLeader } from './recipes/election.js';
-import { acquire, type Lock, type LockOptions, lockOf, parseClaim } from './recipes/lock.js';
+import {
+  acquire,
+  type Lock,
+  type LockOptions,
+  lockOf,
+  parseClaim,
+  tryAcquire,
+  withLock,
+} from './recipes/lock.js';
 import {
   type DiscoveredInstance,
   discover,
@@ -53,8 +62,24 @@ export interface Client extends AsyncDisposable {
   /** Starts a session. Keys that are written with it disappear when it is closed or this process dies. */
   session(options?: SessionOptions): Promise<Session>;
   /**
-   * Waits for a lock. Waiters get it in the order of their arrival. It is not reentrant: a second call waits, even in the
-   * same process. It excludes `etcdctl lock` with the same name, and as there, `jobs` also waits for `jobs/7`.
+   * Waits for a lock as {@link lock} does, runs `work`, and releases the lock when the work has ended. Until then, the lock
+   * is renewed, even while the client closes.
+   *
+   * @param work - Must stop when the signal of its lock is aborted.
+   * @returns What the work returns. Rejects with what it throws, and with `SESSION_LOST` if it returns after the lock was lost.
+   * @example
+   * ```ts
+   * await client.withLock('restock', ({ guard }) => stock.put('pears', 9, { when: [guard] }));
+   * ```
+   */
+  withLock<Value>(
+    name: string,
+    work: (lock: Lock) => Value | Promise<Value>,
+    options?: LockOptions,
+  ): Promise<Value>;
+  /**
+   * Waits for a lock, which you must release. Waiters get it in the order of their arrival; beyond eight of one client, they
+   * first wait in that process. It is not reentrant. It excludes `etcdctl lock` with the same name.
    *
    * @throws EtcdError `TIMED_OUT` or `ABORTED`, and `SESSION_LOST` if the place in the queue was lost.
    */
@@ -63,12 +88,13 @@ export interface Client extends AsyncDisposable {
   tryLock(name: string, options?: LockOptions): Promise<Lock | undefined>;
   /**
    * Waits until this process is the leader, and runs `work`. If the leadership is lost, aborts the work's signal, waits
-   * for the work to end, and campaigns again. What the work throws after its signal was aborted is ignored.
+   * for the work to end, and campaigns again. If the work throws, resigns and campaigns again after a pause of one to ten
+   * seconds. Both are reported to `onWarning`.
    *
    * @param work - Must stop when its signal is aborted. The leadership lasts only until the promise that it returns
    * settles. It can call `release` to let another candidate lead, and is then run again in a later term.
-   * @returns Resolves when the work has ended by itself, `options.signal` is aborted or the client is closed. Rejects if
-   * the work fails while this process leads. In each case it has resigned.
+   * @returns Resolves when the work has ended by itself, `options.signal` is aborted or the client is closed. Rejects only
+   * if waiting cannot help, such as with `PERMISSION_DENIED`, or after `options.timeoutMs`. In each case it has resigned.
    */
   lead(name: string, work: (lock: Lock) => unknown, options?: LeadOptions): Promise<void>;
   /** Yields the leader of an election, or `undefined` if there is none: first the current one, then after each change. */
@@ -84,10 +110,16 @@ export interface Client extends AsyncDisposable {
    */
   discover(service: string, options?: StreamOptions): AsyncIterable<readonly DiscoveredInstance[]>;
   /**
-   * Ends all watches and mirrors, releases all locks, sessions and registrations, and disconnects. It waits at most three
-   * seconds for the store and for the work of leaders; what is not released by then expires. `await using` calls it.
+   * Ends all watches, mirrors and registrations, and aborts the signals of all locks and sessions. It then keeps renewing
+   * them and waits for their holders, whose calls still work. Last, it revokes the sessions and disconnects, which takes at
+   * most three more seconds. `await using` calls it.
+   *
+   * @example
+   * ```ts
+   * process.once('SIGTERM', () => client.close({ timeoutMs: 25_000 }));
+   * ```
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
 }
 
 /**
@@ -111,27 +143,24 @@ export function createClient(channels: readonly Channel[], options: ClientOption
   const connection = new Connection(channels, options);
   const keys = (prefix: string, format?: Parameters<typeof parseFormat>[0]) =>
     new PrefixKeys(connection, new Prefix(prefix), parseFormat(format));
-  const close = () => connection.close();
   return {
     // The overloads only name the type that the format produces.
     keys: keys as Client['keys'],
     txn: (transaction, given = {}) => transact(connection, transaction, given),
     session: async (given = {}) =>
       await openLease(connection, 'the session', parseOptions(given, ['signal', 'timeoutMs', 'ttlMs'])),
-    async lock(name, given = {}) {
-      const ticket = await acquire(connection, parseClaim('lock', name, given), given, true);
-      invariant(ticket !== undefined, 'a wait for a lock must end with the lock or an error');
-      return lockOf(ticket);
-    },
+    withLock: (name, work, given = {}) => withLock(connection, name, work, given),
+    lock: async (name, given = {}) =>
+      lockOf(await acquire(connection, parseClaim('lock', name, given), given)),
     async tryLock(name, given = {}) {
-      const ticket = await acquire(connection, parseClaim('lock', name, given), given, false);
+      const ticket = await tryAcquire(connection, parseClaim('lock', name, given), given);
       return ticket && lockOf(ticket);
     },
     lead: (name, work, given = {}) => lead(connection, name, work, given),
     leader: (name, given = {}) => observeLeader(connection, name, given),
     register: (service, instance, given = {}) => register(connection, service, instance, given),
     discover: (service, given = {}) => discover(connection, service, given),
-    close,
-    [Symbol.asyncDispose]: close,
+    close: (given) => connection.close(given),
+    [Symbol.asyncDispose]: () => connection.close(),
   };
 }

@@ -14,7 +14,8 @@ import { type Effect, SynodError } from '@synod/core';
  * - `INVALID_VALUE`: a value is not JSON, or does not match the schema.
  * - `UNAUTHENTICATED`: the name or the password is wrong or missing.
  * - `PERMISSION_DENIED`: the user may not access the key.
- * - `REFUSED`: the server refused the request for another reason, such as its size or a full database.
+ * - `NO_SPACE`: a disk of the store is full, or the store has reached its quota.
+ * - `REFUSED`: the request cannot succeed for another reason, such as its size or an embedded node that has failed.
  */
 export type EtcdErrorCode =
   | 'TIMED_OUT'
@@ -27,9 +28,10 @@ export type EtcdErrorCode =
   | 'INVALID_VALUE'
   | 'UNAUTHENTICATED'
   | 'PERMISSION_DENIED'
+  | 'NO_SPACE'
   | 'REFUSED';
 
-const transientCodes: readonly EtcdErrorCode[] = ['TIMED_OUT', 'UNAVAILABLE', 'SESSION_LOST'];
+const transientCodes: readonly EtcdErrorCode[] = ['TIMED_OUT', 'UNAVAILABLE', 'SESSION_LOST', 'NO_SPACE'];
 
 /**
  * A failed operation. If `effect` is `none`, nothing was written. If it is `unknown`, the write may have been applied or
@@ -59,7 +61,7 @@ export function hasCode(error: unknown, code: EtcdErrorCode): boolean {
   return error instanceof EtcdError && error.code === code;
 }
 
-/** Returns whether a caught value is an {@link EtcdError} that may go away without anybody's action. */
+/** Returns whether a caught value is an {@link EtcdError} that may go away without a change of this program. */
 export function isTransient(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.retryable;
 }

@@ -15,6 +15,7 @@ export { InvalidArgumentError } from '@synod/core';
 export type { CallOptions, StreamOptions } from './cancellation.js';
 export { type Client, connect } from './client.js';
 export type { ClientOptions, ConnectOptions, TlsOptions } from './connection/settings.js';
+export type { CloseOptions } from './connection/shutdown.js';
 export { EtcdError, type EtcdErrorCode } from './errors.js';
 export type { Schema, SchemaResult } from './keys/formats.js';
 export type {

@@ -1,5 +1,5 @@
 /** Options and public interface of an embedded store. */
-import type { Client, ClientOptions } from '@synod/etcd-client';
+import type { Client, ClientOptions, CloseOptions } from '@synod/etcd-client';
 import type { SettingOptions, StoreSettings } from '@synod/node';
 import type { ApplicationOptions } from '@synod/node/system';
 import type { ApplicationNode, MonitoringOptions } from './http/application-node.js';
@@ -62,10 +62,12 @@ export interface EmbeddedStore extends ApplicationNode {
    */
   backup(file: string): Promise<void>;
   /**
-   * Releases the locks and registrations of the client, transfers the leadership if this node leads, completes the
-   * requests in flight, and closes the node.
+   * Closes the client, which tells the holders of its locks to stop, and waits for them. Then transfers the leadership if
+   * this node leads, completes the requests in flight, and closes the node.
+   *
+   * @param options - Limits the wait for the holders. When the directory is opened again, the locks that were left are revoked.
    */
-  close(): Promise<void>;
+  close(options?: CloseOptions): Promise<void>;
   /** Closes the node at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }

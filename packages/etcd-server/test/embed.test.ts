@@ -23,19 +23,34 @@ async function clusterOf(...ids: string[]): Promise<(id: string) => EmbedOptions
 }
 
 describe('a single node', () => {
-  it('keeps its keys, releases its locks when it closes, and hands out larger tokens afterwards', async () => {
+  it('keeps its keys, waits for its locks when it closes, and hands out larger tokens afterwards', async () => {
     const options = await single();
     const first = await embed(options);
     await first.client.keys('flags/').put('dark', true);
     const held = await first.client.lock('job', { ttlMs: 600_000 });
     const closed = first.close();
     expect([first.isReady, held.signal.aborted]).toEqual([false, true]);
-    await closed;
+    await first.client.keys('flags/').put('last', 1, { when: [held.guard] });
+    await Promise.all([held.release(), closed]);
     await expect(first.client.keys('flags/').get('dark')).rejects.toMatchObject({ code: 'CLOSED' });
 
     await using second = await embed(options);
     expect((await second.client.keys('flags/').get('dark'))?.value).toBe(true);
-    expect((await second.client.tryLock('job'))?.token).toBeGreaterThan(held.token);
+    expect(await second.client.withLock('job', ({ token }) => token)).toBeGreaterThan(held.token);
+  });
+
+  it('revokes the locks that its earlier client has left, and no others', async () => {
+    const quiet = { onWarning() {} };
+    const options = { ...(await single()), serve: { port: 0 }, client: quiet };
+    const first = await embed(options);
+    const remote = connect(first.endpoint ?? '', quiet);
+    await first.client.lock('own', { ttlMs: 600_000 });
+    await remote.lock('other', { ttlMs: 600_000 });
+    await Promise.all([first.close({ timeoutMs: 0 }), remote.close({ timeoutMs: 0 })]);
+
+    await using second = await embed(options);
+    await using own = await second.client.tryLock('own');
+    expect([own?.isHeld, await second.client.tryLock('other')]).toEqual([true, undefined]);
   });
 
   it('tells an idle watch its progress soon, so that it can reconnect after the history has moved on', async () => {

@@ -37,6 +37,7 @@ export {
   type Changes,
   type Client,
   type ClientOptions,
+  type CloseOptions,
   type Condition,
   type ConnectOptions,
   connect,

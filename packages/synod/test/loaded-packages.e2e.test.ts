@@ -43,7 +43,7 @@ it('a machine does not load the store', async () => {
 
 it('the store does not load the runtime of machines', async () => {
   const loaded = await loadedBy(`const store = await synod.embed(node);
-    await store.client.lock('job');
+    await store.client.withLock('job', () => {});
     await store.close();`);
   expect(loaded).toContain('etcd-server');
   expect(loaded).not.toContain('msgpackr');

@@ -28,13 +28,13 @@ async function contend(client: Client, name: string, limit: number) {
 export function locks(it: Define): void {
   it('trap 1: a waiter whose lease was revoked does not get the lock', async (fixture) => {
     // Without the watch on its own key, the waiter learns of the loss only when it is about to take the lock.
-    let watches = 0;
+    const holder = await fixture.client.lock('trap1');
+    const [holderKey = ''] = await fixture.keysUnder('trap1/');
     const waiter = fixture.intercepted((request, receiver, channel) =>
-      request.method.method === 'Watch' && watches++ === 0
+      request.method.method === 'Watch' && !request.frame.includes(holderKey)
         ? { resume() {}, cancel() {} }
         : channel.start(request, receiver),
     );
-    const holder = await fixture.client.lock('trap1');
     const waiting = errorOf(waiter.lock('trap1', { ttlMs: 600_000 }));
     const [, lease] = await fixture.untilQueued('trap1', 2);
     await fixture.revoke(lease);
@@ -76,12 +76,42 @@ export function locks(it: Define): void {
     await Promise.all([await waiting, ...holders].map((lock) => lock.release()));
   });
 
-  it('trap 12: a name waits for the names below it, as in Go', async ({ client }) => {
+  it('trap 12: data, a service and other locks under a name do not block it', async (fixture) => {
+    const client = fixture.connect();
+    const data = client.keys('trap12/');
+    await client.txn({ write: range(40).map((at) => data.putting(`${at}`, { Addr: 'host:1' })) });
+    await client.register('trap12', { address: 'host:1' });
     const inner = await client.lock('trap12/7');
+    expect(await collect(client.leader('trap12'), 1)).toEqual([undefined]);
+    const holder = await client.tryLock('trap12', { value: 'first' });
+    await data.put('later', { Addr: 'host:1' });
+    expect(await collect(client.leader('trap12'), 1)).toMatchObject([{ value: 'first' }]);
     expect(await client.tryLock('trap12')).toBeUndefined();
-    const other = await client.tryLock('trap12x');
-    expect(other?.isHeld).toBe(true);
-    await Promise.all([inner.release(), other?.release()]);
+    await expect(client.lock('trap12', { timeoutMs: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    await Promise.all([inner.release(), holder?.release(), client.withLock('trap12', () => {})]);
+  });
+
+  it('of many attempts at a free lock, one gets it and the others write no key', async ({ client }) => {
+    const from = (await client.keys('').revision()) + 1;
+    const locks = await Promise.all(range(12).map(() => client.tryLock('attempts')));
+    await Promise.all(locks.map((lock) => lock?.release()));
+    const events = await collect(client.keys('attempts/', 'text').watch({ from }), 2);
+    expect(events.map(({ changes }) => changes[0]?.type)).toEqual(['put', 'delete']);
+    expect(locks.filter(Boolean)).toHaveLength(1);
+  });
+
+  it('a long queue keeps few keys in the store, and every waiter gets its turn', async (fixture) => {
+    const { client } = fixture;
+    const holder = await client.lock('queue');
+    const waiting = range(20).map((at) =>
+      client.withLock('queue', async () => [at, (await fixture.keysUnder('queue/')).length]),
+    );
+    await fixture.untilQueued('queue', 9);
+    await holder.release();
+    for (const [at, outcome] of (await Promise.all(waiting)).entries())
+      expect(outcome).toEqual([at, expect.toSatisfy((keys) => keys <= 9)]);
+    await expect(client.withLock('queue', () => Promise.reject(new Error('a bug')))).rejects.toThrow('a bug');
+    expect(await fixture.keysUnder('queue/')).toEqual([]);
   });
 
   it('trap 16: a holder learns of a revocation although renewals succeed', async (fixture) => {
@@ -130,7 +160,9 @@ export function elections(it: Define): void {
   it('a leader resigns only when its work has ended, however it ends', async (fixture) => {
     const client = fixture.connect();
     await client.lead('resign', () => 'done');
-    await expect(client.lead('resign', () => Promise.reject(new Error('a bug')))).rejects.toThrow('a bug');
+    let runs = 0;
+    await client.lead('resign', () => ++runs > 1 || Promise.reject(new Error('a bug')));
+    expect([runs, fixture.warnings]).toEqual([2, [expect.stringContaining('a bug')]]);
     await client.lead('resign', async ({ signal, guard }) => {
       await expect(client.lead('resign', () => {}, { timeoutMs: 100 })).rejects.toMatchObject({
         code: 'TIMED_OUT',

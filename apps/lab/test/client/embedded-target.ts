@@ -29,10 +29,10 @@ export async function startEmbedded(size: number): Promise<Target> {
     get client() {
       return (stores[0] as (typeof stores)[number]).client;
     },
-    stop: async (at) => await stores[at]?.close(),
+    stop: async (at) => await stores[at]?.close({ timeoutMs: 0 }),
     async start(...members) {
       await Promise.all(members.map(async (at) => stores.splice(at, 1, await open(at))));
     },
-    close: async () => void (await Promise.all(stores.map((store) => store.close()))),
+    close: async () => void (await Promise.all(stores.map((store) => store.close({ timeoutMs: 0 })))),
   };
 }

@@ -1,8 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel, ChannelRequest } from '@synod/etcd-client/wire';
-import { eventually, requireProgram, Subprocess } from '@synod/testing/processes';
+import {
+  eventually,
+  requireProgram,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+} from '@synod/testing/processes';
 import { expect } from 'vitest';
 import {
+  aborted,
   broken,
   collect,
   type Define,
@@ -150,6 +157,20 @@ export function otherProcesses(it: Define): void {
       await client.close();`,
     );
     expect(output).toBe('false true\n');
+  });
+
+  it('locks and watches work through etcd grpc-proxy', async (fixture, context) => {
+    requireProgram(context, 'etcd', 'etcd-server');
+    const [address, directory] = [`127.0.0.1:${await reservePorts()}`, await temporaryDirectory('proxy')];
+    const endpoint = new URL(fixture.target.urls[0] ?? '').host;
+    const flags = [`--endpoints=${endpoint}`, `--listen-addr=${address}`, `--data-dir=${directory}`];
+    const proxy = new Subprocess(['etcd', 'grpc-proxy', 'start', ...flags]);
+    fixture.closing({ close: () => proxy.stop('SIGKILL') });
+    const lock = await fixture.connect([address]).lock('proxied', { ttlMs: 6000, timeoutMs: 60_000 });
+    await sleep(7000);
+    expect([lock.isHeld, fixture.warnings]).toEqual([true, []]);
+    await fixture.client.keys('proxied/').clear();
+    await aborted(lock.signal);
   });
 
   for (const command of ['lock', 'elect'])

@@ -115,7 +115,11 @@ export function keys(it: Define): void {
     ];
     const reading = Promise.all(reads.map((values) => collect<unknown>(values)));
     await fixture.untilQueued('closing/lock', 2);
-    await client.close();
+    const closed = client.close();
+    await fixture.untilQueued('closing/api', 0);
+    expect(lock.signal.reason).toMatchObject({ code: 'CLOSED' });
+    await client.keys('closing-flags/').put('last', 1, { when: [lock.guard] });
+    await Promise.all([lock.release(), closed]);
     await reading;
     expect([lock.isHeld, mirror.isConnected, await fixture.keysUnder('closing/')]).toEqual([
       false,

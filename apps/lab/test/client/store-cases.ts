@@ -18,6 +18,7 @@ export function largeAmounts(it: Define): void {
     // The first stream breaks after it was created, and each later one after its first events.
     let streams = 0;
     const cut = fixture.intercepted((request, receiver, channel) => {
+      if (request.method.method !== 'Watch') return channel.start(request, receiver);
       let frames = Math.min(++streams, 2);
       const onFrame = (frame: Buffer) => {
         receiver.onFrame(frame);

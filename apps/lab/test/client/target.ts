@@ -43,7 +43,7 @@ export async function startProcesses(kind: ServerKind): Promise<Target> {
       for (const member of membersAt(places)) member.process.start();
       await Promise.all(membersAt(places).map(untilReady));
     },
-    close: () => client.close().then(() => cluster.stop()),
+    close: () => client.close({ timeoutMs: 0 }).then(() => cluster.stop()),
   };
 }
 
@@ -73,7 +73,7 @@ export class Fixture {
   }
 
   connect(urls: readonly string[] = this.target.urls, options: ClientOptions = {}): Client {
-    return this.closing(
+    return this.#closingAtOnce(
       connect(urls, { onWarning: ({ message }) => this.warnings.push(message), ...options }),
     );
   }
@@ -87,9 +87,15 @@ export class Fixture {
         close: () => channel.close(),
       }),
     );
-    return this.closing(
+    return this.#closingAtOnce(
       createClient(channels, { onWarning: ({ message }) => this.warnings.push(message), ...options }),
     );
+  }
+
+  /** Does not wait for the locks that a test has left. */
+  #closingAtOnce(client: Client): Client {
+    this.closing({ close: () => client.close({ timeoutMs: 0 }) });
+    return client;
   }
 
   async proxy(member = 0): Promise<TcpProxy> {

@@ -2,15 +2,18 @@
 
 import { Balancer, type Endpoint, EndpointHealth, type Pick, RoundRobin } from '@synod/balancer';
 import { type Deferred, deferred, describeThrown, invariant, onAbort } from '@synod/core/toolkit';
-import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
-import { abortError, EtcdError, isTransient } from '../errors.js';
+import { backoffMs, type CallOptions, waitAtMost } from '../cancellation.js';
+import { abortError, type EtcdError, hasCode, isTransient } from '../errors.js';
+import { Semaphore } from '../semaphore.js';
 import type { Channel, ChannelRequest } from '../wire/channel.js';
 import type { MessageName, Wire } from '../wire/messages.js';
 import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
 import { RpcError, status } from '../wire/rpc.js';
 import { MessageFactory, type Method, methods } from '../wire/schema.js';
 import { failureOf, judge, timeoutOf, type Verdict } from './failures.js';
+import { proofMs, Route } from './route.js';
 import { type ClientOptions, type ClientSettings, resolveSettings } from './settings.js';
+import { type CloseOptions, Shutdown } from './shutdown.js';
 
 /** A method, named as its messages are: `Range` has a `RangeRequest` and a `RangeResponse`. */
 export type CallName = StemOf<MessageName>;
@@ -32,13 +35,18 @@ type Response<Name extends CallName> = Decoded<Wire<`${Name}Response` & MessageN
 export interface CallPolicy extends CallOptions {
   /** Whether the request is harmless if it is applied twice, or later than its error is reported. Default false. */
   readonly isRepeatable?: boolean;
-
+  /** Whether the call is sent at once, however many are in flight. Default false. */
+  readonly isUrgent?: boolean;
+  /** Asks only this server, and only once. */
+  readonly route?: Route;
   /** Called before each attempt is sent. */
-  readonly onAttempt?: () => void;
+  readonly onAttempt?: (route: Route) => void;
 }
 
-/** The server in use. The pick stays open until the server fails. */
-type Route = Pick<Endpoint & { readonly channel: Channel }>;
+/** An endpoint, with the channel that its next route will use. */
+interface Server extends Endpoint {
+  channel: Channel;
+}
 
 interface Failure {
   readonly error: RpcError;
@@ -49,35 +57,40 @@ const methodsByRequest = new Map<string, Method>(methods.map((method) => [method
 
 /** The first attempt of a repeatable call gets this share of the time limit. Each timeout doubles it. */
 const firstAttempt = { share: 1 / 8, leastMs: 500 };
+/** Calls beyond this limit wait in the process, so that renewals overtake them. A large call counts as several. */
+const inFlight = { callsMax: 1024, bytesPerCall: 16 * 1024 };
+/** Shortest time between two new connections to an only endpoint. */
+const reconnectMs = 1000;
 const unanswered = new RpcError(status.deadlineExceeded, 'no answer');
 const cancelled = new RpcError(status.canceled, 'cancelled');
 const streamQueueBytesMax = 64 * 1024;
-/** How long `close` waits for locks to be released. */
-const closeMsMax = 3000;
 
 /** The connection of a client. All calls go to one server until it fails. */
 export class Connection {
   readonly settings: ClientSettings;
-  readonly #channels: readonly Channel[];
-  readonly #balancer: Balancer<Route['endpoint']>;
-  readonly #closing = new Scope();
-  readonly #cancels = new Set<() => void>();
-  readonly #cleanUps = new Set<Promise<unknown>>();
+  readonly shutdown: Shutdown;
+  /** The key that proofs of progress read. A refusal is a proof too, but it would show in the store's monitoring. */
+  readableKey: Uint8Array = Buffer.from('health');
+  /** When the latest successful proof of any server was requested; see `route.ts`. */
+  provenAtMs = Number.NEGATIVE_INFINITY;
+  readonly #servers: readonly Server[];
+  readonly #balancer: Balancer<Server>;
+  readonly #inFlight = new Semaphore(inFlight.callsMax);
   /** The metadata of calls without a login. */
   readonly #anonymous: ChannelRequest['metadata'];
+  readonly #cancels = new Set<() => void>();
+  /** The pick stays open until its server fails. */
+  #pick: Pick<Server>;
   #route: Route;
-  /** When the first attempt began that the server in use has left unanswered since its last answer. */
-  #silentSinceMs: number | undefined;
   /** Undefined while a login is needed. */
   #metadata: ChannelRequest['metadata'] | undefined;
   #login: Promise<void> | undefined;
-  #closed: Promise<void> | undefined;
-  #isClosed = false;
+  #recovering: Promise<void> | undefined;
 
   /** @param channels - At least one, in the order in which they are tried. */
   constructor(channels: readonly Channel[], options: ClientOptions = {}) {
     this.settings = resolveSettings(options);
-    this.#channels = channels;
+    this.shutdown = new Shutdown(this.settings);
     const { token } = this.settings;
     // With `hasleader`, a server that is cut off from the majority refuses calls and ends its watches.
     this.#anonymous = {
@@ -86,18 +99,23 @@ export class Connection {
     };
     this.#metadata = this.settings.user === undefined ? this.#anonymous : undefined;
     const ejection = { consecutiveFailures: 1, intervalMs: 1000, ejectionMs: 2000, ejectionMostMs: 10_000 };
-    const endpoints = channels.map((channel, at) => ({ id: String(at), channel }));
+    this.#servers = channels.map((channel, at) => ({ id: String(at), channel }));
     this.#balancer = new Balancer({
-      endpoints,
+      endpoints: this.#servers,
       strategy: new RoundRobin(),
       health: new EndpointHealth({ ejection, trialRequests: undefined }),
     });
-    this.#route = this.#pick(endpoints.slice(1).map(({ id }) => id));
+    this.#pick = this.#pickExcept(this.#servers.slice(1).map(({ id }) => id));
+    this.#route = new Route(this.#pick.endpoint.channel, this.#readAsProof);
+    onAbort(this.shutdown.ended, () => {
+      for (const cancel of this.#cancels) cancel();
+      for (const { channel } of this.#servers) channel.close();
+    });
   }
 
-  /** Aborted when `close` is called. Calls remain possible while locks are being released. */
+  /** Aborted when `close` is called. Calls remain possible while the holders of locks finish. */
   get closing(): AbortSignal {
-    return this.#closing.signal;
+    return this.shutdown.begun;
   }
 
   /**
@@ -109,33 +127,143 @@ export class Connection {
     request: Request<Name>,
     policy: CallPolicy = {},
   ): Promise<Response<Name>> {
+    const { signal, timeoutMs = this.settings.timeoutMs } = policy;
+    const frame = encodeFrame(methodOf(name).request, request as object);
+    const deadlineMs = performance.now() + timeoutMs;
+    if (policy.isUrgent) return await this.#repeat(name, frame, deadlineMs, policy);
+    const weight = Math.ceil(frame.length / inFlight.bytesPerCall);
+    if (!this.#inFlight.tryTake(weight) && !(await this.#inFlight.wait(timeoutMs, signal, weight))) {
+      this.#throwIfEnded(signal, 'none');
+      const problem = `${name} was not sent within ${timeoutMs} ms, because earlier calls have not completed`;
+      throw failureOf(
+        'TIMED_OUT',
+        problem,
+        'none',
+        undefined,
+        'make fewer calls at a time, or check the store',
+      );
+    }
+    try {
+      return await this.#repeat(name, frame, deadlineMs, policy);
+    } finally {
+      this.#inFlight.release(weight);
+    }
+  }
+
+  /**
+   * Makes one attempt at a call that only reads and has any number of responses. A slow reader pauses the server. The call
+   * fails when the server stops making progress. After an error that is `retryable`, the next goes to another server.
+   */
+  async *stream<Name extends CallName>(
+    name: Name,
+    request: Request<Name>,
+    signal?: AbortSignal,
+  ): AsyncGenerator<Response<Name>> {
+    const route = this.#route;
+    if (performance.now() - route.provenAtMs > proofMs.limit)
+      await waitAtMost(Infinity, signal, route.prove());
+    while (this.#metadata === undefined && !signal?.aborted)
+      await waitAtMost(Infinity, signal, this.#logIn());
+    this.#throwIfEnded(signal, 'none');
+    const [method, metadata, { channel }] = [methodOf(name), this.#metadata ?? this.#anonymous, route];
+    const inbox = new Inbox();
+    const exchange = channel.start(
+      { method, frame: encodeFrame(method.request, request as object), metadata },
+      inbox,
+    );
+    const end = (error = cancelled) => {
+      exchange.cancel();
+      inbox.onEnd(error);
+    };
+    const failure = (error: RpcError) => {
+      const verdict = judge(error, false);
+      const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
+      return failureOf(code, `${name} failed (${channel.name}: ${error.message})`, 'none', error);
+    };
+    const [stopListening, stopMonitoring] = [this.#onCancel(signal, end), route.monitor(end)];
+    try {
+      for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
+        exchange.resume();
+        for (const frame of frames) {
+          const outcome = decodeResponse(name, frame);
+          if ('error' in outcome) throw failure(outcome.error);
+          yield outcome.response;
+        }
+      }
+      this.#throwIfEnded(signal, 'none');
+      if (inbox.error !== undefined) throw failure(inbox.error);
+    } finally {
+      stopListening();
+      stopMonitoring();
+      exchange.cancel();
+    }
+  }
+
+  /**
+   * Sends later calls to the next server, unless that has happened already. Streams stay until their server has made no
+   * progress for long, because moving thousands of them after each slow call would overload the cluster.
+   *
+   * @param keepsConnection - Whether a later route to this endpoint may use the same connection. Otherwise it gets a new
+   * one, because several members may be behind one address.
+   */
+  leave(route: Route, keepsConnection = false): void {
+    const nowMs = performance.now();
+    const isOnly = this.#servers.length === 1;
+    if (route !== this.#route || (isOnly && (keepsConnection || nowMs - route.startMs < reconnectMs))) return;
+    const server = this.#pick.endpoint;
+    if (!keepsConnection) server.channel = server.channel.replace?.() ?? server.channel;
+    if (!isOnly) {
+      this.#balancer.done(this.#pick, { result: 'failure', nowMs });
+      this.#pick = this.#pickExcept([server.id]);
+    }
+    this.#route = new Route(this.#pick.endpoint.channel, this.#readAsProof);
+  }
+
+  /** Resolves after a pause, once a server works or the client is closed. The pauses do not keep the process alive. */
+  untilWorking(): Promise<void> {
+    const poll = async () => {
+      do await new Promise((resolve) => setTimeout(resolve, proofMs.retry).unref());
+      while (await this.#route.prove().then(() => false, isTransient));
+      this.#recovering = undefined;
+    };
+    this.#recovering ??= poll();
+    return this.#recovering;
+  }
+
+  /** Closes the client; see `shutdown.ts`. */
+  close(options?: CloseOptions): Promise<void> {
+    return this.shutdown.close(options);
+  }
+
+  /** Makes attempts until one succeeds, or another is not safe or not in time. */
+  async #repeat<Name extends CallName>(
+    name: Name,
+    frame: Buffer,
+    deadlineMs: number,
+    policy: CallPolicy,
+  ): Promise<Response<Name>> {
     const { signal, timeoutMs = this.settings.timeoutMs, isRepeatable = false } = policy;
     const method = methodOf(name);
-    const frame = encodeFrame(method.request, request as object);
-    const deadlineMs = performance.now() + timeoutMs;
-    let attemptMs = isRepeatable ? Math.max(firstAttempt.leastMs, timeoutMs * firstAttempt.share) : timeoutMs;
-    let problem = 'the login has not completed';
+    const isSplit = isRepeatable && policy.route === undefined;
+    let attemptMs = isSplit ? Math.max(firstAttempt.leastMs, timeoutMs * firstAttempt.share) : timeoutMs;
+    let problem =
+      this.#metadata === undefined ? 'the login has not completed' : 'earlier calls took too long';
     let cause: RpcError | undefined;
     for (let failures = 0; ; ) {
       this.#throwIfEnded(signal, 'none');
       const remainingMs = deadlineMs - performance.now();
+      const route = policy.route ?? this.#route;
+      const { channel } = route;
       if (remainingMs <= 0)
-        throw timeoutOf(
-          `${name} failed for ${timeoutMs} ms (${problem})`,
-          this.#route.endpoint.channel,
-          'none',
-          cause,
-        );
+        throw timeoutOf(`${name} failed for ${timeoutMs} ms (${problem})`, channel, 'none', cause);
       const metadata = name === 'Authenticate' ? this.#anonymous : this.#metadata;
       if (metadata === undefined) {
         const failure = await this.#awaitLogin(remainingMs, signal);
         if (failure?.cause instanceof RpcError) [problem, cause] = [failure.message, failure.cause];
         continue;
       }
-      const route = this.#route;
-      const { channel } = route.endpoint;
       const limitMs = Math.min(attemptMs, remainingMs);
-      policy.onAttempt?.();
+      policy.onAttempt?.(route);
       const startMs = performance.now();
       const answer = await this.#attempt(channel, { method, frame, metadata }, limitMs, signal);
       const outcome = 'error' in answer ? answer : decodeResponse(name, answer);
@@ -151,82 +279,29 @@ export class Connection {
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
       if (!isCutShort || failures === 0) [problem, cause] = [`${channel.name}: ${error.message}`, error];
       const canRetry = isCutShort || this.#recover(verdict, route, metadata);
-      if (!canRetry || effect === 'unknown') {
+      if (!canRetry || effect === 'unknown' || (policy.route !== undefined && verdict.remedy !== 'logIn')) {
         const message = `${name} failed (${problem})`;
         throw isTimeout
           ? timeoutOf(message, channel, effect, cause)
           : failureOf(verdict.code, message, effect, error);
       }
-      if (++failures >= this.#channels.length)
+      if (++failures >= this.#servers.length)
         await waitAtMost(Math.min(backoffMs(failures), deadlineMs - performance.now()), signal);
     }
   }
 
-  /**
-   * Makes one attempt at a call that only reads and has any number of responses. A slow reader pauses the server. After an
-   * error that is `retryable`, the next call goes to another server.
-   */
-  async *stream<Name extends CallName>(
-    name: Name,
-    request: Request<Name>,
-    signal?: AbortSignal,
-  ): AsyncGenerator<Response<Name>> {
-    while (this.#metadata === undefined && !signal?.aborted)
-      await waitAtMost(Infinity, signal, this.#logIn());
-    this.#throwIfEnded(signal, 'none');
-    const [method, route, metadata] = [methodOf(name), this.#route, this.#metadata ?? this.#anonymous];
-    const { channel } = route.endpoint;
-    const inbox = new Inbox();
-    const exchange = channel.start(
-      { method, frame: encodeFrame(method.request, request as object), metadata },
-      inbox,
+  readonly #readAsProof = async (route: Route): Promise<number> => {
+    const startMs = performance.now();
+    const policy = { route, isRepeatable: true, isUrgent: true, timeoutMs: proofMs.limit };
+    const response = await this.call('Range', { key: this.readableKey, countOnly: true }, policy).catch(
+      (error: unknown) => {
+        // A server checks the permission after it has caught up. `etcdctl endpoint health` relies on the same.
+        if (!hasCode(error, 'PERMISSION_DENIED')) throw error;
+      },
     );
-    const cancel = () => {
-      exchange.cancel();
-      inbox.onEnd(cancelled);
-    };
-    const failure = (error: RpcError) => {
-      const verdict = judge(error, false);
-      const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
-      return failureOf(code, `${name} failed (${channel.name}: ${error.message})`, 'none', error);
-    };
-    const stopListening = this.#onCancel(signal, cancel);
-    try {
-      for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
-        exchange.resume();
-        for (const frame of frames) {
-          const outcome = decodeResponse(name, frame);
-          if ('error' in outcome) throw failure(outcome.error);
-          yield outcome.response;
-        }
-      }
-      this.#throwIfEnded(signal, 'none');
-      if (inbox.error !== undefined) throw failure(inbox.error);
-    } finally {
-      stopListening();
-      exchange.cancel();
-    }
-  }
-
-  /** Makes `close` wait for work that releases something in the store. Returns the same promise. */
-  delayClose<Value>(cleanUp: Promise<Value>): Promise<Value> {
-    const settled: Promise<unknown> = cleanUp.catch(() => {}).then(() => this.#cleanUps.delete(settled));
-    this.#cleanUps.add(settled);
-    return cleanUp;
-  }
-
-  /** Aborts {@link closing}, waits a limited time for the clean-up that this starts, and cancels all calls. */
-  close(): Promise<void> {
-    this.#closing.end(new EtcdError('CLOSED', 'the client is closed: connect again'));
-    // Deferred, because a listener of a signal can call this before the clean-up that the abort starts is registered.
-    this.#closed ??= Promise.resolve().then(async () => {
-      await waitAtMost(closeMsMax, undefined, Promise.all(this.#cleanUps));
-      this.#isClosed = true;
-      for (const cancel of this.#cancels) cancel();
-      for (const channel of this.#channels) channel.close();
-    });
-    return this.#closed;
-  }
+    this.provenAtMs = Math.max(this.provenAtMs, startMs);
+    return response?.header?.raftTerm ?? 0;
+  };
 
   #attempt(
     channel: Channel,
@@ -269,33 +344,27 @@ export class Connection {
 
   #throwIfEnded(signal: AbortSignal | undefined, effect: EtcdError['effect']): void {
     if (signal?.aborted) throw abortError(signal, effect);
-    if (this.#isClosed) throw abortError(this.closing, effect);
+    if (this.shutdown.ended.aborted) throw abortError(this.closing, effect);
   }
 
   /** Applies the remedy for a failure, unless a concurrent call has done so. Returns whether there is one. */
-  #recover({ remedy }: Verdict, route: Route, metadata: ChannelRequest['metadata']): boolean {
+  #recover(verdict: Verdict, route: Route, metadata: ChannelRequest['metadata']): boolean {
+    const { remedy, keepsConnection } = verdict;
     if (remedy === 'none' || (remedy === 'logIn' && this.settings.user === undefined)) return false;
     if (remedy === 'logIn' && metadata === this.#metadata) this.#metadata = undefined;
-    if (remedy === 'failOver') this.#leave(route);
+    if (remedy === 'failOver') this.leave(route, keepsConnection);
     return true;
   }
 
   /** Leaves a server that stays silent, even if each caller gives up too early to blame it. */
-  #trackSilence(route: Route, outcome: object, startMs: number): void {
-    if (route !== this.#route) return;
+  #trackSilence(route: Route, outcome: Failure | { readonly response: unknown }, startMs: number): void {
     const isSilent = 'error' in outcome && (outcome.error === unanswered || outcome.error === cancelled);
-    this.#silentSinceMs = isSilent ? (this.#silentSinceMs ?? startMs) : undefined;
-    if (performance.now() - (this.#silentSinceMs ?? Infinity) >= firstAttempt.leastMs) this.#leave(route);
+    route.silentSinceMs = isSilent ? (route.silentSinceMs ?? startMs) : undefined;
+    if (isSilent && performance.now() - (route.silentSinceMs ?? startMs) >= firstAttempt.leastMs)
+      this.leave(route, outcome.isUnsent);
   }
 
-  #leave(route: Route): void {
-    if (route !== this.#route || this.#channels.length === 1) return;
-    this.#balancer.done(route, { result: 'failure', nowMs: performance.now() });
-    this.#route = this.#pick([route.endpoint.id]);
-    this.#silentSinceMs = undefined;
-  }
-
-  #pick(excluded: readonly string[]): Route {
+  #pickExcept(excluded: readonly string[]): Pick<Server> {
     const pick = this.#balancer.pick({ nowMs: performance.now(), excluded });
     invariant(pick.type === 'picked', 'an ejected server must remain available as the last resort');
     return pick;
@@ -317,7 +386,11 @@ export class Connection {
 
   #logIn(): Promise<void> {
     // Shorter than the time limit of a call, so that a waiting call can report why the login fails.
-    const policy = { isRepeatable: true, timeoutMs: Math.max(4000, this.settings.timeoutMs / 2) };
+    const policy = {
+      isRepeatable: true,
+      isUrgent: true,
+      timeoutMs: Math.max(4000, this.settings.timeoutMs / 2),
+    };
     this.#login ??= this.call('Authenticate', { ...this.settings.user }, policy)
       .then(
         ({ token }) => {

@@ -12,6 +12,8 @@ export interface Verdict {
   /** Whether the server has certainly not applied the request. */
   readonly isDefinite: boolean;
   readonly code: EtcdErrorCode;
+  /** Whether the server is only busy, or the connection is still being established, so that a new one would not help. */
+  readonly keepsConnection?: boolean;
 }
 
 /** Temporary refusals that a server makes before it proposes a request. */
@@ -30,15 +32,16 @@ const refusals: readonly number[] = [
 
 /** Classifies the error of an attempt. Whatever is not known to be a refusal may have been applied. */
 export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
+  const keepsConnection = isUnsent || code === status.resourceExhausted;
   if (isUnsent || notProposed.test(message))
-    return { remedy: 'failOver', isDefinite: true, code: 'UNAVAILABLE' };
+    return { remedy: 'failOver', isDefinite: true, code: 'UNAVAILABLE', keepsConnection };
   if (staleToken.test(message)) return { remedy: 'logIn', isDefinite: true, code: 'UNAUTHENTICATED' };
   if (refusals.includes(code) || /permission denied|message larger than max/.test(message))
     return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
   // etcd can apply the write that fills its database, and still report this error.
   if (message.endsWith('database space exceeded'))
-    return { remedy: 'none', isDefinite: false, code: 'REFUSED' };
-  return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE' };
+    return { remedy: 'none', isDefinite: false, code: 'NO_SPACE' };
+  return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE', keepsConnection };
 }
 
 function codeOfRefusal(code: number, message: string): EtcdErrorCode {
@@ -51,6 +54,7 @@ function codeOfRefusal(code: number, message: string): EtcdErrorCode {
 const advice: Partial<Record<EtcdErrorCode, string>> = {
   UNAUTHENTICATED: 'check the option user or token',
   PERMISSION_DENIED: 'grant the user a role with access to these keys',
+  NO_SPACE: 'free space on the disks of the store, or delete keys, compact and clear the alarm',
   SESSION_LOST: 'the session has ended, so start a new one',
 };
 

@@ -27,6 +27,7 @@ export class Http2Channel implements Channel {
   readonly #tls: ConnectionOptions;
   /** Usually one. There are more while one is shutting down, or has as many streams as the server allows. */
   readonly #links = new Set<Link>();
+  #isReplaced = false;
 
   constructor(origin: string, tls: ConnectionOptions) {
     this.name = origin;
@@ -39,6 +40,12 @@ export class Http2Channel implements Channel {
     return call;
   }
 
+  replace(): Channel {
+    this.#isReplaced = true;
+    for (const link of this.#links) link.retire();
+    return new Http2Channel(this.name, this.#tls);
+  }
+
   close(): void {
     for (const link of this.#links) link.destroy('the client is closed');
   }
@@ -48,6 +55,7 @@ export class Http2Channel implements Channel {
     const link: Link = new Link(this.name, this.#tls, this.#place, () => this.#links.delete(link));
     this.#links.add(link);
     link.tryAdd(call);
+    if (this.#isReplaced) link.retire();
   };
 }
 
@@ -64,6 +72,7 @@ class Link {
   #streams = 0;
   #bytesRead = 0;
   #silentTicks = 0;
+  #isRetired = false;
 
   constructor(
     origin: string,
@@ -108,6 +117,12 @@ class Link {
     return true;
   }
 
+  /** Closes the connection as soon as it has no calls. */
+  retire(): void {
+    this.#isRetired = true;
+    if (this.#calls.size === 0) this.destroy('the connection is no longer used');
+  }
+
   destroy(problem: string, cause?: Error): void {
     clearInterval(this.#timer);
     this.#onDestroyed();
@@ -118,7 +133,10 @@ class Link {
 
   readonly #remove = (call: Http2Call): void => {
     this.#calls.delete(call);
-    if (this.#calls.size === 0) this.#timer.unref();
+    if (this.#calls.size > 0) return;
+    this.#timer.unref();
+    // Deferred, because the call is still using its stream.
+    if (this.#isRetired) queueMicrotask(() => this.retire());
   };
 
   #tick(): void {
@@ -186,8 +204,8 @@ class Http2Call implements Exchange {
     stream.on('data', (chunk: Buffer) => this.#receive(chunk));
     stream.on('error', (error) => this.fail(describeError(error)));
     stream.on('end', finish).on('close', finish);
-    // etcd's gRPC proxy ends a watch whose request side is closed.
-    if (this.isWatch) stream.write(frame);
+    // etcd's gRPC proxy ends a bidirectional call as soon as its request side is closed, without a response.
+    if (method.kind === 'bidirectional') stream.write(frame);
     else stream.end(frame);
   }
 
@@ -220,6 +238,7 @@ class Http2Call implements Exchange {
       const length = prefixBytes + queue.bytes.readUInt32BE(1);
       if (length > queue.bytes.length) break;
       if (!this.#receiver.onFrame(queue.take(length))) this.#stream?.pause();
+      if (!this.isWatch && this.#stream?.writableEnded === false) this.#stream.end();
     }
   }
 
@@ -229,7 +248,7 @@ class Http2Call implements Exchange {
     if (code === undefined) this.fail('the connection was closed');
     else {
       this.#end();
-      if (this.isWatch) this.#reset();
+      if (this.#stream?.writableEnded === false) this.#reset();
       this.#receiver.onEnd(
         code === '0' ? undefined : new RpcError(Number(code), decodePercent(String(message))),
       );

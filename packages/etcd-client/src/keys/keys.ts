@@ -252,6 +252,7 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     // The stored form is validated, so that nothing is written that could not be read.
     const validate = this.#format.validates ? () => decodeValue(this.#format, key, value) : undefined;
     const lease = session === undefined ? 0n : leaseOf(session);
+    if (session !== undefined) this.#connection.readableKey = key;
     return { kind: 'write', request: { requestPut: { key, value, lease } }, validate };
   }
 

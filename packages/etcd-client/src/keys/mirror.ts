@@ -3,6 +3,7 @@ import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
 import { type CallOptions, cancellable, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isTransient } from '../errors.js';
+import { MapVersion } from './map-version.js';
 import { type Prefix, readPages, type Stored } from './ranges.js';
 import { type Batch, type KeyEvent, watchRange } from './watch.js';
 
@@ -14,11 +15,14 @@ import { type Batch, type KeyEvent, watchRange } from './watch.js';
  * slow reader skips intermediate states.
  */
 export interface Mirror<Value> extends AsyncIterable<ReadonlyMap<string, Value>>, AsyncDisposable {
-  /** The values, by key without the prefix. A map that you have read does not change: read the property again. */
+  /**
+   * The values, by key without the prefix. A map that you have read does not change: read the property again, which takes
+   * constant time. It is not an instance of `Map`; `new Map(mirror.current)` makes one.
+   */
   readonly current: ReadonlyMap<string, Value>;
   /** The revision of the store that `current` equals. */
   readonly revision: number;
-  /** False while the mirror knows that it cannot follow the store. It then keeps its state and reconnects. */
+  /** Whether the mirror follows a server that has proved its progress in the last ten seconds. If not, it reconnects. */
   readonly isConnected: boolean;
   /** Stops following the store, and ends all iterations. `await using` calls it. */
   close(): Promise<void>;
@@ -28,6 +32,8 @@ export interface Mirror<Value> extends AsyncIterable<ReadonlyMap<string, Value>>
 type Convert<Value> = (kv: Stored) => Value | undefined | Promise<Value | undefined>;
 
 const retryMs = 1000;
+/** Maximum age of the last proof of progress. It matters if this process was paused. */
+const connectedMs = 10_000;
 
 /** Loads a prefix and starts to follow it. The options apply to the loading; `timeoutMs` to each page. */
 export async function openMirror<Value>(
@@ -67,14 +73,13 @@ export async function* statesOf<Value>(
 
 class PrefixMirror<Value> implements Mirror<Value> {
   revision = 0;
-  isConnected = true;
   readonly #connection: Connection;
   readonly #prefix: Prefix;
   readonly #convert: Convert<Value>;
   readonly #scope: Scope;
-  #values = new Map<string, Value>();
-  /** Whether a caller has the map, so that it must be copied before the next change. */
-  #isShared = false;
+  #values = new MapVersion<Value>(new Map());
+  #isFollowing = true;
+  #loadedAtMs = 0;
   /** Wakes the iterations. One shared promise would keep each that has ended in memory until the next change. */
   readonly #waiting = new Set<() => void>();
 
@@ -83,13 +88,14 @@ class PrefixMirror<Value> implements Mirror<Value> {
     this.#prefix = prefix;
     this.#convert = convert;
     this.#scope = new Scope(connection.closing);
-    onAbort(this.#scope.signal, () => {
-      this.isConnected = false;
-    });
+  }
+
+  get isConnected(): boolean {
+    const provenAtMs = Math.max(this.#connection.provenAtMs, this.#loadedAtMs);
+    return this.#isFollowing && !this.#scope.signal.aborted && performance.now() - provenAtMs < connectedMs;
   }
 
   get current(): ReadonlyMap<string, Value> {
-    this.#isShared = true;
     return this.#values;
   }
 
@@ -144,14 +150,15 @@ class PrefixMirror<Value> implements Mirror<Value> {
       if (!hasCode(error, 'COMPACTED')) throw error;
       return await this.#load(options);
     }
-    this.#publish(values, revision);
+    this.#loadedAtMs = performance.now();
+    this.#publish(new MapVersion(values), revision);
   }
 
   async #follow(): Promise<void> {
     const { signal } = this.#scope;
     const { range, text } = this.#prefix;
     const onConnected = (isConnected: boolean) => {
-      this.isConnected = isConnected && !signal.aborted;
+      this.#isFollowing = isConnected;
     };
     for (let mustLoad = false; !signal.aborted; mustLoad = true) {
       try {
@@ -160,7 +167,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
         const batches = watchRange(this.#connection, plan, (event) => this.#changeOf(event));
         for await (const batch of batches) this.#apply(batch);
       } catch (error) {
-        this.isConnected = false;
+        this.#isFollowing = false;
         if (signal.aborted || hasCode(error, 'COMPACTED')) continue;
         this.#connection.settings.warn(
           `the mirror of ${describeValue(text)} keeps its state and tries again`,
@@ -177,13 +184,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
 
   /** Applies a revision without a pause, so that nobody sees a part of it. */
   #apply({ revision, events }: Batch<readonly [string, Value | undefined]>): void {
-    if (this.#scope.signal.aborted) return;
-    const values = this.#isShared ? new Map(this.#values) : this.#values;
-    for (const [key, value] of events) {
-      if (value === undefined) values.delete(key);
-      else values.set(key, value);
-    }
-    this.#publish(values, revision);
+    if (!this.#scope.signal.aborted) this.#publish(this.#values.with(events), revision);
   }
 
   async #valueOf(kv: Stored): Promise<Value | undefined> {
@@ -195,9 +196,8 @@ class PrefixMirror<Value> implements Mirror<Value> {
     }
   }
 
-  #publish(values: Map<string, Value>, revision: number): void {
+  #publish(values: MapVersion<Value>, revision: number): void {
     this.#values = values;
-    this.#isShared = false;
     this.revision = revision;
     for (const wake of this.#waiting) wake();
   }

@@ -48,6 +48,7 @@ export async function* watchRange<Event>(
   const subject = `the watch of ${describeValue(Buffer.from(range.key).toString())}`;
   const filters = plan.onlyDeletes ? [noPutFilter] : [];
   let next = plan.from;
+  connection.readableKey = range.key;
   const seen = { clusterId: 0n, revision: 0 };
   let outage: { readonly sinceMs: number; hasWarned: boolean } | undefined;
   for (let failures = 0; ; failures++) {

@@ -12,7 +12,16 @@ import type { Connection } from '../connection/connection.js';
 import { hasCode, isTransient } from '../errors.js';
 import { statesOf } from '../keys/mirror.js';
 import { Prefix, type Stored } from '../keys/ranges.js';
-import { acquire, type Claim, type Lock, type LockOptions, lockOf, parseClaim, type Ticket } from './lock.js';
+import {
+  acquire,
+  type Claim,
+  isContender,
+  type Lock,
+  type LockOptions,
+  parseClaim,
+  runHolding,
+  type Ticket,
+} from './lock.js';
 
 /** Options of `client.lead`. */
 export interface LeadOptions extends LockOptions {
@@ -30,6 +39,9 @@ export interface Leader {
   readonly token: number;
 }
 
+/** Pause of a candidate whose work has failed, in milliseconds. It doubles while the terms are shorter than the longest. */
+const failurePauseMs = { first: 1000, longest: 10_000 };
+
 /** Runs `work` whenever this process is the leader. See `Client.lead`. */
 export async function lead(
   connection: Connection,
@@ -42,10 +54,18 @@ export async function lead(
   const candidacy = new Scope(options.signal, connection.closing);
   const { signal } = candidacy;
   try {
-    while (!signal.aborted) {
+    for (let pauseMs = 0; !signal.aborted; ) {
       const ticket = await campaign(connection, claim, signal, options.timeoutMs);
-      if (ticket !== undefined && (await connection.delayClose(serve(connection, ticket, work, signal))))
-        return;
+      if (ticket === undefined) return;
+      const startMs = performance.now();
+      const end = await runHolding(connection, claim, ticket, signal, (lock) =>
+        serve(connection, claim, ticket, lock, work),
+      );
+      if (end === 'finished') return;
+      if (performance.now() - startMs > failurePauseMs.longest) pauseMs = 0;
+      if (end === 'interrupted') continue;
+      pauseMs = Math.min(Math.max(2 * pauseMs, failurePauseMs.first), failurePauseMs.longest);
+      await waitAtMost(pauseMs, signal);
     }
   } finally {
     candidacy.end();
@@ -64,11 +84,13 @@ async function campaign(
   try {
     for (let failures = 0; ; failures++) {
       try {
-        return await acquire(connection, claim, { signal }, true);
+        return await acquire(connection, claim, { signal });
       } catch (error) {
         if (candidacy.aborted) return undefined;
         if (signal.aborted || !isTransient(error)) throw error;
-        connection.settings.warn(`the campaign for ${claim.subject} starts again`, error);
+        // A lost lease has warned already.
+        if (!hasCode(error, 'SESSION_LOST'))
+          connection.settings.warn(`the campaign for ${claim.subject} starts again`, error);
         await waitAtMost(backoffMs(failures), signal);
       }
     }
@@ -77,31 +99,34 @@ async function campaign(
   }
 }
 
-/** Runs the work for one term, and resigns only when it has ended. Returns whether it ended by itself. */
+/** Runs the work for one term, and returns how it has ended. */
 async function serve(
   connection: Connection,
+  { subject }: Claim,
   ticket: Ticket,
+  lock: Lock,
   work: (lock: Lock) => unknown,
-  candidacy: AbortSignal,
-): Promise<boolean> {
-  const { lease } = ticket;
-  lease.closesWithClient = false;
-  const term = new Scope(candidacy, lease.signal);
-  const isLeading = () => lease.isAlive && !term.signal.aborted;
+): Promise<'finished' | 'failed' | 'interrupted'> {
   try {
-    if (isLeading()) await work(lockOf(ticket, term.signal));
-    return isLeading();
+    if (lock.isHeld) await work(lock);
+    return lock.isHeld ? 'finished' : 'interrupted';
   } catch (error) {
     // A guarded write can learn of the loss before the watch on the key does.
-    if (hasCode(error, 'CONDITION_FAILED') && (await hasLostKey(connection, ticket))) lease.lose(error);
-    if (isLeading()) throw error;
-    return false;
-  } finally {
-    if (hasCode(lease.signal.reason, 'SESSION_LOST'))
-      connection.settings.warn('the work has stopped', lease.signal.reason);
-    await lease.close();
-    term.end();
+    if (hasCode(error, 'CONDITION_FAILED') && (await hasLostKey(connection, ticket)))
+      ticket.lease.lose(error);
+    // The pause also applies after a release, or work that releases in `finally` would be repeated without one.
+    if (!lock.isHeld && isInterruption(error, lock.signal)) return 'interrupted';
+    connection.settings.warn(`the work under ${subject} has failed`, error);
+    return 'failed';
   }
+}
+
+/** Returns whether an error only says that the work was told to stop. */
+function isInterruption(error: unknown, { reason }: AbortSignal): boolean {
+  if (error === reason || Object(error).name === 'AbortError') return true;
+  return (['ABORTED', 'CLOSED', 'SESSION_LOST', 'CONDITION_FAILED'] as const).some((code) =>
+    hasCode(error, code),
+  );
 }
 
 async function hasLostKey(connection: Connection, { lease, key, token }: Ticket): Promise<boolean> {
@@ -117,10 +142,10 @@ export function observeLeader(
   options: StreamOptions,
 ): AsyncIterable<Leader | undefined> {
   const prefix = Prefix.ofName(name, 'the name of the election');
-  const convert = ({ value, createRevision }: Stored): Leader => ({
-    value: Buffer.from(value).toString(),
-    token: createRevision,
-  });
+  const convert = (kv: Stored): Leader | undefined =>
+    isContender(prefix, kv)
+      ? { value: Buffer.from(kv.value).toString(), token: kv.createRevision }
+      : undefined;
   return cancellable(
     [parseOptions(options, ['signal']).signal, connection.closing],
     async function* (signal) {

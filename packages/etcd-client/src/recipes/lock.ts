@@ -1,20 +1,21 @@
 /**
  * Locks and semaphores, with the keys of etcd's Go package `concurrency`: each contender creates `NAME/LEASE`, and the keys
- * with the lowest create revisions hold the lock.
+ * with the lowest create revisions hold the lock. Unlike there, other keys under `NAME/` do not count.
  *
  * Each attempt has a lease of its own, and a release revokes it. So tasks of one client exclude each other, and a delayed
  * copy of a request can neither create the key again nor delete that of a later attempt.
  */
-import { describeValue, parseInteger, parseString } from '@synod/core/toolkit';
-import { parseOptions, Scope, waitAtMost } from '../cancellation.js';
+import { describeValue, invariant, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
+import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { abortError, hasCode, isTransient } from '../errors.js';
 import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
 import { type Condition, revisionIs } from '../keys/transaction.js';
-import { untilDeleted, watchRange } from '../keys/watch.js';
-import { type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
+import { watchRange } from '../keys/watch.js';
+import { Semaphore } from '../semaphore.js';
+import { keyDeleted, type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
 
-/** Options of a lock. `signal` and `timeoutMs` apply to the wait, not to the lock once it is held. */
+/** Options of a lock. `signal` and `timeoutMs` apply to the wait. In `withLock`, `signal` also aborts the work's. */
 export interface LockOptions extends SessionOptions {
   /** Maximum time to wait in milliseconds. Default: no limit, while the store is reachable. */
   readonly timeoutMs?: number | undefined;
@@ -32,15 +33,15 @@ export interface Lock extends AsyncDisposable {
    */
   readonly token: number;
   /**
-   * Aborted when the lock is released or lost, with an `EtcdError` as the reason. If the store cannot be reached, this
+   * Aborted when the lock is released or lost, or the client closes. The reason is an `EtcdError`. If the store cannot be reached, this
    * happens before anybody else can get the lock, unless this process is paused.
    */
   readonly signal: AbortSignal;
-  /** Whether the lock is still held. It reads the clock, so it is right even just after the event loop was blocked. */
+  /** Whether the work may go on: `signal` is not aborted. It reads the clock, so it is right even just after the event loop was blocked. */
   readonly isHeld: boolean;
   /** A condition for `when` that the store checks: the write is applied only if the lock is still held. */
   readonly guard: Condition;
-  /** Releases the lock. Never rejects: if the store is unreachable, the lock expires. `await using` calls it. */
+  /** Releases the lock. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
   release(): Promise<void>;
 }
 
@@ -60,12 +61,22 @@ export interface Ticket {
   readonly key: Uint8Array;
   /** The create revision of the key. */
   readonly token: number;
+  /** The number of keys under the name just after it was created. */
+  readonly keys: number;
 }
 
+/** The waiters of one client for one name. */
+interface LocalQueue {
+  readonly places: Semaphore;
+  /** The error of the latest waiter that has given up because the store was unreachable. */
+  outage?: unknown;
+}
+
+const localQueues = new WeakMap<Connection, Map<string, LocalQueue>>();
+const storedWaitersMax = 8;
 const newestFirst = { sortTarget: 2, sortOrder: 2, keysOnly: true };
 /** How long a failed attempt waits for the removal of its key before it reports its error. */
 const withdrawMsMax = 1000;
-const keyDeleted = 'its key was deleted, or its lease was revoked';
 
 /** Checks the arguments of a lock or an election. */
 export function parseClaim(kind: string, name: string, options: LockOptions): Claim {
@@ -91,95 +102,216 @@ export function lockOf({ lease, key, token }: Ticket, signal = lease.signal): Lo
     signal,
     guard: revisionIs(key, 'createRevision', token),
     get isHeld() {
-      return lease.isAlive;
+      return lease.isAlive && !signal.aborted;
     },
     release,
     [Symbol.asyncDispose]: release,
   };
 }
 
-/** Joins the queue and waits for the lock. If `waits` is false and the lock is taken, leaves again and returns nothing. */
-export async function acquire(
+/** Runs work under a lock, and releases the lock when the work has ended. See `Client.withLock`. */
+export async function withLock<Value>(
   connection: Connection,
-  claim: Claim,
+  name: string,
+  work: (lock: Lock) => Value | Promise<Value>,
   options: LockOptions,
-  waits: boolean,
-): Promise<Ticket | undefined> {
-  const caller = new Scope(options.signal).limit(options.timeoutMs, `${claim.subject} was not acquired`);
-  let lease: Lease | undefined;
-  let scope = caller;
+): Promise<Value> {
+  const claim = parseClaim('lock', name, options);
+  parseFunction(work, 'work');
+  const ticket = await acquire(connection, claim, options);
+  const { lease } = ticket;
+  return await runHolding(connection, claim, ticket, options.signal, async (lock) => {
+    if (!lock.isHeld) throw abortError(lock.signal);
+    const value = await work(lock);
+    if (lease.isAlive || !hasCode(lease.signal.reason, 'SESSION_LOST')) return value;
+    throw abortError(lease.signal, 'unknown');
+  });
+}
+
+/** Keeps the lock of a ticket and the client open until `run` has ended. `signal` also aborts that of the lock. */
+export async function runHolding<Value>(
+  connection: Connection,
+  { subject }: Claim,
+  ticket: Ticket,
+  signal: AbortSignal | undefined,
+  run: (lock: Lock) => Promise<Value>,
+): Promise<Value> {
+  const { lease } = ticket;
+  const scope = new Scope(signal, lease.signal);
+  const done = connection.shutdown.waitFor(subject, { isRunning: true });
+  lease.outlivesLoss = true;
   try {
-    lease = await openLease(connection, claim.subject, {
-      ttlMs: claim.ttlMs,
-      signal: caller.signal,
-      timeoutMs: options.timeoutMs,
-    });
-    scope = new Scope(caller.signal, lease.signal);
-    const ticket = await enqueue(connection, claim, lease, scope.signal);
-    for (;;) {
-      try {
-        const { ahead, revision } = await readAhead(connection, claim, ticket, scope.signal);
-        if (!lease.isAlive) throw abortError(lease.signal);
-        if (ahead.length < claim.limit) return ticket;
-        if (!waits) break;
-        await untilOneLeaves(connection, claim.prefix, ahead, revision, scope.signal);
-      } catch (error) {
-        // The place in the queue is kept as long as the lease lives.
-        if (scope.signal.aborted || !(hasCode(error, 'COMPACTED') || (waits && isTransient(error))))
-          throw error;
-      }
-    }
-    await waitAtMost(Number.POSITIVE_INFINITY, caller.signal, lease.close());
-    return undefined;
-  } catch (error) {
-    if (lease !== undefined) await waitAtMost(withdrawMsMax, undefined, lease.close());
-    throw error;
+    return await run(lockOf(ticket, scope.signal));
   } finally {
+    const released = lease.close();
     scope.end();
-    caller.end();
+    done();
+    await released;
   }
 }
 
-/** Creates the key, and watches it: renewals can succeed although the key or even the lease is gone (etcd#15247). */
+/**
+ * Waits for a lock. Only the first few waiters of a client have a key in the store, and the others wait in the process.
+ * So a long queue needs no leases or watches, and does not make the store's search for the oldest key slower.
+ */
+export async function acquire(connection: Connection, claim: Claim, options: LockOptions): Promise<Ticket> {
+  const queues = localQueues.get(connection) ?? new Map<string, LocalQueue>();
+  const queue = queues.get(claim.prefix.text) ?? { places: new Semaphore(storedWaitersMax) };
+  localQueues.set(connection, queues.set(claim.prefix.text, queue));
+  const { places, outage } = queue;
+  const scope = scopeOf(connection, claim, options);
+  try {
+    while (!places.tryTake() && !(await places.wait(Number.POSITIVE_INFINITY, scope.signal)))
+      if (scope.signal.aborted) throw abortError(scope.signal);
+    try {
+      // Otherwise a long queue would find out a few waiters at a time, each after the whole time limit.
+      if (queue.outage !== outage && options.timeoutMs === undefined) throw queue.outage;
+      return await withLease(connection, claim, scope.signal, options.timeoutMs, async (lease, signal) => {
+        const ticket = await enqueue(connection, claim, lease, signal, false);
+        invariant(ticket !== undefined, 'a key must be created unless it exists');
+        if (ticket.keys > claim.limit) await untilFirst(connection, claim, ticket, signal);
+        return ticket;
+      });
+    } catch (error) {
+      if (hasCode(error, 'TIMED_OUT') && !scope.signal.aborted && options.timeoutMs === undefined)
+        queue.outage = error;
+      throw error;
+    } finally {
+      places.release();
+      if (places.isUnused) queues.delete(claim.prefix.text);
+    }
+  } finally {
+    scope.end();
+  }
+}
+
+/**
+ * Takes a lock if it is free. It looks before it writes, because the keys of attempts that are about to fail could
+ * otherwise keep a free lock from everybody.
+ */
+export async function tryAcquire(
+  connection: Connection,
+  claim: Claim,
+  options: LockOptions,
+): Promise<Ticket | undefined> {
+  const scope = scopeOf(connection, claim, options);
+  const { timeoutMs } = options;
+  try {
+    for (;;) {
+      const before = await readAhead(connection, claim, undefined, { signal: scope.signal, timeoutMs });
+      if (before.ahead.length >= claim.limit) return undefined;
+      const taken = await withLease(connection, claim, scope.signal, timeoutMs, async (lease, signal) => {
+        const ticket = await enqueue(connection, claim, lease, signal, before.isEmpty && claim.limit === 1);
+        if (ticket === undefined || ticket.keys <= claim.limit) return ticket;
+        const { ahead } = await readAhead(connection, claim, ticket, { signal, timeoutMs });
+        return ahead.length < claim.limit ? ticket : undefined;
+      });
+      if (taken !== undefined) return taken;
+    }
+  } finally {
+    scope.end();
+  }
+}
+
+/** Returns whether a key under the prefix of a name is that of a holder or waiter, and not data or another lock's. */
+export function isContender(prefix: Prefix, { key, lease }: Stored): boolean {
+  return lease !== 0n && prefix.nameOf(key) === lease.toString(16);
+}
+
+function scopeOf(connection: Connection, { subject }: Claim, { signal, timeoutMs }: LockOptions): Scope {
+  return new Scope(signal, connection.closing).limit(timeoutMs, `${subject} was not acquired`);
+}
+
+/** Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket. */
+async function withLease<Outcome extends Ticket | undefined>(
+  connection: Connection,
+  { subject, ttlMs }: Claim,
+  caller: AbortSignal,
+  timeoutMs: number | undefined,
+  attempt: (lease: Lease, signal: AbortSignal) => Promise<Outcome>,
+): Promise<Outcome> {
+  const lease = await openLease(connection, subject, { ttlMs, signal: caller, timeoutMs });
+  const scope = new Scope(caller, lease.signal);
+  try {
+    const ticket = await attempt(lease, scope.signal);
+    if (!lease.isAlive) throw abortError(lease.signal);
+    if (ticket === undefined) await waitAtMost(Number.POSITIVE_INFINITY, caller, lease.close());
+    else lease.hold();
+    return ticket;
+  } catch (error) {
+    await waitAtMost(withdrawMsMax, undefined, lease.close());
+    throw error;
+  } finally {
+    scope.end();
+  }
+}
+
+/**
+ * Creates the key of a contender.
+ *
+ * @param onlyIfFirst - Creates nothing if there is any key under the name.
+ */
 async function enqueue(
   connection: Connection,
   { prefix, value }: Claim,
   lease: Lease,
   signal: AbortSignal,
-): Promise<Ticket> {
+  onlyIfFirst: boolean,
+): Promise<Ticket | undefined> {
   const key = prefix.keyOf(lease.id.toString(16));
+  const count = { requestRange: { countOnly: true, ...prefix.range } };
   const request = {
-    compare: [revisionIs(key, 'createRevision', 0).compare],
-    success: [{ requestPut: { key, value, lease: lease.id } }],
-    failure: [{ requestRange: { key, keysOnly: true } }],
+    compare: [{ ...revisionIs(key, 'createRevision', 0).compare, ...(onlyIfFirst && prefix.range) }],
+    success: [{ requestPut: { key, value, lease: lease.id } }, count],
+    failure: [{ requestRange: { key, keysOnly: true } }, count],
   };
   const response = await connection.call('Txn', request, { isRepeatable: true, signal });
-  const token = response.responses[0]?.responseRange?.kvs[0]?.createRevision ?? revisionOf(response);
-  untilDeleted(connection, key, revisionOf(response), lease.signal).then(
-    () => lease.lose(keyDeleted),
-    (error: unknown) => lease.lose(error),
-  );
-  return { lease, key, token };
+  const [own, all] = response.responses.map(({ responseRange }) => responseRange);
+  const token = response.succeeded ? revisionOf(response) : own?.kvs[0]?.createRevision;
+  if (token === undefined) return undefined;
+  void lease.followKey(key, revisionOf(response));
+  return { lease, key, token, keys: all?.count || Number.POSITIVE_INFINITY };
+}
+
+/** Waits until a ticket is among the holders. Its place in the queue is kept as long as its lease lives. */
+async function untilFirst(connection: Connection, claim: Claim, ticket: Ticket, signal: AbortSignal) {
+  for (let failures = 0; ; ) {
+    try {
+      const { ahead, revision } = await readAhead(connection, claim, ticket, { signal });
+      if (ahead.length < claim.limit) return;
+      await untilOneLeaves(connection, claim.prefix, ahead, revision, signal);
+    } catch (error) {
+      if (signal.aborted || !(hasCode(error, 'COMPACTED') || isTransient(error))) throw error;
+      await waitAtMost(backoffMs(failures++), signal);
+    }
+  }
 }
 
 /**
- * Returns the nearest `limit` keys ahead of a ticket. The same transaction checks that the ticket's key still exists,
- * or a waiter whose lease has ended would get the lock (etcd#11456).
+ * Returns the nearest `limit` contenders ahead of a ticket, or of a new arrival. The same transaction checks that the
+ * ticket's key still exists, or a waiter whose lease has ended would get the lock (etcd#11456).
  */
 async function readAhead(
   connection: Connection,
   { prefix, limit }: Claim,
-  { lease, key, token }: Ticket,
-  signal: AbortSignal,
+  ticket: Ticket | undefined,
+  options: CallOptions,
 ) {
-  const request = {
-    compare: [revisionIs(key, 'createRevision', token).compare],
-    success: [{ requestRange: { maxCreateRevision: token - 1, limit, ...newestFirst, ...prefix.range } }],
-  };
-  const response = await connection.call('Txn', request, { isRepeatable: true, signal });
-  if (!response.succeeded) lease.lose(keyDeleted);
-  // The response's `count` cannot be used, because it ignores the filter on revisions.
-  return { ahead: response.responses[0]?.responseRange?.kvs ?? [], revision: revisionOf(response) };
+  const compare =
+    ticket === undefined ? [] : [revisionIs(ticket.key, 'createRevision', ticket.token).compare];
+  const maxCreateRevision = (ticket?.token ?? 1) - 1;
+  // Other keys under the name may come first. They cannot be read in pages, because many can have one create revision.
+  for (let keys = limit; ; keys *= 32) {
+    const range = { maxCreateRevision, limit: keys, ...newestFirst, ...prefix.range };
+    const request = { compare, success: [{ requestRange: range }] };
+    const response = await connection.call('Txn', request, { isRepeatable: true, ...options });
+    if (ticket !== undefined && !response.succeeded) ticket.lease.lose(keyDeleted);
+    // The response's `count` cannot be used, because it ignores the filter on revisions.
+    const kvs = response.responses[0]?.responseRange?.kvs ?? [];
+    const ahead = kvs.filter((kv) => isContender(prefix, kv)).slice(0, limit);
+    if (ahead.length === limit || kvs.length < keys)
+      return { ahead, isEmpty: kvs.length === 0, revision: revisionOf(response) };
+  }
 }
 
 /** Waits until one of some keys is deleted. A waiter for a plain lock watches one key, so a release wakes one waiter. */

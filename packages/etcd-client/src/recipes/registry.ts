@@ -6,6 +6,7 @@ import { priorityMost, weightLeast, weightMost } from '@synod/balancer';
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
+  onAbort,
   parseFunction,
   parseInteger,
   parseKnown,
@@ -28,7 +29,7 @@ import { abortError, hasCode } from '../errors.js';
 import { decodeValue, type Format, json } from '../keys/formats.js';
 import { statesOf } from '../keys/mirror.js';
 import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
-import { untilDeleted } from '../keys/watch.js';
+import { isContender } from './lock.js';
 import { type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
 
 /** One server of a service. */
@@ -66,7 +67,7 @@ export interface RegisterOptions extends SessionOptions {
 export interface Registration extends AsyncDisposable {
   /** Whether the instance is in the registry now, as far as this process knows. */
   readonly isListed: boolean;
-  /** Removes the instance. Never rejects: if the store is unreachable, the entry expires. `await using` calls it. */
+  /** Removes the instance. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
   close(): Promise<void>;
 }
 
@@ -112,6 +113,8 @@ class Listing implements Registration {
     this.#ttlMs = parseTtl(ttlMs);
     this.#intervalMs = parseNumber(checkIntervalMs, 'checkIntervalMs', 1, timerDelayMsMax);
     this.#scope = new Scope(connection.closing);
+    // At once, so that no more requests arrive while the client waits for the holders of locks.
+    onAbort(this.#scope.signal, () => void this.#lease?.close());
   }
 
   get isListed(): boolean {
@@ -145,11 +148,8 @@ class Listing implements Registration {
     while (!signal.aborted) {
       const listed = this.isListed ? this.#lease?.signal : undefined;
       await waitAtMost(this.#intervalMs, listed ?? signal);
-      if (hasCode(listed?.reason, 'SESSION_LOST')) {
-        this.#connection.settings.warn('the instance registers again', listed?.reason);
-        // The loss can repeat at once, for example if the user may not watch the key.
-        await waitAtMost(backoffMs(5), signal);
-      }
+      // The loss can repeat at once, for example if the user may not watch the key.
+      if (hasCode(listed?.reason, 'SESSION_LOST')) await waitAtMost(backoffMs(5), signal);
       await this.#reconcile({ signal }).catch((error: unknown) => {
         if (!signal.aborted) this.#connection.settings.warn(`${this.#subject} is tried again`, error);
       });
@@ -174,8 +174,7 @@ class Listing implements Registration {
         { isRepeatable: true, ...options },
       );
       this.#isWritten = true;
-      const lose = (reason: unknown = 'its key was deleted') => lease.lose(reason);
-      untilDeleted(this.#connection, this.#entry.key, revisionOf(response), lease.signal).then(lose, lose);
+      void lease.followKey(this.#entry.key, revisionOf(response));
     } catch (error) {
       void lease.close();
       throw error;
@@ -202,7 +201,10 @@ export function discover(
   options: StreamOptions,
 ): AsyncIterable<readonly DiscoveredInstance[]> {
   const prefix = Prefix.ofName(service, 'the name of the service');
-  const convert = async ({ key, value }: Stored) => {
+  const convert = async (kv: Stored) => {
+    // An election may have the name of the service.
+    if (isContender(prefix, kv)) return undefined;
+    const { key, value } = kv;
     const instance = await decodeValue(endpointFormat, key, value);
     const name = prefix.nameOf(key);
     // An instance of the service `api/admin` is not one of `api`.

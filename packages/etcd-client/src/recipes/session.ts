@@ -3,7 +3,9 @@ import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { EtcdError, hasCode } from '../errors.js';
+import { proofMs, type Route } from '../connection/route.js';
+import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { untilDeleted } from '../keys/watch.js';
 
 /** Options of a session, and of what is built on one. */
 export interface SessionOptions extends CallOptions {
@@ -26,13 +28,17 @@ export interface Session extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Whether the session is still valid. It reads the clock, so it is right even just after the event loop was blocked. */
   readonly isAlive: boolean;
-  /** Ends the session and deletes its keys. Never rejects: if the store is unreachable, they expire. `await using` calls it. */
+  /** Ends the session and deletes its keys. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
   close(): Promise<void>;
 }
 
 /** Shares of the TTL, counted from when the last confirmed renewal was sent. The store counts from a later moment. */
 const renewAt = 0.25;
 const giveUpAt = 0.9;
+/** Most locks are released within this many milliseconds, and need no watch. */
+const watchAfterMs = 50;
+/** Why a lease with a key is lost. */
+export const keyDeleted = 'its key was deleted, or its lease was revoked';
 
 /** Checks the option `ttlMs`, and returns it or its default. */
 export function parseTtl(ttlMs: unknown = 10_000): number {
@@ -77,44 +83,76 @@ export async function openLease(
 export class Lease implements Session {
   readonly id: bigint;
   readonly signal: AbortSignal;
-  /** Whether closing the client revokes the lease at once. If not, its owner closes it when its work has ended. */
-  closesWithClient = true;
+  /** Whether renewals continue after a loss, as the store may not have expired the lease. The owner must then close it. */
+  outlivesLoss = false;
   readonly #connection: Connection;
   readonly #subject: string;
   readonly #ttlMs: number;
+  /** Tells the owner to stop. */
   readonly #scope: Scope;
-  readonly #stopListening: () => void;
+  /** Can last longer than {@link Lease.signal}, so that nobody else gets a lock while its owner stops. */
+  readonly #renewal: Scope;
+  /** Ends what closing the client does with this lease. */
+  #detach: () => void;
   #confirmedAtMs: number;
+  /** Why the first renewal since the last confirmed one has failed. */
+  #problem: unknown;
+  #isLost = false;
   #closed: Promise<void> | undefined;
 
   constructor(connection: Connection, subject: string, id: bigint, ttlMs: number, sentAtMs: number) {
+    const { begun, workEnded, ended } = connection.shutdown;
     this.id = id;
     this.#connection = connection;
     this.#subject = subject;
     this.#ttlMs = ttlMs;
     this.#confirmedAtMs = sentAtMs;
-    this.#scope = new Scope(connection.closing);
+    this.#scope = new Scope(begun);
+    this.#renewal = new Scope(ended);
     this.signal = this.#scope.signal;
-    this.#stopListening = onAbort(connection.closing, () => this.closesWithClient && void this.close());
-    void this.#renew();
+    this.#detach = onAbort(workEnded, () => void this.close());
+    void this.#renewRegularly();
   }
 
   get isAlive(): boolean {
-    if (this.#msUntil(giveUpAt) <= 0) this.lose('it was not renewed in time');
+    if (this.#msUntil(giveUpAt) <= 0) this.lose(this.#problem ?? 'it was not renewed in time');
     return !this.signal.aborted;
   }
 
-  /** Aborts the signal. The lease is not revoked, so that the owner has the rest of the TTL to stop. */
+  /**
+   * Loses the lease when a key that existed at a revision is deleted. Renewals can succeed although the key or even the lease
+   * is gone (etcd#15247).
+   */
+  async followKey(key: Uint8Array, revision: number): Promise<void> {
+    const { signal } = this.#renewal;
+    await waitAtMost(watchAfterMs, signal);
+    if (signal.aborted) return;
+    await untilDeleted(this.#connection, key, revision, signal).then(
+      () => this.lose(keyDeleted),
+      (error: unknown) => this.lose(error),
+    );
+  }
+
+  /** Leaves the revocation to the owner. Closing the client then waits for it. */
+  hold(): void {
+    this.#detach();
+    this.#detach = this.#connection.shutdown.waitFor(this.#subject, { isRunning: false });
+  }
+
+  /** Aborts the signal, and warns. The lease is not revoked, so that the owner has at least the rest of the TTL to stop. */
   lose(reason: unknown): void {
-    if (this.signal.aborted) return;
-    this.#stopListening();
-    this.#scope.end(new EtcdError('SESSION_LOST', `${this.#subject} is lost: ${describeThrown(reason)}`));
+    if (this.#isLost || this.#renewal.signal.aborted) return;
+    this.#isLost = true;
+    const subject = `${this.#subject} (lease ${this.id.toString(16)}) is lost`;
+    this.#connection.settings.warn(subject, reason);
+    if (!this.outlivesLoss) this.#stopRenewing();
+    this.#scope.end(new EtcdError('SESSION_LOST', `${subject}: ${describeThrown(reason)}`));
   }
 
   close(): Promise<void> {
-    this.#stopListening();
+    this.#stopRenewing();
     this.#scope.end(new EtcdError('CLOSED', `${this.#subject} has been released`));
-    this.#closed ??= this.#connection.delayClose(this.#revoke());
+    this.#closed ??= this.#connection.shutdown.waitForCleanUp(this.#revoke());
     return this.#closed;
   }
 
@@ -122,43 +160,80 @@ export class Lease implements Session {
     return this.close();
   }
 
+  #stopRenewing(): void {
+    this.#detach();
+    this.#renewal.end();
+  }
+
   /** Each wait in this loop ends by the time to give up, so no other timer is needed. */
-  async #renew(): Promise<void> {
-    const { signal } = this;
-    let sentAtMs = 0;
-    const onAttempt = () => {
-      sentAtMs = performance.now();
-    };
-    for (let pauseMs = this.#msUntil(renewAt); ; ) {
-      await waitAtMost(Math.min(pauseMs, this.#msUntil(giveUpAt)), signal);
-      if (!this.isAlive) return;
+  async #renewRegularly(): Promise<void> {
+    const { signal } = this.#renewal;
+    for (let pauseMs = this.#msUntil(renewAt); ; pauseMs = Math.max(this.#msUntil(renewAt), backoffMs(4))) {
+      await waitAtMost(Math.min(pauseMs, this.#msLeft()), signal);
+      // Reading the property checks the time.
+      if (!this.isAlive && signal.aborted) return;
       try {
-        const policy = {
-          isRepeatable: true,
-          signal,
-          timeoutMs: Math.ceil(this.#msUntil(giveUpAt)),
-          onAttempt,
-        };
-        const { TTL } = await this.#connection.call('LeaseKeepAlive', { ID: this.id }, policy);
-        if (TTL <= 0) this.lose('its lease has expired or was revoked');
-        else if (this.isAlive) this.#confirmedAtMs = sentAtMs;
-        pauseMs = this.#msUntil(renewAt);
+        if (!(await this.#renew(signal))) return this.lose('its lease has expired or was revoked');
       } catch (error) {
-        if (hasCode(error, 'TIMED_OUT') || hasCode(error, 'SESSION_LOST')) this.lose(error);
-        pauseMs = backoffMs(5);
+        if (signal.aborted) return;
+        if (hasCode(error, 'SESSION_LOST')) return this.lose(error);
+        this.#problem ??= error;
       }
     }
   }
 
-  async #revoke(): Promise<void> {
+  /**
+   * Renews the lease, and returns false if it no longer exists. The renewal counts only with a proof from the same server
+   * in the same term: then every later leader starts to count the TTL after the renewal was sent.
+   */
+  async #renew(signal: AbortSignal): Promise<boolean> {
+    const attempts: { readonly route: Route; readonly sentAtMs: number }[] = [];
+    const onAttempt = (route: Route) => void attempts.unshift({ route, sentAtMs: performance.now() });
+    const policy = {
+      isRepeatable: true,
+      isUrgent: true,
+      signal,
+      timeoutMs: Math.ceil(this.#msLeft()),
+      onAttempt,
+    };
+    const { TTL, header } = await this.#connection.call('LeaseKeepAlive', { ID: this.id }, policy);
+    if (TTL <= 0 || attempts[0] === undefined) return false;
+    const { route, sentAtMs } = attempts[0];
+    // A proof that arrives after the wait below still counts.
+    const confirming = route.prove().then((term) => {
+      if (term === 0 || term === (header?.raftTerm || term)) this.#confirm(sentAtMs);
+      return true;
+    });
+    const patienceMs = Math.min(Math.max(proofMs.retry, this.#ttlMs / 10), proofMs.limit);
+    if ((await waitAtMost(Math.min(patienceMs, this.#msLeft()), signal, confirming)) || signal.aborted)
+      return true;
+    this.#problem ??= `${route.channel.name} answers, but makes no progress`;
+    this.#connection.leave(route);
+    return true;
+  }
+
+  #confirm(sentAtMs: number): void {
+    if (this.#msUntil(giveUpAt) <= 0) this.lose('it was not renewed in time');
+    this.#confirmedAtMs = Math.max(this.#confirmedAtMs, sentAtMs);
+    this.#problem = undefined;
+  }
+
+  /** Resolves after the first attempt. Further ones follow when the store is back, so that no successor waits for the TTL. */
+  async #revoke(isFirst = true): Promise<void> {
     const { timeoutMs, warn } = this.#connection.settings;
     try {
       const policy = { isRepeatable: true, timeoutMs: Math.min(timeoutMs, this.#ttlMs) };
       await this.#connection.call('LeaseRevoke', { ID: this.id }, policy);
     } catch (error) {
-      if (!hasCode(error, 'SESSION_LOST') && !hasCode(error, 'CLOSED'))
-        warn(`${this.#subject} could not be released, and expires by itself`, error);
+      if (hasCode(error, 'SESSION_LOST') || hasCode(error, 'CLOSED')) return;
+      if (isFirst) warn(`${this.#subject} could not be released yet`, error);
+      if (isTransient(error)) void this.#connection.untilWorking().then(() => this.#revoke(false));
     }
+  }
+
+  /** Returns the time until the owner must be told of a loss. After that, it only limits each renewal. */
+  #msLeft(): number {
+    return this.#isLost ? this.#ttlMs : Math.max(1, this.#msUntil(giveUpAt));
   }
 
   #msUntil(share: number): number {

@@ -10,9 +10,11 @@ export interface Channel {
   readonly isInProcess?: boolean;
   /**
    * Starts a call with one request and any number of responses. The request side of a bidirectional call is closed
-   * after the request; that of a watch may stay open. Never throws, and calls `receiver` only after it has returned.
+   * after the first response; that of a watch stays open. Never throws, and calls `receiver` only after it has returned.
    */
   start(request: ChannelRequest, receiver: Receiver): Exchange;
+  /** Returns a channel to the same address, with connections of its own. This one closes its own when their calls end. */
+  replace?(): Channel;
   /** Releases the resources of the channel. The client has cancelled its calls before. */
   close(): void;
 }

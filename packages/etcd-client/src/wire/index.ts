@@ -8,6 +8,7 @@
 export { createClient } from '../client.js';
 export { type CallName, Connection, type Sparse } from '../connection/connection.js';
 export { openChannels } from '../connection/settings.js';
+export { parseCloseOptions } from '../connection/shutdown.js';
 export { ByteQueue } from './byte-queue.js';
 export type { Channel, ChannelRequest, Exchange, Receiver } from './channel.js';
 export type * from './messages.js';

@@ -24,8 +24,15 @@ import { etcdError } from '../errors.js';
 import type { OpenStore } from '../etcd-server.js';
 import { handlerOf } from '../services/call-gate.js';
 import type { CallListeners } from '../wire/server-call.js';
+import type { ProcessLeases } from './process-leases.js';
 
 const canceled = new RpcError(status.canceled, 'context canceled');
+
+/** A store as its client in the same process uses it. */
+export interface DirectStore extends OpenStore {
+  /** Set for an embedded node, which is the only one that its client can use. */
+  readonly leases?: ProcessLeases;
+}
 
 /**
  * Returns a channel to a node.
@@ -34,7 +41,7 @@ const canceled = new RpcError(status.canceled, 'context canceled');
  */
 export function directChannel(
   name: string,
-  running: () => OpenStore | undefined,
+  running: () => DirectStore | undefined,
   listeners: CallListeners = {},
 ): Channel {
   return {
@@ -84,17 +91,24 @@ class DirectCall implements Call, Sink<object>, Exchange {
     return this.#request.metadata[name];
   }
 
-  async run(store: OpenStore | undefined): Promise<void> {
+  async run(store: DirectStore | undefined): Promise<void> {
+    if (store === undefined) return this.end(etcdError('noLeader'), true);
+    const { node, leases } = store;
+    if (leases?.revoking !== undefined && node.leader !== undefined) await leases.revoking;
     if (this.#isEnded) return;
+    if (leases !== undefined && node.state === 'failed')
+      return this.end(new RpcError(status.failedPrecondition, `it has stopped: ${node.status().reason}`));
     // The client repeats a call that was refused here until its deadline, and then knows that it had no effect.
-    if (store?.node.ended.aborted) return this.end(etcdError('stopped'), true);
-    if (store === undefined || (store.node.leader === undefined && this.metadata('hasleader') === 'true'))
-      return this.end(etcdError('noLeader'), true);
+    if (node.ended.aborted) return this.end(etcdError('stopped'), true);
+    if (node.leader === undefined) return this.end(etcdError('noLeader'), true);
+    if (node.isBehind) return this.end(new RpcError(status.unavailable, `${node.status().stall}`), true);
     this.isUnsent = false;
     const { method, frame } = this.#request;
     const { services } = store.server;
     try {
       const message = decode(method.request.name, frame, prefixBytes);
+      if (method.method === 'LeaseGrant' && leases !== undefined)
+        Object.assign(message, { ID: leases.nextId() });
       if (method.kind === 'unary') {
         this.write(await handlerOf<Unary<object, object>>(services, method)(message, this));
         return this.end();

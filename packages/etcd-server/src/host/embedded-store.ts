@@ -2,7 +2,8 @@
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
-import { createClient } from '@synod/etcd-client/wire';
+import type { CloseOptions } from '@synod/etcd-client';
+import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
 import { parseUrls } from '@synod/node';
 import { saveBackup } from '@synod/node/backup';
 import {
@@ -22,7 +23,8 @@ import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { countCalls } from './call-traffic.js';
 import type { ClientPortOptions } from './client-port.js';
-import { directChannel } from './direct-channel.js';
+import { type DirectStore, directChannel } from './direct-channel.js';
+import { ProcessLeases } from './process-leases.js';
 import { StoreHost } from './store-host.js';
 import { StoreObserver } from './store-observer.js';
 
@@ -51,7 +53,8 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     observer,
     port: serve === undefined ? undefined : parseServe(serve, id),
   });
-  const channel = directChannel(`the embedded node ${id}`, () => host.store, countCalls(observer.traffic));
+  let direct: DirectStore | undefined;
+  const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic));
   const client = createClient([channel], options.client);
   try {
     await host.port?.listen();
@@ -61,7 +64,8 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     await host.close();
     throw withAdvice(error, options);
   }
-  const { node } = host.opened();
+  const { node, server } = host.opened();
+  direct = { ...host.opened(), leases: new ProcessLeases(server.backend.kv) };
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
   const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));
@@ -69,13 +73,11 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
   if (!settings.memoryAlarm) warnOfLowMemory(node);
   let closed: Promise<void> | undefined;
-  const close = async () => {
-    try {
-      await client.close();
-      await host.drain();
-    } finally {
-      await host.close();
-    }
+  const close = async (given?: CloseOptions) => {
+    // The node serves until the holders of locks have finished. A later call can shorten that wait.
+    const finished = client.close(parseCloseOptions(given));
+    closed ??= finished.then(() => host.drain()).finally(() => host.close());
+    await closed;
   };
   return {
     id,
@@ -96,8 +98,8 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     recording: (range) => observer.recording(range),
     requestHandler: async (handlerOptions) => createRequestHandler(observer, handlerOptions),
     backup: async (file) => void (await saveBackup(node, file)),
-    close: () => (closed ??= close()),
-    [Symbol.asyncDispose]: () => (closed ??= close()),
+    close,
+    [Symbol.asyncDispose]: () => close(),
   };
 }
 

@@ -1,0 +1,89 @@
+/**
+ * A server in use, and the proof that it works.
+ *
+ * A member whose disk hangs still answers pings, keeps its watches open and passes renewals on, and a deposed leader of
+ * etcd 3.4 even confirms them. So only a linearizable read counts as proof: it completes only if a majority confirms
+ * the leader, and the member has applied everything that was committed before.
+ */
+import { describeThrown } from '@synod/core/toolkit';
+import { Scope, waitAtMost } from '../cancellation.js';
+import type { Channel } from '../wire/channel.js';
+import { RpcError, status } from '../wire/rpc.js';
+
+/** Times in milliseconds. */
+export const proofMs = {
+  /** Pause between two proofs while a stream is open, and after one that has failed. */
+  interval: 2500,
+  retry: 500,
+  /** Time limit of the read, which is enough for an election. */
+  limit: 5000,
+  /** Age of the last proof at which streams leave the server. */
+  stale: 7500,
+};
+
+/** The connection to one server, from when the client chooses it until the last call on it has ended. */
+export class Route {
+  readonly channel: Channel;
+  readonly startMs = performance.now();
+  /** When the last successful proof was requested. */
+  provenAtMs = Number.NEGATIVE_INFINITY;
+  /** When the first attempt began that the server has left unanswered since its last answer. */
+  silentSinceMs: number | undefined;
+  readonly #read: (route: Route) => Promise<number>;
+  /** The functions that end the open streams. */
+  readonly #streams = new Set<(error: RpcError) => void>();
+  #monitoring: Scope | undefined;
+  #reading: Promise<unknown> = Promise.resolve();
+  #next: Promise<number> | undefined;
+
+  /** @param read - Makes a linearizable read on this route, and returns the server's term, or 0 if it is not known. */
+  constructor(channel: Channel, read: (route: Route) => Promise<number>) {
+    this.channel = channel;
+    this.#read = read;
+  }
+
+  /** Resolves with the server's term after a linearizable read that began after this call. Concurrent calls share one. */
+  prove(): Promise<number> {
+    if (this.#next !== undefined) return this.#next;
+    this.#next = this.#reading.then(async () => {
+      this.#next = undefined;
+      const startMs = performance.now();
+      const term = await this.#read(this);
+      this.provenAtMs = startMs;
+      return term;
+    });
+    this.#reading = this.#next.catch(() => {});
+    return this.#next;
+  }
+
+  /** Ends a stream when the server has made no progress for too long. Returns a function that stops this. */
+  monitor(end: (error: RpcError) => void): () => void {
+    this.#streams.add(end);
+    if (this.#monitoring === undefined) {
+      this.#monitoring = new Scope();
+      void this.#proveRegularly(this.#monitoring.signal);
+    }
+    return () => {
+      this.#streams.delete(end);
+      if (this.#streams.size > 0) return;
+      this.#monitoring?.end();
+      this.#monitoring = undefined;
+    };
+  }
+
+  async #proveRegularly(signal: AbortSignal): Promise<void> {
+    const ageMs = () => performance.now() - this.provenAtMs;
+    for (;;) {
+      await waitAtMost(Math.max(proofMs.retry, proofMs.interval - ageMs()), signal);
+      if (signal.aborted) return;
+      try {
+        // The renewal of a lease may have brought a proof meanwhile.
+        if (ageMs() > proofMs.interval - proofMs.retry) await this.prove();
+      } catch (error) {
+        if (ageMs() < proofMs.stale - proofMs.retry) continue;
+        const problem = new RpcError(status.unavailable, `no progress: ${describeThrown(error)}`);
+        for (const end of [...this.#streams]) end(problem);
+      }
+    }
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The order in which a client closes, so that no lock is given away while its work runs:
+ *
+ * 1. All signals are aborted. Watches end, and registrations are removed. Leases are still renewed.
+ * 2. The work ends, and releases its locks.
+ * 3. Sessions are revoked. The work may have used them.
+ * 4. All calls are cancelled, and the renewals end. A lock that is still held expires.
+ */
+import { type Deferred, deferred, onAbort } from '@synod/core/toolkit';
+import { parseOptions, Scope, waitAtMost } from '../cancellation.js';
+import { EtcdError } from '../errors.js';
+import type { ClientSettings } from './settings.js';
+
+/** Options of `close`. A lock whose work has not ended by the limit is not released, but expires after its `ttlMs`. */
+export interface CloseOptions {
+  /**
+   * Maximum time to wait for the holders of locks, in milliseconds. Default: no limit for the work of `lead` and
+   * `withLock`, and the client's `timeoutMs` for the `release` of other locks.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait for the holders of locks. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Something that `close` waits for. */
+interface Holder {
+  /** What it holds, in messages. */
+  readonly subject: string;
+  /** Whether its work is known to run. Otherwise the application may only have forgotten to release a lock. */
+  readonly isRunning: boolean;
+  readonly ended: Deferred<void>;
+}
+
+/** How long `close` waits for the store. */
+const cleanUpMsMax = 3000;
+
+/** Closes one client. */
+export class Shutdown {
+  readonly #steps = { begun: new Scope(), workEnded: new Scope(), ended: new Scope() };
+  /** Aborted at step 1, 3 and 4. */
+  readonly begun = this.#steps.begun.signal;
+  readonly workEnded = this.#steps.workEnded.signal;
+  readonly ended = this.#steps.ended.signal;
+  readonly #settings: ClientSettings;
+  readonly #holders = new Set<Holder>();
+  readonly #cleanUps = new Set<Promise<unknown>>();
+  /** Ends when the caller no longer wants to wait. */
+  readonly #patience = new Scope();
+  #hasLimit = false;
+  #closed: Promise<void> | undefined;
+
+  constructor(settings: ClientSettings) {
+    this.#settings = settings;
+  }
+
+  /** Starts the shutdown. A later call can shorten the wait. */
+  async close(options: CloseOptions = {}): Promise<void> {
+    const { signal, timeoutMs } = parseCloseOptions(options);
+    this.#hasLimit ||= timeoutMs !== undefined || signal !== undefined;
+    this.#patience.limit(timeoutMs, 'the work has not ended');
+    if (signal?.aborted) this.#patience.end();
+    const stopListening = onAbort(signal, () => this.#patience.end());
+    // Deferred, so that the listeners of the signal have run, one of which may be the caller.
+    this.#closed ??= Promise.resolve().then(() => this.#run());
+    this.#steps.begun.end(new EtcdError('CLOSED', 'the client is closed: connect again'));
+    await this.#closed.finally(stopListening);
+  }
+
+  /** Makes step 2 wait until the returned function is called. */
+  waitFor(subject: string, { isRunning }: Pick<Holder, 'isRunning'>): () => void {
+    const holder = { subject, isRunning, ended: deferred() };
+    this.#holders.add(holder);
+    return () => {
+      this.#holders.delete(holder);
+      holder.ended.resolve();
+    };
+  }
+
+  /** Makes step 4 wait a short time for calls that release something in the store. Returns the same promise. */
+  waitForCleanUp<Value>(cleanUp: Promise<Value>): Promise<Value> {
+    const settled: Promise<unknown> = cleanUp.catch(() => {}).then(() => this.#cleanUps.delete(settled));
+    this.#cleanUps.add(settled);
+    return cleanUp;
+  }
+
+  async #run(): Promise<void> {
+    const { timeoutMs, warn } = this.#settings;
+    const { signal } = this.#patience;
+    const remaining = () => [...this.#holders].filter(({ isRunning }) => isRunning || this.#hasLimit);
+    await waitAtMost(timeoutMs, signal, endOf(this.#holders));
+    if (!signal.aborted && remaining().length > 0)
+      warn(
+        `close() still waits for the work under ${describeAll(remaining())}`,
+        'the work must end when its signal is aborted, and must not wait for close()',
+      );
+    while (!signal.aborted && remaining().length > 0)
+      await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(remaining()));
+    this.#patience.end();
+    if (this.#holders.size > 0)
+      warn(
+        `close() has not released ${describeAll([...this.#holders])}`,
+        'its work may still run, so it is left to expire. Release each lock when its signal is aborted, or use withLock',
+      );
+    this.#steps.workEnded.end(this.begun.reason);
+    await waitAtMost(cleanUpMsMax, undefined, Promise.all(this.#cleanUps));
+    this.#steps.ended.end(this.begun.reason);
+  }
+}
+
+/** Checks the options of `close`. The name of a signal is ignored, so that `close` can be a listener of `SIGTERM`. */
+export function parseCloseOptions(options: CloseOptions = {}): CloseOptions {
+  if (typeof options === 'string') return {};
+  // Unlike that of a call, this limit may be 0.
+  return parseOptions(options?.timeoutMs === 0 ? { ...options, timeoutMs: 1 } : options);
+}
+
+function endOf(holders: Iterable<Holder>): Promise<unknown> {
+  return Promise.all(Array.from(holders, ({ ended }) => ended.promise));
+}
+
+function describeAll(holders: readonly Holder[]): string {
+  const [first, ...others] = new Set(holders.map(({ subject }) => subject));
+  return others.length === 0 ? `${first}` : `${first} and ${others.length} more`;
+}

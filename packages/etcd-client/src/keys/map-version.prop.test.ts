@@ -1,0 +1,31 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { MapVersion } from './map-version.js';
+
+const key = fc.constantFrom('a', 'b', 'c', 'd');
+const revision = fc.uniqueArray(fc.tuple(key, fc.option(fc.nat(), { nil: undefined })), {
+  selector: ([name]) => name,
+});
+
+test('every version keeps its entries, whenever it is read', () => {
+  fc.assert(
+    fc.property(fc.array(fc.tuple(revision, fc.boolean()), { maxLength: 150, size: 'max' }), (steps) => {
+      let [version, model] = [new MapVersion<number>(new Map()), new Map<string, number>()];
+      const versions = steps.map(([changes, isIterated]) => {
+        [version, model] = [version.with(changes), new Map(model)];
+        for (const [name, value] of changes)
+          value === undefined ? model.delete(name) : model.set(name, value);
+        return { version, model, early: isIterated ? version.entries() : undefined };
+      });
+      for (const { version, model, early } of versions) {
+        expect([version.size, version.get('a'), version.has('b')]).toEqual([
+          model.size,
+          model.get('a'),
+          model.has('b'),
+        ]);
+        expect(new Map(early ?? version)).toEqual(model);
+      }
+    }),
+    { numRuns: 30 },
+  );
+});

@@ -1,0 +1,197 @@
+/** Members that answer without working, outages and shutdowns, on a scripted store in virtual time. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { Lock } from '../src/index.js';
+import { type Channel, createClient, encodeFrame, RpcError, status } from '../src/wire/index.js';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
+afterEach(() => void vi.useRealTimers());
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+
+/** A member that grants every lock. While it is `stuck`, it only confirms renewals and opens watches. */
+function member(name: string) {
+  const state = {
+    mode: 'works' as 'works' | 'stuck' | 'down' | 'full',
+    /** The terms in the answers to renewals, and to other calls. */
+    terms: { renewal: 1, other: 1 },
+    answered: [] as string[],
+  };
+  const start: Channel['start'] = ({ method }, receiver) => {
+    const call = method.method;
+    queueMicrotask(() => {
+      if (state.mode === 'down') return receiver.onEnd(new RpcError(status.unavailable, 'down'), true);
+      if (state.mode === 'full' && call === 'LeaseGrant')
+        return receiver.onEnd(
+          new RpcError(status.resourceExhausted, 'etcdserver: mvcc: database space exceeded'),
+        );
+      if (state.mode === 'stuck' && call !== 'LeaseKeepAlive' && call !== 'Watch') return;
+      state.answered.push(call);
+      const header = { revision: 5, raftTerm: state.terms[call === 'LeaseKeepAlive' ? 'renewal' : 'other'] };
+      const responses = [{ responsePut: {} }, { responseRange: { count: 1 } }];
+      receiver.onFrame(
+        encodeFrame(method.response, { header, ID: 7n, TTL: 10, created: true, succeeded: true, responses }),
+      );
+      if (call !== 'Watch') receiver.onEnd();
+    });
+    return { resume() {}, cancel() {} };
+  };
+  const count = (call: string) => state.answered.filter((each) => each === call).length;
+  return Object.assign(state, { channel: { name, start, close() {} }, count });
+}
+
+function clientOf(...channels: Channel[]) {
+  const warnings: string[] = [];
+  return { warnings, client: createClient(channels, { onWarning: ({ message }) => warnings.push(message) }) };
+}
+
+/** Returns work that ends some time after its signal. */
+const stoppingWithin =
+  (ms: number) =>
+  async ({ signal }: Lock) => {
+    await new Promise((resolve) => signal.addEventListener('abort', () => setTimeout(resolve, ms)));
+  };
+
+test.each<[string, (one: ReturnType<typeof member>) => void]>([
+  ['makes no progress', (one) => Object.assign(one, { mode: 'stuck' })],
+  ['has followed a deposed leader', (one) => Object.assign(one.terms, { other: 2 })],
+])('renewals do not count if their member %s', async (_, fail) => {
+  const one = member('one');
+  const { client, warnings } = clientOf(one.channel);
+  const lock = await client.lock('job');
+  await pass(30_000);
+  expect(lock.isHeld).toBe(true);
+  fail(one);
+  await pass(9001);
+  expect(lock.signal.reason).toMatchObject({ code: 'SESSION_LOST' });
+  expect(warnings).toContainEqual(expect.stringMatching(/the lock "job" .* is lost/));
+});
+
+test.each(['listed', 'behind one address'])(
+  'a lock and a mirror move from a stuck member to one that is %s',
+  async (way) => {
+    const [one, two] = [member('one'), member('two')];
+    const { client } =
+      way === 'listed'
+        ? clientOf(one.channel, two.channel)
+        : clientOf({ ...one.channel, replace: () => two.channel });
+    const [lock, mirror] = [await client.lock('job'), await client.keys('flags/').mirror()];
+    await pass(2000);
+    one.mode = 'stuck';
+    await pass(15_000);
+    expect([lock.isHeld, mirror.isConnected, two.count('Watch')]).toEqual([true, true, 2]);
+  },
+);
+
+test('a mirror whose only member is stuck says so until it works again', async () => {
+  const one = member('one');
+  const { client, warnings } = clientOf(one.channel);
+  const mirror = await client.keys('flags/').mirror();
+  await pass(1000);
+  one.mode = 'stuck';
+  await pass(10_000);
+  for (let second = 0; second < 30; second++, await pass(1000)) expect(mirror.isConnected).toBe(false);
+  expect(warnings).toEqual([expect.stringContaining('is interrupted')]);
+  one.mode = 'works';
+  await pass(6000);
+  expect(mirror.isConnected).toBe(true);
+});
+
+test('a lock that was released during an outage is revoked when the store is back', async () => {
+  const one = member('one');
+  const lock = await clientOf(one.channel).client.lock('job');
+  one.mode = 'down';
+  await Promise.all([lock.release(), pass(60_000)]);
+  one.mode = 'works';
+  await pass(1000);
+  expect(one.count('LeaseRevoke')).toBe(1);
+});
+
+test('work that was told of a loss keeps its lease until it has ended', async () => {
+  const one = member('one');
+  const working = clientOf(one.channel).client.withLock('job', stoppingWithin(20_000));
+  const outcome = expect(working).rejects.toMatchObject({ code: 'SESSION_LOST', effect: 'unknown' });
+  await pass(0);
+  one.mode = 'down';
+  await pass(9500);
+  one.mode = 'works';
+  await pass(15_000);
+  expect([one.count('LeaseKeepAlive') > 4, one.count('LeaseRevoke')]).toEqual([true, 0]);
+  await Promise.all([outcome, pass(5000)]);
+  expect(one.count('LeaseRevoke')).toBe(1);
+});
+
+test('a candidacy outlasts a full disk and work that throws, and pauses between its terms', async () => {
+  const one = Object.assign(member('one'), { mode: 'full' });
+  const { client, warnings } = clientOf(one.channel);
+  const startsMs: number[] = [];
+  const leading = client.lead('job', () => {
+    if (startsMs.push(performance.now()) < 7) throw new Error('no database');
+  });
+  await pass(20_000);
+  one.mode = 'works';
+  await Promise.all([leading, pass(40_000)]);
+  expect(startsMs.slice(1).map((ms, at) => Math.round((ms - (startsMs[at] ?? 0)) / 1000))).toEqual([
+    1, 2, 4, 8, 10, 10,
+  ]);
+  expect(warnings).toEqual([
+    expect.stringContaining('space exceeded'),
+    expect.stringContaining('no database'),
+  ]);
+});
+
+test('all waiters of a long queue give up together when the store is unreachable', async () => {
+  const one = Object.assign(member('one'), { mode: 'down' });
+  const { client } = clientOf(one.channel);
+  const codes: string[] = [];
+  for (let count = 0; count < 50; count++) client.lock('job').catch(({ code }) => codes.push(code));
+  await pass(10_500);
+  expect(codes).toEqual(Array(50).fill('TIMED_OUT'));
+});
+
+test('renewals overtake calls that wait for earlier ones', async () => {
+  const one = member('one');
+  let puts = 0;
+  const start: Channel['start'] = (request, receiver) =>
+    request.method.method === 'Put' && ++puts
+      ? { resume() {}, cancel() {} }
+      : one.channel.start(request, receiver);
+  const { client } = clientOf({ ...one.channel, start });
+  const lock = await client.lock('job');
+  for (let count = 0; count < 1100; count++)
+    client
+      .keys('')
+      .put('a', 1, { timeoutMs: 60_000 })
+      .catch(() => {});
+  await pass(30_000);
+  expect([lock.isHeld, puts]).toEqual([true, 1024]);
+});
+
+test('close renews a lock and its sessions for as long as the work takes', async () => {
+  const one = member('one');
+  const { client, warnings } = clientOf(one.channel);
+  await client.session();
+  const leading = client.lead('job', stoppingWithin(60_000));
+  await pass(0);
+  const closed = client.close();
+  await pass(59_000);
+  expect([one.count('LeaseKeepAlive') > 40, one.count('LeaseRevoke')]).toEqual([true, 0]);
+  expect(warnings).toEqual([expect.stringContaining('still waits for the work under the leadership "job"')]);
+  await Promise.all([leading, closed, pass(1000)]);
+  expect(one.count('LeaseRevoke')).toBe(2);
+});
+
+test.each([
+  [{}, 10_000],
+  [{ timeoutMs: 0 }, 1],
+  [{ timeoutMs: 25_000 }, 25_000],
+])('close(%j) leaves a lock that is not released to expire, after %i ms', async (options, waitMs) => {
+  const one = member('one');
+  const { client, warnings } = clientOf(one.channel);
+  await client.lock('job');
+  const startMs = performance.now();
+  const [tookMs] = await Promise.all([
+    client.close(options).then(() => performance.now() - startMs),
+    pass(60_000),
+  ]);
+  expect([Math.round(tookMs), one.count('LeaseRevoke'), vi.getTimerCount()]).toEqual([waitMs, 0, 0]);
+  expect(warnings.at(-1)).toContain('has not released the lock "job"');
+});

@@ -1,0 +1,69 @@
+/**
+ * The leases of an embedded node's own client. Their ids begin with a number that belongs to the data directory. Only one
+ * node can hold a directory, so when this one starts, the client that had the other leases with that number has ended. They
+ * are revoked, and a process that restarts does not wait for its own locks.
+ */
+import { createHash } from 'node:crypto';
+import { sleep } from '@synod/core/toolkit';
+import { encodeControl } from '../kv/index.js';
+import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
+
+/** An id has a fixed bit, the number of the directory, and a counter. The ids that a server chooses are all greater. */
+const bits = { directory: 32n, counter: 27n };
+const counterEnd = 2 ** Number(bits.counter);
+const revocationsMax = 500;
+const retryMs = 500;
+
+/** Chooses the ids of this process, and revokes those of earlier ones. */
+export class ProcessLeases {
+  /** Until the earlier leases have been revoked, or that has failed once. Calls wait for it, so `tryLock` sees no old key. */
+  revoking: Promise<void> | undefined;
+  readonly #kv: ReplicatedKv;
+  readonly #prefix: bigint;
+  /** The counter starts at random, so that a delayed command of an earlier process does not affect a new lease. */
+  readonly #first: number;
+  #count = 0;
+
+  constructor(kv: ReplicatedKv) {
+    const { storage, random } = kv.node.platform;
+    const directory = createHash('sha256').update(`${kv.node.id} ${storage.incarnations.own}`).digest();
+    this.#kv = kv;
+    this.#prefix = (1n << bits.directory) | BigInt(directory.readUInt32BE());
+    this.#first = random.integer(0, counterEnd);
+    this.revoking = this.#revokeEarlier().finally(() => {
+      this.revoking = undefined;
+    });
+  }
+
+  /** Returns the id for a new lease. */
+  nextId(): bigint {
+    for (;;) {
+      const id = (this.#prefix << bits.counter) | BigInt((this.#first + this.#count++) % counterEnd);
+      if (this.#kv.machine.leaseTtl(id) === undefined) return id;
+    }
+  }
+
+  async #revokeEarlier(): Promise<void> {
+    const { node, machine } = this.#kv;
+    await node.ready().catch(() => {});
+    const earlier = machine.leases().filter(({ id }) => id >> bits.counter === this.#prefix);
+    const revocations = earlier.map(({ id }) => ({ id, ifIndex: machine.leaseIndex(id) }));
+    for (let at = 0; at < revocations.length; at += revocationsMax) {
+      const batch = revocations.slice(at, at + revocationsMax);
+      await Promise.all(batch.map(({ id, ifIndex }) => this.#revoke(id, ifIndex)));
+    }
+  }
+
+  /** Resolves after the first attempt. Further ones follow until the lease is gone. */
+  async #revoke(id: bigint, ifIndex: number | undefined): Promise<void> {
+    const { node, machine } = this.#kv;
+    if (node.ended.aborted || machine.leaseIndex(id) !== ifIndex) return;
+    const create = () => {
+      checkNotFrozen(machine);
+      return encodeControl({ type: 'revokeLease', id, ifIndex });
+    };
+    await this.#kv.write(create, { freesSpace: true }).catch(() => {
+      void sleep(node.platform.clock, retryMs).then(() => this.#revoke(id, ifIndex));
+    });
+  }
+}
