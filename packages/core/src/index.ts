@@ -45,6 +45,7 @@ export { DurableState } from './contracts/durable-state.js';
 export type { FileHandle, FileSystem } from './contracts/file-system.js';
 export type { StateMachine, StateMachineRestore, Steps } from './contracts/state-machine.js';
 export type {
+  HelloDetails,
   HelloRefusal,
   HelloRefusalCode,
   Lane,

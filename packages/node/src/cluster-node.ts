@@ -204,7 +204,9 @@ export class ClusterNode<Result> {
       if (divergence !== undefined) return Promise.reject(divergence);
       if (leader === this.id) return this.#proposeSubmitted(bytes, freesSpace);
       if (leader === undefined)
-        return Promise.reject(this.ended.reason ?? new NotLeaderError('no leader is known', undefined));
+        return Promise.reject(
+          this.ended.reason ?? this.#loop.removal ?? new NotLeaderError('no leader is known', undefined),
+        );
       const method = freesSpace ? methods.submitFreeing : methods.submit;
       return this.peers.callFor(readIndex, leader, method, bytes, this.requestTimeoutMs);
     });
@@ -401,7 +403,8 @@ export class ClusterNode<Result> {
     const { membership, membershipIndex = 0, isMembershipPending } = status.engine;
     const isMember = membership.members.some(({ id }) => id === this.id);
     const isRemoved =
-      !isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex);
+      this.#loop.removal !== undefined ||
+      (!isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex));
     const isServing =
       status.state === 'running' &&
       this.leader !== undefined &&

@@ -143,7 +143,7 @@ export class DataLostError extends SynodError {
   constructor(id: NodeId, reason: string) {
     super({
       code: 'DATA_LOST',
-      message: `${id} must not run on this storage again, because ${reason}. To repair this, ${replacement(id)}`,
+      message: `${id} must not run on this storage again, because ${reason}. To repair this, ${replacement(id)}. If this finding is wrong, see "synod wal clear-mark --help"`,
     });
   }
 }

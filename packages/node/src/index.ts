@@ -50,7 +50,9 @@ export {
   type JoinRequest,
   type MemberList,
   type MemberRequest,
+  type Probe,
   parseMemberRequest,
+  type RequestSender,
 } from './members/member-request.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
 export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';

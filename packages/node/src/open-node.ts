@@ -1,5 +1,5 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { FingerprintBuilder, type NodeId } from '@synod/core';
+import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/core';
 import { parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
@@ -8,8 +8,8 @@ import { listOf } from './identity/stored-identity.js';
 import { NodeLoop } from './loop/node-loop.js';
 import { recoverNode } from './loop/recovery.js';
 import { AddressBook } from './members/address-book.js';
-import { startIntroductions } from './members/introductions.js';
-import { answerJoin, joinCluster } from './members/joining.js';
+import { answerJoin, checkSender, joinCluster } from './members/joining.js';
+import { Probes } from './members/probes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { closePlatform } from './platform.js';
 import { PeerProblems } from './waiting-report.js';
@@ -50,17 +50,21 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       events.emit(event);
     });
     const addresses = new AddressBook(options, settings.engine);
-    const { founders, hasJoined } = await findFounders(options, settings, addresses);
+    const { founders, epoch, hasJoined } = await findFounders(options, settings, addresses);
     const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
-    const loop = new NodeLoop(platform, events, peers, recoverNode(options, settings, founders, peers));
+    const loop = new NodeLoop(
+      platform,
+      events,
+      peers,
+      addresses,
+      recoverNode(options, settings, founders, peers),
+    );
+    loop.incarnations.learnEpoch(epoch);
     const node = new ClusterNode(loop, options, settings, addresses, problems);
     opened = node;
     node.ended.addEventListener('abort', () => platform.certificates?.close());
     await loop.open();
-    platform.network?.onJoin((request) =>
-      answerJoin(node, addresses, request, options.joinNeedsAdd === true),
-    );
-    startIntroductions(node, addresses);
+    answerRequests(node, loop, addresses, options.joinNeedsAdd === true);
     // This node must run first, because the election of a leader, or the change of its address, may need its vote.
     if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
       await joinCluster(options, settings.engine, addresses, node);
@@ -78,12 +82,39 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
   }
 }
 
-/** Returns the founding members, which a node that joins learns from the cluster, and whether its join is confirmed. */
+/** Starts the probes, and answers the requests that other nodes send to the address of this one. */
+function answerRequests(
+  node: ClusterNode<unknown>,
+  loop: NodeLoop,
+  addresses: AddressBook,
+  needsAdd: boolean,
+): void {
+  const { network, transport } = loop.platform;
+  if (network === undefined || loop.hasEnded) return;
+  const probes = new Probes(node, loop, addresses);
+  network.onJoin(async (request) => {
+    if (request.type === 'probe') return probes.answer(request);
+    if (request.type === 'describe') return await answerJoin(node, request, needsAdd);
+    const { id, urls } = request;
+    // After a real move, the old connection ends within a few seconds.
+    if (!transport.connected().includes(id) || !loop.peerAddresses.differs(id, urls?.peer))
+      return await answerJoin(node, request, needsAdd);
+    checkSender(node, request);
+    const message = `${id} is running at another address: stop it before it moves. A copy of its directory must not join`;
+    throw new SynodError({ code: 'WRONG_ADDRESS', message, retryable: true });
+  });
+}
+
+/** Returns the founding members and the epoch, which a node that joins learns from the cluster, and whether its join is confirmed. */
 async function findFounders<Result>(
   options: NodeOptions<Result>,
   { engine }: TimedSettings,
   addresses: AddressBook,
-): Promise<{ readonly founders: readonly NodeId[]; readonly hasJoined: boolean }> {
+): Promise<{
+  readonly founders: readonly NodeId[];
+  readonly epoch?: Epoch | undefined;
+  readonly hasJoined: boolean;
+}> {
   const { id, join, platform } = options;
   // A string is iterable too, so it would be taken for a list of one-letter ids.
   if (options.founders !== undefined) parseArray(options.founders, 'founders');
@@ -101,6 +132,6 @@ async function findFounders<Result>(
   const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);
   // The members are saved only after the join was confirmed.
   if (recorded !== undefined && isSameCluster) return { founders: recorded, hasJoined: saved !== undefined };
-  const { founders, waitsFor } = await joinCluster(options, engine, addresses);
-  return { founders, hasJoined: waitsFor === undefined };
+  const { founders, epoch, waitsFor } = await joinCluster(options, engine, addresses);
+  return { founders, epoch, hasJoined: waitsFor === undefined };
 }

@@ -3,6 +3,7 @@
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
 import type { NodeId } from '@synod/core';
+import { recoveriesOf } from './identity/epoch.js';
 import type { LoopCore } from './loop/loop-core.js';
 import type { LoopStatus } from './node-status.js';
 import type { PlatformEvent } from './platform.js';
@@ -75,12 +76,7 @@ export function describeWaiting(
     problemByPeer.set(peer, `it refused this node (${refusal.code}): ${refusal.reason}`);
   for (const { peer, refusal } of status.mismatches) problemByPeer.set(peer, refusal.reason);
   if (status.diverged) return status.explanation;
-  if (isRemoved) {
-    return (
-      `${id} is not a member of the cluster, because it was removed. Stop it, or add ` +
-      `it again with "synod member add ${id}=URL", where URL is its peer address`
-    );
-  }
+  if (isRemoved) return describeRemoval(id);
   if (status.stall !== undefined && leader !== undefined) return status.stall;
   const hasLeader = status.state !== 'starting' && leader !== undefined;
   for (const peer of peers) {
@@ -99,10 +95,16 @@ export function describeWaiting(
     ? `${id} is running, but has problems with some peers`
     : `${id} has no leader: ${status.explanation}`;
   const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
-  // This node was admitted, so it has not lost its disk. If a peer still reports `INCARNATION_LOST`, the two data
-  // directories may have been restored separately, as two different clusters.
-  const mayBeRestored = !hasLeader && status.admission.admitted && text.includes('INCARNATION_LOST');
+  const mayBeRestored = !hasLeader && recoveriesOf(status.epoch ?? '') > 0 && text.includes('WRONG_EPOCH');
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
+}
+
+/** Tells the operator of a removed node what to do. */
+export function describeRemoval(id: NodeId): string {
+  return (
+    `${id} is not a member of the cluster, because it was removed. Stop it, or add ` +
+    `it again with "synod member add ${id}=URL", where URL is its peer address`
+  );
 }
 
 /**

@@ -36,6 +36,7 @@ async function open(peers: readonly string[]) {
         voters,
         index: 9,
         seen: { processId: 0, writes: 0 },
+        disowned: [],
         settings: {},
       }),
     sent: () => transport.sent.map(({ to, payload }) => [to, readIdentityMessage(payload)]),

@@ -92,7 +92,7 @@ const callbackNames = [
   'onPeerDown',
   'onRefused',
   'onPayload',
-  'incarnationOf',
+  'helloDetails',
 ] as const;
 
 /**

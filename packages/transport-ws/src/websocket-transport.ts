@@ -201,7 +201,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       }
       const link = new PeerLink(peer, address, this.#settings, {
         dial: (dialing, target) => this.#dial(dialing, target),
-        probe: (probing, target) => this.#probe(probing, target),
         admit: (hello) =>
           this.#running?.handler.admit(hello) ?? Promise.resolve(removedDuringHandshake(hello.id)),
       });
@@ -352,29 +351,18 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return [...this.#links.values()].flatMap((link) => link.connection?.exchange ?? []);
   }
 
-  /** Opens a connection to a peer, or a probe if `recorded` is given. */
-  #dial(link: PeerLink, remote: string, recorded?: Incarnation): Connection {
+  /** Opens a connection to a peer. */
+  #dial(link: PeerLink, remote: string): Connection {
     const socket = this.#platform.dial(remote, link.peer, (reason) => {
-      if (recorded !== undefined) return;
       this.#counters.refusals.WRONG_CERTIFICATE++;
       const refusal = { code: 'WRONG_CERTIFICATE', reason } as const;
       this.#settings.onEvent({ type: 'refused', by: 'us', peer: link.peer, remote, refusal });
     });
-    return this.#connect(socket, { remote }, link, recorded);
-  }
-
-  #probe(link: PeerLink, address: string): Connection | undefined {
-    const recorded = this.#running?.handler.incarnationOf?.(link.peer);
-    return isIncarnation(recorded) ? this.#dial(link, address, recorded) : undefined;
+    return this.#connect(socket, { remote }, link);
   }
 
   /** Starts the handshake on a socket. `link` is given if this node has opened it. */
-  #connect(
-    socket: PeerSocket,
-    { tcp, remote, certificateNames }: RemoteEnd,
-    link?: PeerLink,
-    recorded?: Incarnation,
-  ): Connection {
+  #connect(socket: PeerSocket, { tcp, remote, certificateNames }: RemoteEnd, link?: PeerLink): Connection {
     const role = link === undefined ? 'listener' : 'dialer';
     const handshake = new Handshake({
       role,
@@ -386,7 +374,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
         frameBytesMax: this.#settings.limits.frameBytesMax,
       },
       wantedId: link?.peer,
-      recorded,
+      details: this.#running?.handler.helloDetails,
       isKnown: (peer) => this.#links.has(peer),
       certificateNames,
       authentication: this.#platform.authenticate?.(),
@@ -402,8 +390,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       platform: this.#platform,
       counters: this.#counters,
     });
-    // The end of a probe must not affect the link.
-    this.#connections.set(connection, recorded === undefined ? link : undefined);
+    this.#connections.set(connection, link);
     return connection;
   }
 
@@ -453,8 +440,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     refusal: HelloRefusal,
   ): void {
     const link = this.#connections.get(connection);
-    // A refused probe is not reported, because the ordinary connection attempts fail for the same reason.
-    if (connection.role === 'dialer' && link === undefined) return;
     if (by === 'us') this.#counters.refusals[refusal.code]++;
     else this.#counters.refusedByPeers++;
     this.#settings.onEvent({ type: 'refused', by, peer, remote: connection.remote, refusal });
@@ -463,10 +448,6 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     if (by === 'peer' && link !== undefined && this.#closing === undefined) {
       this.#running?.handler.onRefused(link.peer, refusal);
     }
-  }
-
-  onProbed(peer: NodeId, refusal: HelloRefusal | undefined): void {
-    if (refusal !== undefined && this.#closing === undefined) this.#running?.handler.onRefused(peer, refusal);
   }
 
   onEnded(connection: Connection, reason: string): void {

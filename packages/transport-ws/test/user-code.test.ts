@@ -46,7 +46,7 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   'random.state': false,
   'random.visitFields': false,
 };
-const handlerCallbacks: Readonly<Record<Exclude<keyof TransportHandler, 'incarnationOf'>, true>> = {
+const handlerCallbacks: Readonly<Record<Exclude<keyof TransportHandler, 'helloDetails'>, true>> = {
   admit: true,
   onPeerUp: true,
   onPeerDown: true,

@@ -5,6 +5,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
 import { MemberNames } from '@synod/etcd-server/internal';
 import { readMachineKind, storeKind } from '@synod/node/internal';
+import { type ClearMarkOptions, clearMark } from '@synod/node/system';
 import {
   inspectWal,
   planWalRepair,
@@ -33,12 +34,18 @@ interface RepairFlags {
   readonly discardAcknowledged?: boolean;
 }
 
+const clearMarkRisk = `If the mark is right, the node has forgotten votes and writes that it had acknowledged. Without the mark, the cluster
+can lose acknowledged writes, and hand out revisions and fencing tokens again. Clear it only if the directory is the
+node's newest, and the newer data that a peer has seen came from a copy that you do not want. That peer stays refused,
+and must be replaced. While a majority runs, replace the marked node instead: that has no risk.`;
+
 /** Adds the command. */
 export function addWalCommand(program: Command): void {
   const wal = program.command('wal').description('inspect and repair the log of a stopped node');
   addVerify(wal);
   addDump(wal);
   addRepair(wal);
+  addClearMark(wal);
 }
 
 function addVerify(wal: Command): void {
@@ -113,6 +120,20 @@ Example:
   $ synod wal repair ./synod-data/n1 --yes`,
     )
     .action(repair);
+}
+
+function addClearMark(wal: Command): void {
+  wal
+    .command('clear-mark <dir>')
+    .description('let a node start again that has stopped with DATA_LOST or INCARNATION_LOST')
+    .option('--accept-data-loss', 'remove the mark; without this, only print it')
+    .addHelpText('after', `\n${clearMarkRisk}\n\nExample:\n  $ synod wal clear-mark ./synod-data/n1`)
+    .action(async (directory: string, { acceptDataLoss }: ClearMarkOptions) => {
+      const mark = await clearMark(directory, { acceptDataLoss });
+      if (mark === undefined) return printLine('The directory has no such mark.');
+      const outcome = acceptDataLoss ? 'The mark was removed.' : 'Nothing was changed. Use --accept-data-loss to remove the mark.';
+      printLine(`Mark: ${mark}\n\n${clearMarkRisk}\n\n${outcome}`);
+    });
 }
 
 async function verify(directory: string, flags: VerifyFlags): Promise<void> {

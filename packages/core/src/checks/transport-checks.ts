@@ -84,7 +84,7 @@ export function guardHandler(
     onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown?.(peer, reason)),
     onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused?.(peer, refusal)),
     onPayload: (from, payload) => void guard.run('onPayload', () => handler.onPayload?.(from, payload)),
-    incarnationOf: (peer) => guard.run('incarnationOf', () => handler.incarnationOf?.(peer)),
+    helloDetails: () => guard.run('helloDetails', () => handler.helloDetails?.()),
   };
 }
 

@@ -3,7 +3,7 @@
  * delay payloads. Every payload that it delivers is intact and comes from the stated sender. The consensus protocols
  * need no further guarantees.
  */
-import type { Incarnation, NodeId } from '../ids.js';
+import type { Epoch, Incarnation, NodeId } from '../ids.js';
 
 /** A node and its network address. */
 export interface PeerAddress {
@@ -22,8 +22,16 @@ export interface PeerAddress {
  */
 export type Lane = 'protocol' | 'request' | 'snapshot';
 
+/** What a node states about itself in its hellos, besides its id and incarnation. */
+export interface HelloDetails {
+  /** The epoch of its cluster, if it knows one. */
+  readonly epoch?: Epoch | undefined;
+  /** The address at which its peers reach it, if it has one. */
+  readonly address?: string | undefined;
+}
+
 /** Introduction that a peer sends when a connection opens, before any payload. */
-export interface PeerHello {
+export interface PeerHello extends HelloDetails {
   /** The id that the peer claims. */
   readonly id: NodeId;
   /** Incarnation of its storage. */
@@ -80,14 +88,13 @@ export interface TransportHandler {
   onPeerUp(peer: NodeId): void;
   /** Called when the connection to a peer was lost. Messages in flight may be lost. */
   onPeerDown(peer: NodeId, reason: string): void;
-  /** Called when a peer refused our hello. The transport still retries later. */
-  onRefused(peer: NodeId, refusal: HelloRefusal): void;
   /**
-   * Returns the recorded incarnation of a peer, if any. A node that has lost its disk may no longer know its peers and
-   * never connect to them. So while a peer is not connected, the transport sends this incarnation to it from time to
-   * time. If it is not the peer's own, the peer's transport calls `onRefused` with the code `INCARNATION_LOST`.
+   * Called when a peer refused our hello. The transport still retries later. The codes `INCARNATION_LOST`, `WRONG_EPOCH`
+   * and `WRONG_ADDRESS` must be passed on only if the peer is authenticated.
    */
-  incarnationOf?(peer: NodeId): Incarnation | undefined;
+  onRefused(peer: NodeId, refusal: HelloRefusal): void;
+  /** Returns the details for this node's next hello. A transport without addresses need not send them. */
+  helloDetails?(): HelloDetails | undefined;
   /**
    * Called for each payload that arrives.
    *

@@ -8,6 +8,8 @@
  * | `wiped` | the peer that has recorded another incarnation of this node |
  * | `peer-writes` | the number of durable writes that each peer has reported |
  * | `damaged` | the damage because of which the log is being repaired; set by the storage |
+ * | `peer-addresses` | the address with which each peer was last accepted |
+ * | `disowned` | the processes of this node whose writes this storage is known to lack |
  * | `diverged` | the index at which the state differed |
  * | `skipped` | the commands that were listed in `skipCommands` before a snapshot covered them |
  * | `decided` | the commands that a majority has agreed to skip |

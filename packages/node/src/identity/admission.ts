@@ -146,17 +146,12 @@ export class Admission {
   /**
    * Records that a peer has refused this node.
    *
-   * @param voters - Number of voters according to this node's log.
-   * @returns `lost` when this node must stop, because peers have recorded an earlier incarnation. One peer proves this
-   * to a node that was never admitted. An admitted node may be refused because of a wrong record. But founders on empty
-   * disks admit themselves even if their cluster has grown since, so an admitted node stops when at least as many peers
-   * refuse it as its own cluster has voters.
+   * @returns `lost` when this node must stop, because a peer has recorded an earlier incarnation. An admitted node never
+   * stops for this reason: only one incarnation is admitted, so the peer's record is wrong.
    */
-  refusedBy(peer: NodeId, refusal: HelloRefusal, voters = Number.POSITIVE_INFINITY): 'lost' | 'noted' {
+  refusedBy(peer: NodeId, refusal: HelloRefusal): 'lost' | 'noted' {
     this.#refusals.set(peer, refusal);
-    if (refusal.code !== 'INCARNATION_LOST') return 'noted';
-    const refusing = [...this.#refusals.values()].filter(({ code }) => code === refusal.code).length;
-    return !this.#admitted || refusing >= voters ? 'lost' : 'noted';
+    return refusal.code === 'INCARNATION_LOST' && !this.#admitted ? 'lost' : 'noted';
   }
 
   /** Sets the state to admitted. Must be called only when the admission is durable. */

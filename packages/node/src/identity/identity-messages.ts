@@ -28,6 +28,8 @@ export interface Introduction {
   readonly index: LogIndex;
   /** The highest count that the receiver has reported to the node. */
   readonly seen: WriteCount;
+  /** The processes of the node whose writes its storage lacks. */
+  readonly disowned: readonly number[];
   readonly settings: SharedSettings;
 }
 
@@ -80,6 +82,7 @@ export function writeIdentityMessage(message: IdentityMessage): Uint8Array {
       for (const text of texts) writer.string(text);
     }
     writer.string(message.epoch ?? '');
+    for (const number of [message.disowned.length, ...message.disowned]) writer.varint(number);
   } else if (message.type === 'writes') {
     writer.varint(message.processId);
     writer.varint(message.writes);
@@ -124,5 +127,17 @@ function readIntroduction(reader: ByteReader): Introduction {
   const length = reader.count(2 * settingsMax, 'names and values of settings') / 2;
   const settings = Object.fromEntries(Array.from({ length }, () => [reader.string(), reader.string()]));
   const epoch = reader.string() || undefined;
-  return { type: 'introduction', version, processId, index, seen, founders, epoch, voters, settings };
+  const disowned = Array.from({ length: reader.count(membersMax, 'processes') }, () => reader.varint());
+  return {
+    type: 'introduction',
+    version,
+    processId,
+    index,
+    seen,
+    disowned,
+    founders,
+    epoch,
+    voters,
+    settings,
+  };
 }

@@ -25,12 +25,17 @@ interface Loop extends LoopCore {
   readonly identities: { introduceAgain(): void };
 }
 
+/** Names of the marks that keep a node from starting. */
+export const lossMarks = ['lost', 'wiped'] as const;
+
 /** The incarnations of one node and its peers. */
 export class Incarnations {
   /** Until the admission, its epoch is the one that this node has heard of, if any. */
   identity: NodeIdentity;
   readonly admission: Admission;
   readonly corrections: IncarnationCorrections;
+  /** Whether this node is one of at most two founders. Three admit each other wrongly only if all have lost their disks. */
+  readonly canFoundAlone: boolean;
   readonly #admitted = deferred();
   readonly admitted = this.#admitted.promise;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
@@ -51,9 +56,9 @@ export class Incarnations {
     this.identity = identity;
     this.admission = new Admission(id, founders, storage.incarnations.admitted);
     this.corrections = new IncarnationCorrections(storage.incarnations, transport);
-    // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach
-    // them. Three or more founders admit each other wrongly only if all of them have lost their disks.
-    this.#delayMs = founders.length < 3 && founders.includes(id) ? (network?.probedWithinMs ?? 0) : 0;
+    this.canFoundAlone = founders.length < 3 && founders.includes(id);
+    // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach them.
+    this.#delayMs = this.canFoundAlone ? (network?.probedWithinMs ?? 0) : 0;
   }
 
   /** Must be called when the transport has started. */
@@ -102,10 +107,7 @@ export class Incarnations {
     const known = storage.incarnations.known(hello.id);
     const answer = answerHello(hello, known);
     if (answer === 'accept') return undefined;
-    if (answer !== 'record' && !this.corrections.isConfirmed(hello, this.#latestVoters())) {
-      events.emit({ type: 'peerRefused', peer: hello.id, refusal: answer });
-      return answer;
-    }
+    if (answer !== 'record' && !this.corrections.isConfirmed(hello, this.#latestVoters())) return answer;
     const recorded = storage.incarnations.record(hello.id, hello.incarnation, known);
     this.#recording.set(
       hello.id,
@@ -155,18 +157,18 @@ export class Incarnations {
 
   /** Processes a peer's refusal of this node. */
   refusedBy(peer: NodeId, refusal: HelloRefusal): void {
-    const { admitted } = this.admission;
     const loop = this.#loop;
     loop.events.emit({ type: 'refusedByPeer', peer, refusal });
-    if (this.admission.refusedBy(peer, refusal, votersOf(loop.members.membership).length) === 'lost') {
+    if (this.admission.refusedBy(peer, refusal) === 'lost') {
       // Without a mark, a founder could admit itself at its next start. Other nodes need the peers that refuse them.
-      if (admitted || this.#delayMs > 0 || this.#isAdmitting) this.recordLoss('wiped', peer);
+      if (this.#delayMs > 0 || this.#isAdmitting) this.recordLoss('wiped', peer);
       else loop.failWith(new IncarnationLostError(loop.id, peer, refusal.reason));
-    } else if (refusal.code === 'INCARNATION_LOST' && admitted) this.corrections.reportRefusal(peer);
+    } else if (refusal.code === 'INCARNATION_LOST' && this.admission.admitted)
+      this.corrections.reportRefusal(peer);
   }
 
   /** Stops the node for good. The mark is stored first, because the process may end as soon as the node has failed. */
-  recordLoss(name: 'lost' | 'wiped', text: string): void {
+  recordLoss(name: (typeof lossMarks)[number], text: string): void {
     if (this.loss !== undefined) return;
     const loop = this.#loop;
     void loop.marks.set(name, text).then(() => loop.failWith(this.loss));

@@ -18,7 +18,13 @@ function identities(voters = founders, payloadBytesMax = 1000) {
     id: 'n1',
     transport: { payloadBytesMax, send },
     members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 },
-    writeCounts: { processId: 1, of: () => seen, check: () => undefined },
+    writeCounts: {
+      processId: 1,
+      disowned: [],
+      
+      of: () => seen,
+      check: () => undefined,
+    },
     incarnations: {
       identity: { id: 'n1' },
       learnEpoch: () => undefined,
@@ -39,6 +45,7 @@ function identities(voters = founders, payloadBytesMax = 1000) {
       voters,
       index: 0,
       seen,
+      disowned: [],
       settings,
     });
   };

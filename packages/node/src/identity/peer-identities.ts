@@ -10,7 +10,12 @@
 import { type HelloRefusal, InvalidArgumentError, type NodeId, votersOf } from '@synod/core';
 import type { LoopCore } from '../loop/loop-core.js';
 import { epochRefusal } from './epoch.js';
-import { type IdentityMessage, type Introduction, writeIdentityMessage } from './identity-messages.js';
+import {
+  type IdentityMessage,
+  type Introduction,
+  type WriteCount,
+  writeIdentityMessage,
+} from './identity-messages.js';
 import type { Incarnations } from './incarnations.js';
 import { type SharedSettings, settingsProblem } from './shared-settings.js';
 import type { WriteCounts } from './write-counts.js';
@@ -126,8 +131,9 @@ export class PeerIdentities {
     if (message.type === 'introduction') this.#introduced(from, message);
     else if (message.type === 'ask') this.#introduce(from);
     else if (message.type === 'copied') this.#setProblem(from, twoProcesses(loop.id));
+    else if (!this.#peer(from).matches) return;
     else if (message.type === 'writes') loop.writeCounts.receive(from, message);
-    else if (this.#peer(from).matches) loop.incarnations.corrections.receive(from, message);
+    else loop.incarnations.corrections.receive(from, message);
   }
 
   #introduce(to: NodeId): void {
@@ -140,9 +146,9 @@ export class PeerIdentities {
   }
 
   #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
-    const { processId } = this.#loop.writeCounts;
+    const { processId, disowned } = this.#loop.writeCounts;
     const { epoch } = this.#loop.incarnations.identity;
-    const own = { version, processId, epoch, founders: this.#founders, settings: this.#settings };
+    const own = { version, processId, disowned, epoch, founders: this.#founders, settings: this.#settings };
     return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
   }
 
@@ -156,12 +162,14 @@ export class PeerIdentities {
     // What a node of another cluster says about this node's disk is no evidence.
     if (clusterProblem === undefined) {
       incarnations.learnEpoch(theirs.epoch);
-      const missing = writeCounts.check(id, theirs.seen);
-      if (missing !== undefined) incarnations.recordLoss('lost', missing);
-      else incarnations.learnVoters(theirs.voters, theirs.index);
+      writeCounts.check(id, theirs.seen);
     }
     const nodeProblem =
-      clusterProblem ?? (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined);
+      clusterProblem ??
+      (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined) ??
+      copyProblem(this.#loop.id, writeCounts.disowned, id, theirs.seen) ??
+      copyProblem(id, theirs.disowned, this.#loop.id, writeCounts.of(id));
+    if (nodeProblem === undefined) incarnations.learnVoters(theirs.voters, theirs.index);
     if (peer.processes.areTwoConfirmed) this.#send(id, { type: 'copied' });
     const problem = nodeProblem ?? settingsProblem(this.#loop.id, this.#settings, id, theirs.settings);
     const hadMatched = peer.matches;
@@ -233,6 +241,20 @@ class PeerProcesses {
 function versionProblem(id: NodeId, theirs: number): string | undefined {
   if (theirs === version) return undefined;
   return `${id} uses version ${theirs} of the protocol between nodes, this node version ${version}: run the same release on both`;
+}
+
+/** Returns why a node cannot work with a peer that has followed a process whose writes the node lacks, if it has. */
+function copyProblem(
+  id: NodeId,
+  disowned: readonly number[],
+  peer: NodeId,
+  seen: WriteCount,
+): string | undefined {
+  if (!disowned.includes(seen.processId)) return undefined;
+  return (
+    `${peer} has worked with another copy of the directory of ${id}, so their logs may differ: replace the one ` +
+    'that does not have the data you want with a node that has a new id and an empty directory'
+  );
 }
 
 function twoProcesses(id: NodeId): string {

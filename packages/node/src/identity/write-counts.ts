@@ -6,19 +6,27 @@
  * introduction. A node accepts no consensus message from a peer before that introduction, so an older copy never
  * answers a peer that has seen a higher count. The node makes the comparison itself: a count that it has reported was
  * durable, so neither a late nor a repeated message can make a complete storage look old.
+ *
+ * A process whose writes are missing is *disowned*. The node never works with a peer that has followed such a process,
+ * because their logs may differ at the same index and term. This also holds after an operator has cleared the mark `lost`.
  */
 import type { NodeId } from '@synod/core';
 import type { Marks } from '../disk/marks.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import { type WriteCount, writeIdentityMessage } from './identity-messages.js';
+import type { Incarnations } from './incarnations.js';
 
 interface Loop extends LoopCore {
   readonly marks: Marks;
+  readonly incarnations: Incarnations;
+  readonly identities: { introduceAgain(): void };
 }
 
 /** Time between two saves of the peers' counts while they change, in milliseconds. */
 const saveEveryMs = 1000;
 const markName = 'peer-writes';
+/** Maximum number of disowned processes that are remembered. */
+const disownedMax = 16;
 
 /** The write counts of one node and its peers. */
 export class WriteCounts {
@@ -46,28 +54,32 @@ export class WriteCounts {
     return this.#atStart.processId;
   }
 
+  /** The processes of this node whose writes its storage is known to lack. */
+  get disowned(): readonly number[] {
+    return this.#loop.marks.get('disowned')?.split(' ').map(Number) ?? [];
+  }
+
   /** Returns the highest count that a peer has reported. */
   of(peer: NodeId): WriteCount {
     return this.#ofPeers.get(this.#loop.storage.incarnations.known(peer)) ?? { processId: 0, writes: 0 };
   }
 
-  /**
-   * Checks the count that a peer has stored for this node.
-   *
-   * @returns What is missing, if this storage is an older copy.
-   */
-  check(peer: NodeId, seen: WriteCount): string | undefined {
-    const { writeCount } = this.#loop.storage;
-    if (writeCount === undefined) return undefined;
+  /** Checks the count that a peer has stored for this node, and stops the node if its storage is an older copy. */
+  check(peer: NodeId, seen: WriteCount): void {
+    const { storage, marks, incarnations, identities } = this.#loop;
+    if (storage.writeCount === undefined || this.disowned.includes(seen.processId)) return;
     // The writes of this process do not replace those of an earlier one. The count of this process itself goes back
     // when a virtual machine is restored together with its memory.
     const isOwn = seen.processId === this.#atStart.processId;
-    const present = isOwn ? writeCount : this.#atStart.writes;
-    // After the first check, another process can only be a second one on a copy, which the peer refuses.
-    if (seen.writes > present && (isOwn || !this.#reported.has(peer)))
-      return `it is an older copy: it contains ${present} writes, but ${peer} knows that it had ${seen.writes}`;
-    this.#reported.set(peer, seen.writes);
-    return undefined;
+    const present = isOwn ? storage.writeCount : this.#atStart.writes;
+    if (seen.writes <= present) return void this.#reported.set(peer, seen.writes);
+    // After the first check, another process can only be one that was started on a copy while this one was running.
+    if (isOwn || !this.#reported.has(peer)) {
+      const reason = `it is an older copy: it contains ${present} writes, but ${peer} knows that it had ${seen.writes}`;
+      incarnations.recordLoss('lost', reason);
+    }
+    void marks.set('disowned', [...this.disowned, seen.processId].slice(-disownedMax).join(' '));
+    identities.introduceAgain();
   }
 
   /** Stores the count that a peer reports. */

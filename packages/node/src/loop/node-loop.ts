@@ -20,8 +20,8 @@ import {
   type Effects,
   type EngineInput,
   type EngineMessage,
+  type HelloDetails,
   type HelloRefusal,
-  type Incarnation,
   InvalidArgumentError,
   isSynodError,
   type LogIdentity,
@@ -46,11 +46,14 @@ import { Marks } from '../disk/marks.js';
 import { Repair } from '../disk/repair.js';
 import { ClosedError, NotAdmittedError, ReplicaFailedError } from '../errors.js';
 import type { EventStream } from '../events.js';
+import { epochRefusal } from '../identity/epoch.js';
 import { readIdentityMessage } from '../identity/identity-messages.js';
 import { Incarnations } from '../identity/incarnations.js';
+import { PeerAddresses } from '../identity/peer-addresses.js';
 import { PeerIdentities } from '../identity/peer-identities.js';
 import { WriteCounts } from '../identity/write-counts.js';
 import type { Limits } from '../limits.js';
+import type { AddressBook } from '../members/address-book.js';
 import type { Platform } from '../platform.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
@@ -94,6 +97,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly repair: Repair;
   readonly incarnations: Incarnations;
   readonly identities: PeerIdentities;
+  readonly peerAddresses: PeerAddresses;
   readonly writeCounts: WriteCounts;
   readonly proposals: Proposals<Result>;
   readonly reads: Reads;
@@ -114,6 +118,8 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   isRunning = false;
   leader: NodeId | undefined;
   members: LoopCore['members'];
+  /** Set while members say that this node was removed, which its own log may not contain. */
+  removal: SynodError | undefined;
   savesInFlight = 0;
   readonly counts = { saves: 0, entriesSaved: 0, messagesReceived: 0, payloadsDropped: 0 };
   readonly #failed = deferred<never>();
@@ -123,6 +129,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   readonly #executor: EffectExecutor<EngineMessage>;
   readonly #ticker: Ticker;
+  readonly #addresses: AddressBook;
   /** Peers that were reported to the engine as unreachable in this tick. */
   readonly #unreachable = new Set<NodeId>();
   /** The first save adds it, so it is durable before a message relies on it, and needs no sync of its own. */
@@ -138,7 +145,13 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   #partsStopped: Promise<unknown> | undefined;
   readonly #savesEnded = deferred();
 
-  constructor(platform: Platform, events: EventStream, peers: PeerCalls, node: RecoveredNode<Result>) {
+  constructor(
+    platform: Platform,
+    events: EventStream,
+    peers: PeerCalls,
+    addresses: AddressBook,
+    node: RecoveredNode<Result>,
+  ) {
     const { storage, transport, clock } = platform;
     const { leader, membership, membershipIndex = 0 } = node.engine.status();
     const { limits, tickMs } = node;
@@ -159,7 +172,9 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.#identityToRecord = node.identityToRecord;
     this.#leaseTicks = node.leaseTicks;
     this.#ticker = new Ticker(clock, tickMs);
+    this.#addresses = addresses;
     this.marks = new Marks(this);
+    this.peerAddresses = new PeerAddresses(this.marks, addresses);
     this.diskSpace = new DiskSpaceWatch(this);
     this.repair = new Repair(this);
     this.incarnations = new Incarnations(this, node.identity);
@@ -480,18 +495,23 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.step({ type: 'peerUnreachable', peer });
   }
 
-  admit(hello: PeerHello): Promise<HelloRefusal | undefined> {
-    return this.incarnations.recordPeer(hello);
+  /** Nothing is recorded about a peer of another epoch. */
+  async admit(hello: PeerHello): Promise<HelloRefusal | undefined> {
+    const refusal =
+      epochRefusal(this.incarnations.identity, hello) ??
+      (await this.incarnations.recordPeer(hello)) ??
+      (this.hasEnded ? undefined : this.peerAddresses.admit(hello));
+    if (refusal !== undefined && refusal.code !== 'UNKNOWN_NODE')
+      this.events.emit({ type: 'peerRefused', peer: hello.id, refusal });
+    return refusal;
   }
 
   onRefused(peer: NodeId, refusal: HelloRefusal): void {
     if (!this.hasEnded) this.incarnations.refusedBy(peer, refusal);
   }
 
-  incarnationOf(peer: NodeId): Incarnation | undefined {
-    // The records of a node that is not admitted, or that has failed, may be wrong.
-    const isTrusted = !this.hasEnded && this.incarnations.admission.admitted;
-    return isTrusted ? this.storage.incarnations.known(peer) : undefined;
+  helloDetails(): HelloDetails {
+    return { epoch: this.incarnations.identity.epoch, address: this.#addresses.of(this.id).peer };
   }
 
   // The lifecycle.
@@ -525,7 +545,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   /** Returns the error with which calls are refused now, if any. */
   refusal(): SynodError | undefined {
-    if (this.isRunning) return this.divergence.error;
+    if (this.isRunning) return this.divergence.error ?? this.removal;
     if (this.#endError !== undefined) return this.#endError;
     if (!this.incarnations.admission.admitted) return new NotAdmittedError(this.incarnations.waitsFor());
     return new NotAdmittedError(

@@ -16,7 +16,7 @@ import {
 
 /** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
 const removalDelayMs = 5000;
-/** Maximum number of nodes that are known only from their introductions. */
+/** Maximum number of nodes that are known only from their probes. */
 const introducedMax = 64;
 
 /** Addresses of all nodes that this one knows. Keeps the transport connected to the members. */
@@ -27,11 +27,12 @@ export class AddressBook {
   readonly #configured: ReadonlyMap<NodeId, NodeUrls>;
   /** `ws:` or `wss:`. Addresses with the other scheme date from before TLS was enabled or disabled. */
   readonly #scheme: string | undefined;
+  readonly #joins: boolean;
   #membership: Membership | undefined;
   #index: LogIndex = 0;
   /** Members that were saved before the last restart, given for the first start, or received at the join. */
   #known: KnownMembers;
-  /** Addresses that nodes have reported for themselves; see `introductions.ts`. They are not saved. */
+  /** Addresses that nodes have reported for themselves; see `probes.ts`. They are not saved. */
   readonly #introduced = new Map<NodeId, string>();
   #connected: readonly PeerAddress[] = [];
   /** Cancels the disconnection of removed members. */
@@ -42,11 +43,15 @@ export class AddressBook {
   #saving = Promise.resolve();
   #isClosed = false;
 
-  constructor({ id, addresses = {}, initialMembers, platform }: NodeOptions<unknown>, engine: EngineKind) {
+  constructor(
+    { id, addresses = {}, initialMembers, join, platform }: NodeOptions<unknown>,
+    engine: EngineKind,
+  ) {
     const { network } = platform;
     this.#id = id;
     this.#engine = engine;
     this.#platform = platform;
+    this.#joins = join !== undefined;
     this.#configured = new Map(Object.entries(addresses));
     this.#scheme = (addresses[id]?.peer ?? network?.address)?.split('//')[0];
     this.#known = network?.savedMembers ?? initialMembers ?? { index: 0, members: [] };
@@ -58,6 +63,15 @@ export class AddressBook {
   get own(): NodeUrls {
     const { network } = this.#platform;
     return { ...(network === undefined ? {} : { peer: network.address }), ...this.of(this.#id) };
+  }
+
+  /**
+   * The addresses that this node reports in its probes. An address that is only in its options is not reported, unless the
+   * node joins: a copy of a directory that is started elsewhere must not attract the members of the original cluster.
+   */
+  get announced(): NodeUrls {
+    const { own } = this;
+    return this.#joins || this.#logged(this.#id).peer === own.peer ? own : {};
   }
 
   /** Log index of the newest membership that was learned from another source than the log. */
@@ -82,6 +96,11 @@ export class AddressBook {
     return { ...this.#learned(id), ...this.#configured.get(id) };
   }
 
+  /** Returns the peer addresses of a node from all sources, of which only one is used to connect. */
+  candidates(id: NodeId): readonly (string | undefined)[] {
+    return [this.#configured.get(id)?.peer, this.#learned(id).peer, this.#introduced.get(id)];
+  }
+
   /**
    * Returns the peers to connect to: the members in the log, including voters that are leaving. While the log is out of
    * date or does not list this node, also the nodes that are known from other sources.
@@ -102,8 +121,7 @@ export class AddressBook {
   }
 
   /** Connects to a node at the address that it has reported, unless another address is configured for it. */
-  introduce(id: NodeId, { peer }: NodeUrls): void {
-    const address = this.#configured.get(id)?.peer ?? peer;
+  introduce(id: NodeId, { peer: address }: NodeUrls): void {
     if (id === this.#id || address?.startsWith(this.#scheme ?? '') !== true) return;
     if (this.#introduced.size >= introducedMax) this.#introduced.clear();
     this.#introduced.set(id, address);
@@ -141,8 +159,12 @@ export class AddressBook {
     return this.#index >= this.#known.index;
   }
 
+  #logged(id: NodeId): NodeUrls {
+    return readAddress(this.#membership?.members.find((member) => member.id === id)?.address);
+  }
+
   #learned(id: NodeId): NodeUrls {
-    const logged = readAddress(this.#membership?.members.find((member) => member.id === id)?.address);
+    const logged = this.#logged(id);
     const member = this.#known.members.find((each) => each.id === id);
     const known = readAddress(`${member?.address} ${member?.clientUrl}`);
     const [older, newer] = (this.#isLogNewest ? [known, logged] : [logged, known]).map(({ peer, ...rest }) =>
@@ -156,7 +178,9 @@ export class AddressBook {
     if (network === undefined || this.#isClosed) return;
     const addresses = new Map([
       ...this.others().map(({ id, address }) => [id, address] as const),
-      ...this.#introduced,
+      ...[...this.#introduced].map(
+        ([id, address]) => [id, this.#configured.get(id)?.peer ?? address] as const,
+      ),
     ]);
     const peers = [...addresses].flatMap(([id, address]) => (address === undefined ? [] : [{ id, address }]));
     const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));

@@ -6,11 +6,10 @@ import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from 
 import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/toolkit';
 import { stoppedCodes } from '../calls/peer-calls.js';
 import type { ClusterNode } from '../cluster-node.js';
+import { epochRefusal } from '../identity/epoch.js';
 import type { NodeOptions } from '../node-options.js';
 import type { AddressBook } from './address-book.js';
-import { parseUrls } from './addresses.js';
-import { reachesLeader } from './introductions.js';
-import type { JoinRequest, MemberList } from './member-request.js';
+import type { JoinRequest, MemberList, Probe, RequestSender } from './member-request.js';
 
 /** Time for which a node tries to reach the member, in milliseconds. */
 const joinMs = 15_000;
@@ -52,6 +51,7 @@ export async function joinCluster(
     cluster,
     engine,
     founders: identity?.founders,
+    epoch: running?.epoch ?? identity?.epoch,
     wasMember: identity !== undefined && network.savedMembers !== undefined,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
@@ -59,7 +59,7 @@ export async function joinCluster(
     try {
       const answer = await (running?.leader === undefined || joinNeedsAdd === true
         ? network.askToJoin(join, request)
-        : answerJoin(running, addresses, request, false));
+        : answerJoin(running, request, false));
       addresses.receive(answer);
       return answer;
     } catch (error) {
@@ -92,40 +92,14 @@ function isFinal(error: unknown): boolean {
  */
 export async function answerJoin(
   node: ClusterNode<unknown>,
-  addresses: AddressBook,
-  request: JoinRequest,
+  request: Exclude<JoinRequest, Probe>,
   needsAdd: boolean,
 ): Promise<MemberList> {
-  const { members, platform } = node;
-  const known = members.known();
-  if (request.type === 'describe') return known;
-  const { id, urls, cluster, engine, incarnation, founders = known.founders } = request;
-  parseChoice(request.type, 'type', ['describe', 'start', 'join', 'introduce']);
-  parseNodeId(id, 'id');
-  if (cluster !== known.cluster)
-    throw refused('WRONG_CLUSTER', `this is a member of the cluster ${known.cluster}, not of ${cluster}`);
-  if (engine !== known.engine)
-    throw refused(
-      'WRONG_ENGINE',
-      `the cluster uses ${known.engine}, not ${engine}: set engine to "${known.engine}"`,
-    );
-  const [theirs, ours] = [parseArray(founders, 'founders'), known.founders].map((ids) =>
-    [...ids].sort().join(', '),
-  );
-  if (theirs !== ours)
-    throw refused(
-      'IDENTITY_MISMATCH',
-      `the directory of ${id} belongs to a cluster that was founded with ${theirs}, but this one was founded with ${ours}: join with an empty directory`,
-    );
-  const { incarnations } = platform.storage;
-  const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
-  if (recorded !== undefined && recorded !== incarnation)
-    throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
-  if (request.type === 'introduce') {
-    if (!reachesLeader(node) && !platform.transport.connected().includes(id))
-      addresses.introduce(id, parseUrls(urls, id));
-    return known;
-  }
+  const { members } = node;
+  if (request.type === 'describe') return members.known();
+  parseChoice(request.type, 'type', ['describe', 'start', 'join']);
+  const { id, urls } = request;
+  const known = checkSender(node, request);
   const member = known.members.find((each) => each.id === id);
   if (needsAdd && member === undefined)
     throw refused(
@@ -144,6 +118,41 @@ export async function answerJoin(
   const answer = await members.execute({ type: 'set', id, urls, ifIndex: listed?.index }, addMs);
   if (answer.waitsFor === undefined) return answer;
   throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
+}
+
+/**
+ * Checks that the sender of a request can belong to the cluster of a node.
+ *
+ * @returns The members as that node knows them.
+ */
+export function checkSender(node: ClusterNode<unknown>, sender: RequestSender): MemberList {
+  const { members, platform } = node;
+  const known = members.known();
+  const { id, cluster, engine, incarnation, founders = known.founders } = sender;
+  parseNodeId(id, 'id');
+  if (cluster !== known.cluster)
+    throw refused('WRONG_CLUSTER', `this is a member of the cluster ${known.cluster}, not of ${cluster}`);
+  if (engine !== known.engine)
+    throw refused(
+      'WRONG_ENGINE',
+      `the cluster uses ${known.engine}, not ${engine}: set engine to "${known.engine}"`,
+    );
+  const [theirs, ours] = [parseArray(founders, 'founders'), known.founders].map((ids) =>
+    [...ids].sort().join(', '),
+  );
+  if (theirs !== ours)
+    throw refused(
+      'IDENTITY_MISMATCH',
+      `the directory of ${id} belongs to a cluster that was founded with ${theirs}, but this one was founded with ${ours}: join with an empty directory`,
+    );
+  const otherEpoch = epochRefusal(node, sender);
+  if (otherEpoch !== undefined)
+    throw refused(otherEpoch.code, `${otherEpoch.reason}. To add ${id}, use a new id and an empty directory`);
+  const { incarnations } = platform.storage;
+  const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
+  if (recorded !== undefined && recorded !== incarnation)
+    throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
+  return known;
 }
 
 function refused(code: string, message: string): SynodError {

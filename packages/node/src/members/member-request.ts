@@ -69,6 +69,36 @@ export type MemberRequest =
   /** Transfers the leadership. With `from`, nothing happens if that node no longer leads. */
   | { readonly type: 'transfer'; readonly to?: NodeId | undefined; readonly from?: NodeId | undefined };
 
+/** The node that sends a request to the address of a member. */
+export interface RequestSender {
+  /** The node. */
+  readonly id: NodeId;
+  /** Incarnation of its storage. */
+  readonly incarnation: Incarnation;
+  /** Its addresses. */
+  readonly urls: NodeUrls;
+  /** Name of its cluster. */
+  readonly cluster: string;
+  /** Its consensus protocol. */
+  readonly engine: EngineKind;
+  /** The founding members of its cluster, if it knows them. */
+  readonly founders?: readonly NodeId[] | undefined;
+  /** The epoch of its cluster, if it knows it. */
+  readonly epoch?: Epoch | undefined;
+}
+
+/** The request that a node sends from time to time to a member that it is not connected to. */
+export interface Probe extends RequestSender {
+  /** Kind of the request. */
+  readonly type: 'probe';
+  /** Log index of the newest membership that the sender knows; absent if it is not admitted. */
+  readonly index?: LogIndex | undefined;
+  /** Whether the sender leads, or is connected to its leader. */
+  readonly hasLeader: boolean;
+  /** The member that the sender expects at the address, and the incarnation that it has recorded for it. */
+  readonly receiver: { readonly id: NodeId; readonly incarnation?: Incarnation | undefined };
+}
+
 /** A request to a member, which answers with the members of its cluster. */
 export type JoinRequest =
   /** Changes nothing. For a node that does not know the cluster's name or engine, or its own id, yet. */
@@ -76,20 +106,13 @@ export type JoinRequest =
   /**
    * `join` adds the node as a learner, or changes its addresses. `start` only checks a node that does not run yet.
    * If the answer has `waitsFor`, the node must send `join` when it runs.
-   * `introduce` only tells a member without a leader where the node is.
    */
-  | {
-      readonly type: 'join' | 'start' | 'introduce';
-      readonly id: NodeId;
-      readonly incarnation: Incarnation;
-      readonly urls: NodeUrls;
-      readonly cluster: string;
-      readonly engine: EngineKind;
-      /** The founding members that the node's storage has recorded, if it was used before. */
-      readonly founders?: readonly NodeId[] | undefined;
+  | (RequestSender & {
+      readonly type: 'join' | 'start';
       /** Whether the node has been a member before. If it was removed since, it is not added again. */
       readonly wasMember?: boolean | undefined;
-    };
+    })
+  | Probe;
 
 /** The fields of parsed JSON. */
 export type Fields = Readonly<Record<string, unknown>>;

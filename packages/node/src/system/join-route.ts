@@ -1,7 +1,7 @@
 /**
  * The route `POST /join` at a node's peer address, and its client. If the cluster has a token, the member sends a
  * challenge. The new node signs it with HMAC-SHA-256 (RFC 2104), using the token as the key. The challenge prevents
- * replay attacks.
+ * replay attacks. The member signs its answer together with the request, which contains a random value of the new node.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
@@ -28,6 +28,7 @@ export interface PeerCredentials {
 }
 
 const path = '/join';
+const proofHeader = 'authentication-info';
 /** Maximum size of a request or response in bytes. */
 const bytesMax = 1024 * 1024;
 /** Time limit of one request in milliseconds. The member closes the connection after five seconds. */
@@ -59,9 +60,20 @@ export async function askToJoin(
   credentials: PeerCredentials,
   signal?: AbortSignal,
 ): Promise<MemberList> {
-  let answer = await post(address, request, credentials, signal);
+  const fresh = { ...request, salt: randomBytes(16).toString('hex') };
+  let { answer, isProven } = await post(address, fresh, credentials, signal);
   if (typeof answer.nonce === 'string')
-    answer = await post(address, { ...request, nonce: answer.nonce }, credentials, signal);
+    ({ answer, isProven } = await post(address, { ...fresh, nonce: answer.nonce }, credentials, signal));
+  // A member that has restarted sends another challenge.
+  if (typeof answer.nonce === 'string') throw new Error('the challenge has expired');
+  if (!isProven) {
+    const hint =
+      answer.code === 'NOT_FOUND' ? 'check the path of the address' : 'configure the same token on all nodes';
+    throw new SynodError({
+      code: 'UNAUTHENTICATED',
+      message: `${address} does not have this node's token, or is not a member: ${hint}`,
+    });
+  }
   if (isMemberList(answer)) return answer;
   const { code, message, effect, retryable } = answer;
   if (typeof code !== 'string') throw new Error('the answer is not that of a member');
@@ -73,12 +85,13 @@ export async function askToJoin(
   });
 }
 
+/** Returns the answer, and whether its sender has proved that it has the token. Without a token, no proof is needed. */
 async function post(
   address: string,
   request: object,
   { token, tls }: PeerCredentials,
   signal?: AbortSignal,
-): Promise<Fields> {
+): Promise<{ readonly answer: Fields; readonly isProven: boolean }> {
   const url = address.replace(/^ws/, 'http').replace(/\/?$/, path);
   const body = JSON.stringify(request);
   const [first] = [token ?? []].flat();
@@ -97,9 +110,11 @@ async function post(
       .end(body);
   });
   const text = await textOf(response);
-  if (response.headers['content-type'] === 'application/json')
-    return parseObject(JSON.parse(text), 'the answer');
-  throw new Error(`status ${response.statusCode}, ${JSON.stringify(text.slice(0, 200))}`);
+  if (response.headers['content-type'] !== 'application/json')
+    throw new Error(`status ${response.statusCode}, ${JSON.stringify(text.slice(0, 200))}`);
+  const proof = String(response.headers[proofHeader]);
+  const isProven = first === undefined || isEqual(proof, answerProofOf(first, body, text));
+  return { answer: parseObject(JSON.parse(text), 'the answer'), isProven };
 }
 
 function tlsOptionsOf({ key, cert, ca, minVersion, ciphers, insecureSkipVerify }: TransportTls) {
@@ -133,14 +148,20 @@ export class JoinRoute {
     response: ServerResponse,
     certificateNames: ((id: NodeId) => boolean) | undefined,
   ): Promise<void> {
-    const send = (status: number, answer: object) =>
-      void response
-        .writeHead(status, { Connection: 'close', 'Content-Type': 'application/json' })
-        .end(JSON.stringify(answer));
+    const proof = request.headers.authorization;
+    let text = '';
+    const send = (status: number, answer: object) => {
+      const body = JSON.stringify(answer);
+      // Only a sender that has the token gets a proof, so that nobody else can use one to guess the token.
+      const token = this.#tokenOf(text, proof);
+      if (token !== undefined) response.setHeader(proofHeader, answerProofOf(token, text, body));
+      response.writeHead(status, { Connection: 'close', 'Content-Type': 'application/json' }).end(body);
+    };
     if (request.method !== 'POST' || request.url !== path)
       return send(404, { code: 'NOT_FOUND', message: 'this address is for members, not for clients' });
     try {
-      send(200, await this.#answerTo(await textOf(request), request.headers.authorization, certificateNames));
+      text = await textOf(request);
+      send(200, await this.#answerTo(text, proof, certificateNames));
     } catch (error) {
       const { code, message, effect, retryable } = isSynodError(error)
         ? error
@@ -158,9 +179,7 @@ export class JoinRoute {
     const sender = isNodeId(request.id) ? request.id : 'the node';
     const hasToken = this.#tokens.length > 0;
     if (hasToken && !this.#nonces().includes(request.nonce ?? '')) return { nonce: this.#nonces()[0] };
-    if (
-      hasToken ? !this.#tokens.some((token) => isEqual(proof, proofOf(token, text))) : proof !== undefined
-    ) {
+    if (hasToken ? this.#tokenOf(text, proof) === undefined : proof !== undefined) {
       const message = `${sender} does not have the cluster's token: configure the same token on all nodes`;
       throw new SynodError({ code: 'UNAUTHENTICATED', message });
     }
@@ -179,6 +198,11 @@ export class JoinRoute {
     return await answer(request);
   }
 
+  /** Returns the token with which a request was signed, if this node has it. */
+  #tokenOf(text: string, proof: string | undefined): string | undefined {
+    return this.#tokens.find((token) => isEqual(proof, proofOf(token, text)));
+  }
+
   /** Returns the current nonce and the previous one. */
   #nonces(): readonly string[] {
     const period = Math.floor(performance.now() / nonceMs);
@@ -190,6 +214,10 @@ export class JoinRoute {
 
 function proofOf(token: string, body: string): string {
   return createHmac('sha256', token).update('synod join 1\0').update(body).digest('hex');
+}
+
+function answerProofOf(token: string, request: string, answer: string): string {
+  return createHmac('sha256', token).update(`synod answer 1\0${request}\0${answer}`).digest('hex');
 }
 
 function isEqual(proof: string | undefined, expected: string): boolean {

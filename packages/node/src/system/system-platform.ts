@@ -85,7 +85,7 @@ export class UnprotectedNodeError extends SynodError {
  * until the leader reconnects to it.
  */
 const reconnectMsMax = 500;
-/** Three intervals of the transport's probes. */
+/** Three intervals of the probes. */
 const probedWithinMs = 600;
 const optionNames: readonly (keyof SystemPlatformOptions)[] = [
   'id',

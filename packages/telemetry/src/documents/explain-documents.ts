@@ -16,7 +16,7 @@ export interface SignalsDocument {
   readonly timing: { readonly heartbeatMs: number; readonly electionMs: number };
   /**
    * What happened in the last five minutes. The kinds are `leaderChanged`, `campaigned`, `steppedDown`, `disconnected`,
-   * `restarted`, `refusedNode`, `stalled`, `slowSync`, and the codes of the node's findings that have ended.
+   * `restarted`, `refusedNode`, `otherEpoch`, `stalled`, `slowSync`, and the codes of the node's findings that have ended.
    */
   readonly history: readonly Occurrence[];
   /** Number of times that the process was paused or blocked for more than half a second. */

@@ -16,6 +16,7 @@ export function adviceFor({ program = 'node' }: { readonly program?: Program | u
   const isEtcd = program === 'etcd';
   const flagsByRefusal: Readonly<Record<string, string>> = {
     WRONG_CLUSTER: isEtcd ? same('initialCluster', 'initialClusterToken') : same('cluster'),
+    WRONG_ADDRESS: `its earlier address, or with ${spell('join')} if it has moved`,
     UNAUTHENTICATED: same('peerTokenFile'),
     WRONG_CERTIFICATE: `a certificate in ${spell('peerCert')} that ${isEtcd ? 'the others accept' : 'has its id as a DNS name'}`,
     VERSION_MISMATCH: 'the same release as the other nodes',

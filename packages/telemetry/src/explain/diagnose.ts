@@ -27,7 +27,7 @@ import {
 import { isOfKind } from './finding-kinds.js';
 import { historyOf } from './history.js';
 import { clockFaults, linkFaults } from './link-rules.js';
-import { absentMembers, restartingMembers, timingFaults, unknownPeers } from './member-rules.js';
+import { absentMembers, otherEpochs, restartingMembers, timingFaults, unknownPeers } from './member-rules.js';
 import { frequentElections, outageOf, unexplainedFault } from './progress-rules.js';
 import { nodeFaults, storeFaults } from './resource-rules.js';
 
@@ -91,7 +91,7 @@ export function ownFindings(status: NodeStatusDocument, timeMs: number): readonl
 
 /** Returns the causes, in an order in which none is listed after its own consequence. */
 function causesOf(view: ClusterView): readonly Symptom[] {
-  const absent = [...restartingMembers(view), ...absentMembers(view)];
+  const absent = [...otherEpochs(view), ...restartingMembers(view), ...absentMembers(view)];
   const isNew = ({ code, nodes }: Symptom): boolean =>
     !absent.some((each) => each.code === code && each.nodes[0] === nodes[0]);
   const ofNodes = view.reports.flatMap((report) => nodeFaults(report, view)).filter(isNew);

@@ -10,6 +10,7 @@ const phrases: Readonly<Record<string, string>> = {
   disconnected: 'lost its connection to',
   restarted: 'noticed a restart of',
   refusedNode: 'refused an unknown node',
+  otherEpoch: 'met a node of another epoch',
   stalled: 'stalled',
   slowSync: 'had a slow sync',
 };

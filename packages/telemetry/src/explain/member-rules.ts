@@ -118,6 +118,23 @@ export function unknownPeers({ history }: ClusterView): readonly Symptom[] {
     }));
 }
 
+/** Reports each node that meets nodes of another epoch. Neither side can tell which epoch the operator wants. */
+export function otherEpochs({ history }: ClusterView): readonly Symptom[] {
+  return history
+    .filter(({ kind, ageMs }) => kind === 'otherEpoch' && ageMs < limits.recentMs)
+    .map((meetings) => ({
+      code: 'OTHER_EPOCH',
+      severity: 'warning',
+      nodes: [meetings.id],
+      ageMs: meetings.firstAgeMs,
+      cause: `${meetings.id} and a node of another epoch refuse each other: ${meetings.detail.split(': ')[0]}.`,
+      effect:
+        'They are two clusters with different data. Clients that reach both can get the same lock twice.',
+      evidence: factsOf([meetings]),
+      next: 'After a restore or recovery, stop the nodes of the older epoch. If both clusters are wanted, correct the addresses.',
+    }));
+}
+
 function lostData({ id, links, process }: Member, view: ClusterView): Cause | undefined {
   const isRefused = links.some(
     ({ from, refusal }) =>
@@ -186,6 +203,7 @@ function misconfigured({ id, links }: Member, view: ClusterView): Cause | undefi
     ({ refusal, probe }) =>
       refusal !== undefined &&
       refusal.code !== 'INCARNATION_LOST' &&
+      refusal.code !== 'WRONG_EPOCH' &&
       refusal.ageMs < limits.recentMs &&
       probe === undefined,
   );

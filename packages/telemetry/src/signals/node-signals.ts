@@ -78,7 +78,12 @@ export class NodeSignals {
 
   /** Records an event of the node. */
   observe(event: NodeEvent['event']): void {
-    if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
+    if (
+      (event.type === 'peerRefused' || event.type === 'refusedByPeer') &&
+      event.refusal.code === 'WRONG_EPOCH'
+    )
+      this.#history.add('otherEpoch', () => event.refusal.reason);
+    else if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
       this.#history.add('refusedNode', () => event.refusal.reason);
     else if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
     else if (event.type === 'leaderChanged' && event.leader !== undefined)

@@ -29,8 +29,6 @@ export interface ConnectionOwner {
   onPayload(peer: NodeId, payload: Uint8Array): void;
   /** A hello was refused by this side or by the peer; `onEnded` follows. */
   onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
-  /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
-  onProbed(peer: NodeId, refusal: HelloRefusal | undefined): void;
   /** The connection ended. Called once. */
   onEnded(connection: Connection, reason: string): void;
   /** The socket is closed. Called once, after `onEnded`. */
@@ -86,7 +84,7 @@ export class Connection implements ExchangeLink {
   version = 0;
   /** Why the connection was rejected. Set only if the rejection came before a hello was evaluated. */
   rejectReason: RejectReason | undefined;
-  /** Whether a hello was refused by either side, or the connection was a probe. */
+  /** Whether a hello was refused by either side. */
   isRefused = false;
   readonly #socket: PeerSocket;
   readonly #handshake: Handshake;
@@ -251,11 +249,6 @@ export class Connection implements ExchangeLink {
         return;
       case 'up':
         if (!this.ended) this.#onUp(step.peer, step.version);
-        return;
-      case 'probed':
-        this.isRefused = true;
-        this.#owner.onProbed(step.peer, step.refusal);
-        this.end('the probe has ended', 'closing');
         return;
       case 'refused':
         this.isRefused = true;

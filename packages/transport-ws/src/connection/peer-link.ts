@@ -18,8 +18,6 @@ import type { Connection } from './connection.js';
 export interface PeerLinkOwner {
   /** Opens a connection to the link's peer. */
   dial(link: PeerLink, address: string): Connection;
-  /** Sends a probe to the peer; returns `undefined` if no incarnation of the peer is recorded. */
-  probe(link: PeerLink, address: string): Connection | undefined;
   /** Decides whether to admit the peer. */
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
 }
@@ -30,9 +28,6 @@ interface WaitingHello {
   resolve(refusal: HelloRefusal | undefined): void;
   reject(error: unknown): void;
 }
-
-/** Time between two probes to a peer that is not connected, in milliseconds. */
-const probeEveryMs = 200;
 
 /** One configured peer. */
 export class PeerLink {
@@ -65,8 +60,6 @@ export class PeerLink {
   /** The newest hello. Older ones need no answer, because their connections were replaced. */
   #waiting: WaitingHello | undefined;
   #cancelRetry: (() => void) | undefined;
-  #probe: Connection | undefined;
-  #cancelProbe: (() => void) | undefined;
   #stopped = true;
 
   /**
@@ -137,7 +130,6 @@ export class PeerLink {
   /** Starts connecting, if this node is the one that connects. */
   start(): void {
     this.#stopped = false;
-    this.#probeLater();
     if (this.dials) this.#dial();
   }
 
@@ -149,8 +141,6 @@ export class PeerLink {
   stop(reason: string): void {
     this.#stopped = true;
     this.#cancelRetry?.();
-    this.#cancelProbe?.();
-    this.#probe?.end(reason, 'closing');
     this.#pending?.end(reason, 'closing');
     this.connection?.flush();
     this.connection?.end(reason, 'closing');
@@ -223,7 +213,6 @@ export class PeerLink {
     if (this.connection !== connection) return false;
     this.connection = undefined;
     this.#certificateExpiresAtMs = undefined;
-    this.#probeLater();
     const { clock, reconnect } = this.#settings;
     if (clock.now() - this.#upSinceMs >= reconnect.capMs) this.#backoff.reset();
     return true;
@@ -259,17 +248,6 @@ export class PeerLink {
     if (this.#stopped || this.#hasConnection) return;
     this.#pending = this.#owner.dial(this, this.#address);
     this.#settings.onEvent({ type: 'connecting', peer: this.peer, address: this.#address });
-  }
-
-  /** Probes the peer until it is connected, whichever node opens the connection. */
-  #probeLater(): void {
-    this.#cancelProbe?.();
-    if (this.#stopped || this.#address === '') return;
-    this.#cancelProbe = this.#settings.clock.after(probeEveryMs, () => {
-      if (this.connection !== undefined) return;
-      if (this.#probe?.ended !== false) this.#probe = this.#owner.probe(this, this.#address);
-      this.#probeLater();
-    });
   }
 
   /** Requests the next admission. There is one request at a time, so the handler's calls for one peer never overlap. */

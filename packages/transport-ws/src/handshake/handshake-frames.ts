@@ -4,12 +4,12 @@
  *
  * ```text
  * 1 hello    varint least version, varint greatest version, string cluster, string id, string wanted id,
- *            string incarnation, bytes nonce (empty without a token), then anything a later version adds
+ *            string incarnation, bytes nonce (empty without a token), string epoch, string address (both may be
+ *            empty), then anything a later version adds
  * 2 welcome  varint heartbeat milliseconds, varint frame size limit (both optional), then anything a later version adds
  * 3 refuse   string code, string reason, then anything a later version adds
  * 4 batch    items up to the end, each: u8 0, varint length, payload
  * 5 proof    bytes proof, only between nodes that have a token
- * 6 probe    string incarnation that the sender has recorded for the wanted id, then the fields of a hello
  * ```
  *
  * Kinds 1 to 3 keep this format in every version, so that two nodes can detect when they have no version in common.
@@ -20,6 +20,7 @@ import {
   ByteReader,
   ByteWriter,
   DecodeError,
+  type HelloDetails,
   type HelloRefusal,
   type Incarnation,
   isIncarnation,
@@ -30,7 +31,7 @@ import { helloRefusalCodes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
 
 /** First payload byte of each kind of frame. */
-export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5, probe: 6 } as const;
+export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5 } as const;
 
 /** Maximum size of a sealed handshake frame, in bytes. */
 export const handshakeFrameBytesMax = 1024;
@@ -62,7 +63,7 @@ export interface VersionRange {
 export const supportedVersions: VersionRange = { least: 1, greatest: 1 };
 
 /** The first frame of each side: who it is and what it supports. */
-export interface Hello {
+export interface Hello extends HelloDetails {
   /** Versions that the node supports. */
   readonly versions: VersionRange;
   /** Cluster of the node. */
@@ -75,8 +76,6 @@ export interface Hello {
   readonly incarnation: Incarnation;
   /** {@link nonceBytes} fresh random bytes; empty when the node has no token. */
   readonly nonce: Uint8Array;
-  /** Only in a probe: the incarnation that the sender has recorded for the node that it wants to reach. */
-  readonly recorded?: Incarnation | undefined;
 }
 
 /** Settings that may differ between two nodes, for example while they are changed on one node after the other. */
@@ -97,8 +96,7 @@ export type HandshakeFrame =
 /** Encodes a hello. */
 export function sealHello(hello: Hello): Uint8Array {
   return seal((writer) => {
-    writer.u8(hello.recorded === undefined ? frameKind.hello : frameKind.probe);
-    if (hello.recorded !== undefined) writer.string(hello.recorded);
+    writer.u8(frameKind.hello);
     writer.varint(hello.versions.least);
     writer.varint(hello.versions.greatest);
     writer.string(hello.clusterId);
@@ -106,6 +104,7 @@ export function sealHello(hello: Hello): Uint8Array {
     writer.string(hello.wantedId);
     writer.string(hello.incarnation);
     writer.bytes(hello.nonce);
+    for (const detail of [hello.epoch, hello.address]) writer.string(asDetail(detail));
   });
 }
 
@@ -156,11 +155,6 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
   switch (kind) {
     case frameKind.hello:
       return { type: 'hello', hello: readHello(reader) };
-    case frameKind.probe: {
-      const recorded = reader.string();
-      if (!isIncarnation(recorded)) throw new DecodeError('the probe contains an invalid incarnation');
-      return { type: 'hello', hello: { recorded, ...readHello(reader) } };
-    }
     case frameKind.welcome:
       if (reader.remaining === 0) return { type: 'welcome' };
       return { type: 'welcome', settings: { heartbeatMs: reader.varint(), frameBytesMax: reader.varint() } };
@@ -192,6 +186,7 @@ function readHello(reader: ByteReader): Hello {
   const wantedId = reader.string();
   const incarnation = reader.string();
   const nonce = reader.bytes().slice();
+  const [epoch, address] = [asDetail(reader.string()), asDetail(reader.string())];
   if (least > greatest) throw new DecodeError(`the version range ${least} to ${greatest} is empty`);
   if (!isNodeId(id) || !isNodeId(wantedId)) throw new DecodeError('the hello contains an invalid node id');
   if (!isIncarnation(incarnation)) throw new DecodeError('the hello contains an invalid incarnation');
@@ -199,7 +194,13 @@ function readHello(reader: ByteReader): Hello {
     throw new DecodeError(
       `the nonce of the hello has ${nonce.length} bytes: it must have ${nonceBytes}, or be empty`,
     );
-  return { versions: { least, greatest }, clusterId, id, wantedId, incarnation, nonce };
+  const details = { ...(epoch && { epoch }), ...(address && { address }) };
+  return { versions: { least, greatest }, clusterId, id, wantedId, incarnation, nonce, ...details };
+}
+
+/** Returns a detail of a hello as at most 250 printable ASCII characters, so that the hello fits into its frame. */
+function asDetail(text: unknown): string {
+  return typeof text === 'string' ? printable(text).replace(/[^ -~]/g, '?') : '';
 }
 
 function readExactly(reader: ByteReader, length: number, what: string): Uint8Array {

@@ -27,11 +27,17 @@
  * and received a welcome. A listener reveals nothing about itself before it has checked the dialer's hello. Both
  * admissions run concurrently.
  *
- * A probe is a hello that also contains the incarnation which the dialer has recorded for the listener. It tells a node
- * that it has lost its disk, even if that node no longer knows the dialer. A probe is authenticated like any hello, but
- * never becomes a connection.
+ * A refusal that arrives before the proof could be from anyone. It can explain why the handshake ended, but it is not
+ * believed if only an admission can cause it.
  */
-import { DecodeError, type HelloRefusal, type Incarnation, type NodeId, type PeerHello } from '@synod/core';
+import {
+  DecodeError,
+  type HelloDetails,
+  type HelloRefusal,
+  type Incarnation,
+  type NodeId,
+  type PeerHello,
+} from '@synod/core';
 import {
   type HandshakeRole,
   type Hello,
@@ -60,8 +66,8 @@ export interface HandshakeTerms {
   readonly settings?: LinkSettings;
   /** The node that a dialer wants to reach; unused by a listener. */
   readonly wantedId?: NodeId | undefined;
-  /** Makes a dialer send a probe with this incarnation. */
-  readonly recorded?: Incarnation | undefined;
+  /** Returns the details of this node's hello. */
+  readonly details?: (() => HelloDetails | undefined) | undefined;
   /** Whether a node is a configured peer. */
   isKnown(id: NodeId): boolean;
   /** Whether the dialer's certificate was issued for the given node. Omitted when no certificate is required. */
@@ -76,13 +82,6 @@ export type HandshakeStep =
   | { readonly type: 'wait'; readonly send: readonly Uint8Array[] }
   /** Ask for this peer's admission, then call {@link Handshake.decide}. */
   | { readonly type: 'admit'; readonly send: readonly Uint8Array[]; readonly hello: PeerHello }
-  /** A probe has ended. `refusal` is set if the peer has recorded another incarnation of this node. */
-  | {
-      readonly type: 'probed';
-      readonly send: readonly Uint8Array[];
-      readonly peer: NodeId;
-      readonly refusal?: HelloRefusal;
-    }
   /** The connection is up. */
   | {
       readonly type: 'up';
@@ -102,6 +101,8 @@ export type HandshakeStep =
 
 const nothing: readonly Uint8Array[] = [];
 const noNonce = new Uint8Array(0);
+/** Refusals that only an admission can cause. */
+const admissionCodes: readonly HelloRefusal['code'][] = ['INCARNATION_LOST', 'WRONG_EPOCH', 'WRONG_ADDRESS'];
 
 /** The other end's hello, after it passed all checks of its content. */
 interface CheckedHello {
@@ -209,18 +210,9 @@ export class Handshake {
     return this.#terms.role === 'dialer' ? [sent, bytes] : [bytes, sent];
   }
 
-  #admit({ id, incarnation, recorded }: Hello, send: readonly Uint8Array[]): HandshakeStep {
-    if (recorded !== undefined || this.#terms.recorded !== undefined) return this.#endProbe(id, recorded);
+  #admit({ id, incarnation, epoch, address }: Hello, send: readonly Uint8Array[]): HandshakeStep {
     this.#admissionPeer = id;
-    return { type: 'admit', send, hello: { id, incarnation } };
-  }
-
-  #endProbe(peer: NodeId, recorded: Incarnation | undefined): HandshakeStep {
-    this.#refused = true;
-    const { id, incarnation } = this.#terms;
-    if (recorded === undefined || recorded === incarnation) return { type: 'probed', send: nothing, peer };
-    const reason = `${id} is known to ${peer} by incarnation ${recorded} but runs with ${incarnation}: its disk was replaced or wiped`;
-    return { type: 'probed', send: nothing, peer, refusal: { code: 'INCARNATION_LOST', reason } };
+    return { type: 'admit', send, hello: { id, incarnation, epoch, address } };
   }
 
   #onWelcome(settings: LinkSettings | undefined): HandshakeStep {
@@ -235,10 +227,14 @@ export class Handshake {
     return this.#upOrWait(nothing);
   }
 
-  #onRefusal(refusal: HelloRefusal): HandshakeStep {
+  #onRefusal(received: HelloRefusal): HandshakeStep {
     if (this.#refusedByPeer) return { type: 'wait', send: nothing };
     this.#refusedByPeer = true;
     this.#refused = true;
+    const isBelieved = this.#admissionPeer !== undefined || !admissionCodes.includes(received.code);
+    const reason =
+      'the other end sent a refusal without proving that it is a peer: check what runs at its address';
+    const refusal: HelloRefusal = isBelieved ? received : { code: 'UNAUTHENTICATED', reason };
     return { type: 'refused', send: nothing, by: 'peer', peer: this.#peer, refusal };
   }
 
@@ -257,7 +253,8 @@ export class Handshake {
   }
 
   #hello(wantedId: NodeId): Uint8Array {
-    const { clusterId, id, incarnation, authentication, recorded } = this.#terms;
+    const { clusterId, id, incarnation, authentication, details } = this.#terms;
+    const { epoch, address } = details?.() ?? {};
     const nonce = authentication?.nonce ?? noNonce;
     this.#sentHello = sealHello({
       versions: supportedVersions,
@@ -266,7 +263,8 @@ export class Handshake {
       wantedId,
       incarnation,
       nonce,
-      recorded,
+      epoch,
+      address,
     });
     return this.#sentHello;
   }
@@ -320,8 +318,7 @@ function checkDialer(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefi
       reason: `${hello.id} expected ${hello.wantedId} at this address, but found ${terms.id}: correct the address of ${hello.wantedId}`,
     };
   }
-  const isProbe = hello.recorded !== undefined;
-  if (!isProbe && !terms.isKnown(hello.id)) {
+  if (!terms.isKnown(hello.id)) {
     return {
       code: 'UNKNOWN_NODE',
       reason: `${hello.id} is not a peer of ${terms.id}: add it to that node's peers, or remove ${terms.id} from the peers of ${hello.id}`,
@@ -333,7 +330,7 @@ function checkDialer(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefi
       reason: `the certificate of ${hello.id} does not name ${hello.id}: issue one with the DNS name ${hello.id}`,
     };
   }
-  if (!isProbe && hello.id > terms.id) {
+  if (hello.id > terms.id) {
     return {
       code: 'MALFORMED',
       reason: `${hello.id} connected to ${terms.id}: the node with the smaller id must open the connection`,

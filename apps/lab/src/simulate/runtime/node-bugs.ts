@@ -67,8 +67,8 @@ const bugs: readonly PlantedBug[] = [
     'introduction-ignored',
     'does not connect to a leader that joined or moved while the node was away (once in Synod)',
     {
-      file: 'node/members/joining.ts',
-      from: 'addresses.introduce(id, parseUrls(urls, id));',
+      file: 'node/members/probes.ts',
+      from: 'this.#addresses.introduce(id, parseUrls(urls, id));',
       to: 'void 0;',
     },
   ),

@@ -1,0 +1,139 @@
+/**
+ * Each node sends probes to the members that it is not connected to. A probe is an authenticated request to the member's
+ * address. It needs no connection, leader or committed entry, so it also works if only one side knows the other:
+ *
+ * - A member that was away while others joined or moved learns where they are. The next election may depend on this.
+ * - A node on an empty disk learns that it had another one.
+ * - A node that was removed while it was away learns of its removal.
+ * - Nodes of different epochs both report it.
+ */
+import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import type { ClusterNode } from '../cluster-node.js';
+import { NotLeaderError } from '../errors.js';
+import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { describeRemoval } from '../waiting-report.js';
+import type { AddressBook } from './address-book.js';
+import { parseUrls } from './addresses.js';
+import { checkSender } from './joining.js';
+import type { MemberList, Probe } from './member-request.js';
+
+/** Time between two probes to a member that does not answer, in milliseconds. A founder waits for three of them. */
+const intervalMs = 200;
+/** Pause after a member has answered, in milliseconds. */
+const answeredMs = 1000;
+
+/** The probes that one node sends and answers. */
+export class Probes {
+  readonly #node: ClusterNode<unknown>;
+  readonly #loop: NodeLoop;
+  readonly #addresses: AddressBook;
+  /** Earliest time of the next probe to each member; infinite while one is on its way. */
+  readonly #nextMs = new Map<NodeId, number>();
+  #cancel: () => void;
+
+  /** Sends probes until the node ends. */
+  constructor(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook) {
+    this.#node = node;
+    this.#loop = loop;
+    this.#addresses = addresses;
+    this.#cancel = loop.clock.after(intervalMs, () => this.#probeAll());
+    node.ended.addEventListener('abort', () => this.#cancel());
+  }
+
+  /**
+   * Answers the probe of another node.
+   *
+   * @throws SynodError with the code `WRONG_EPOCH` or `NODE_NOT_FOUND`, or another reason to refuse the sender.
+   */
+  answer(probe: Probe): MemberList {
+    const { id, index, urls } = probe;
+    const { engine, events, incarnations, transport } = this.#loop;
+    const refusal = epochRefusal(incarnations.identity, probe);
+    this.#checkOwnDisk(probe, refusal === undefined);
+    if (refusal !== undefined) {
+      events.emit({ type: 'peerRefused', peer: id, refusal });
+      throw new SynodError({ code: refusal.code, message: refusal.reason });
+    }
+    const known = checkSender(this.#node, probe);
+    const isGone =
+      index !== undefined && index < known.index && known.members.every((each) => each.id !== id);
+    if (!this.#reachesLeader) {
+      if (!transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
+    } else if (isGone && engine.status().isMembershipPending !== true)
+      throw new SynodError({ code: 'NODE_NOT_FOUND', message: describeRemoval(id) });
+    return known;
+  }
+
+  /** Whether this node leads or is connected to its leader. It then learns all members and addresses from the log. */
+  get #reachesLeader(): boolean {
+    const { id, leader, transport } = this.#loop;
+    return leader !== undefined && (leader === id || transport.connected().includes(leader));
+  }
+
+  /** Acts on a probe whose sender knows this node with another disk. */
+  #checkOwnDisk({ id: peer, cluster, epoch = '', hasLeader, receiver }: Probe, isSameEpoch: boolean): void {
+    const { id, incarnations, members, storage } = this.#loop;
+    const { incarnation = storage.incarnations.own } = receiver;
+    if (cluster !== this.#node.cluster || receiver.id !== id || incarnation === storage.incarnations.own)
+      return;
+    const reason = `${id} is known to ${peer} by incarnation ${incarnation}: its disk was replaced or wiped`;
+    if (isSameEpoch) return incarnations.refusedBy(peer, { code: 'INCARNATION_LOST', reason });
+    // The only case in which another epoch stops a node: a founder on a wiped disk was not reached during its wait, and
+    // has founded an empty cluster. If its real cluster works without it, both would accept writes.
+    const areFounded = [epoch, incarnations.identity.epoch ?? ''].every((each) => recoveriesOf(each) === 0);
+    if (areFounded && hasLeader && incarnations.canFoundAlone && members.index === 0)
+      incarnations.recordLoss('wiped', peer);
+  }
+
+  #probeAll(): void {
+    const loop = this.#loop;
+    this.#cancel = loop.clock.after(intervalMs, () => this.#probeAll());
+    const connected = loop.transport.connected();
+    const others = this.#addresses.others();
+    if (this.#reachesLeader) {
+      loop.removal = undefined;
+      const isNeeded = (peer: NodeId) => peer === loop.leader || others.some(({ id }) => id === peer);
+      this.#addresses.keepIntroduced((peer) => connected.includes(peer) && isNeeded(peer));
+    }
+    for (const { id, address } of others)
+      if (address !== undefined && !connected.includes(id) && (this.#nextMs.get(id) ?? 0) <= loop.clock.now())
+        void this.#send(id, address);
+  }
+
+  async #send(peer: NodeId, address: string): Promise<void> {
+    const loop = this.#loop;
+    let pauseMs = answeredMs;
+    this.#nextMs.set(peer, Number.POSITIVE_INFINITY);
+    try {
+      await loop.platform.network?.askToJoin(address, this.#probeFor(peer), loop.ended);
+    } catch (error) {
+      if (!isSynodError(error) || error.retryable) pauseMs = 0;
+      else if (error.code === 'WRONG_EPOCH')
+        loop.onRefused(peer, { code: error.code, reason: error.message });
+      else if (error.code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
+        loop.removal = new NotLeaderError(error.message, undefined);
+    }
+    this.#nextMs.set(peer, loop.clock.now() + pauseMs);
+  }
+
+  #probeFor(peer: NodeId): Probe {
+    const { id, cluster, engine, epoch } = this.#node;
+    const { incarnations, members, storage } = this.#loop;
+    // A node that is not admitted may have wrong records, and may not have been added yet.
+    const { admitted } = incarnations.admission;
+    return {
+      type: 'probe',
+      id,
+      cluster,
+      engine,
+      epoch,
+      founders: incarnations.identity.founders,
+      incarnation: storage.incarnations.own,
+      urls: this.#addresses.announced,
+      index: admitted ? Math.max(members.index, this.#addresses.knownIndex) : undefined,
+      hasLeader: this.#reachesLeader,
+      receiver: { id: peer, incarnation: admitted ? storage.incarnations.known(peer) : undefined },
+    };
+  }
+}

@@ -1,0 +1,37 @@
+/** Lets an operator overrule a node that has found its own disk to lack data. */
+import { access } from 'node:fs/promises';
+import { join } from 'node:path';
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseKnown } from '@synod/core/toolkit';
+import { openWalDirectory } from '@synod/storage-wal';
+import { lossMarks, recordedLoss } from '../identity/incarnations.js';
+
+/** Options of {@link clearMark}. */
+export interface ClearMarkOptions {
+  /** Removes the mark. Default `false`, which only reports it. */
+  readonly acceptDataLoss?: boolean | undefined;
+}
+
+/**
+ * Removes the mark with which a node refuses to start after `DATA_LOST` or `INCARNATION_LOST`. The node must be stopped.
+ *
+ * @remarks If the mark was right, the node has forgotten votes and writes that it had acknowledged. The cluster can then
+ * lose acknowledged writes, and hand out revisions and fencing tokens again. Replacing the node has no such risk.
+ * @returns The message of the error that the mark causes; `undefined` if there is no such mark.
+ * @throws InvalidArgumentError when the directory is not that of a node, and the errors of `openWalDirectory`.
+ */
+export async function clearMark(directory: string, options: ClearMarkOptions = {}): Promise<string | undefined> {
+  const { acceptDataLoss } = parseKnown(options, 'options', ['acceptDataLoss']);
+  // Opening would create a storage in any other directory.
+  if (typeof directory !== 'string' || (await access(join(directory, 'identity')).catch(() => true)))
+    throw new InvalidArgumentError(`${describeValue(directory)} is not the data directory of a node`);
+  const storage = await openWalDirectory(directory);
+  try {
+    const { incarnations } = storage;
+    const loss = recordedLoss(incarnations.identity?.id ?? 'this node', new Map(incarnations.marks));
+    if (acceptDataLoss === true) for (const name of lossMarks) await incarnations.mark?.(name, undefined);
+    return loss?.message;
+  } finally {
+    await storage.close();
+  }
+}
