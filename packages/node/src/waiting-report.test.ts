@@ -33,8 +33,8 @@ describe('describeWaiting', () => {
   });
 
   it('names the remedy for nodes that were restored separately', () => {
-    const refusedBy = [{ peer: 'n1', refusal: { code: 'INCARNATION_LOST', reason: 'unknown' } }] as const;
-    const restored = { admission: { admitted: true, refusedBy } };
+    const refusedBy = [{ peer: 'n1', refusal: { code: 'WRONG_EPOCH', reason: 'unknown' } }] as const;
+    const restored = { epoch: '1-0123456789abcdef', admission: { admitted: true, refusedBy } };
     expect(describeWaiting(status(restored), false, ['n1'], new PeerProblems())).toMatch(/run it only once/);
   });
 

@@ -188,10 +188,10 @@ describe.each(engineNames)('with %s', (engine) => {
   });
 });
 
-it('the only founder on an empty disk stops for good when a former peer refuses it', async () => {
-  const { node, transport, storage } = await openSolo();
+it('the only voter keeps running when a peer refuses its incarnation', async () => {
+  const { node, transport, storage, tick } = await openSolo();
   transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
-  const lost = { code: 'INCARNATION_LOST', peer: 'n2' };
-  await expect(node.failed).rejects.toMatchObject(lost);
-  await expect(openSolo({ storage: storage.reopen() })).rejects.toMatchObject(lost);
+  await tick();
+  expect(node.state).toBe('running');
+  expect(storage.incarnations.marks?.has('wiped')).toBe(false);
 });

@@ -28,8 +28,8 @@ export interface Introduction {
   readonly index: LogIndex;
   /** The highest count that the receiver has reported to the node. */
   readonly seen: WriteCount;
-  /** The processes of the node whose writes its storage lacks. */
-  readonly disowned: readonly number[];
+  /** The processes of the node whose later writes its storage lacks. */
+  readonly disowned: readonly WriteCount[];
   readonly settings: SharedSettings;
 }
 
@@ -82,11 +82,10 @@ export function writeIdentityMessage(message: IdentityMessage): Uint8Array {
       for (const text of texts) writer.string(text);
     }
     writer.string(message.epoch ?? '');
-    for (const number of [message.disowned.length, ...message.disowned]) writer.varint(number);
-  } else if (message.type === 'writes') {
-    writer.varint(message.processId);
-    writer.varint(message.writes);
-  } else if (message.type === 'incarnationRefused') writer.string(message.by);
+    writer.varint(message.disowned.length);
+    for (const count of message.disowned) writeCount(writer, count);
+  } else if (message.type === 'writes') writeCount(writer, message);
+  else if (message.type === 'incarnationRefused') writer.string(message.by);
   else if (message.type === 'incarnationConfirmed') {
     writer.string(message.id);
     writer.string(message.incarnation);
@@ -107,7 +106,7 @@ export function readIdentityMessage(payload: Uint8Array): IdentityMessage {
     case 'introduction':
       return readIntroduction(reader);
     case 'writes':
-      return { type, processId: reader.varint(), writes: reader.varint() };
+      return { type, ...readCount(reader) };
     case 'incarnationRefused':
       return { type, by: readNodeId(reader) };
     case 'incarnationConfirmed':
@@ -119,15 +118,24 @@ export function readIdentityMessage(payload: Uint8Array): IdentityMessage {
   }
 }
 
+function writeCount(writer: ByteWriter, { processId, writes }: WriteCount): void {
+  writer.varint(processId);
+  writer.varint(writes);
+}
+
+function readCount(reader: ByteReader): WriteCount {
+  return { processId: reader.varint(), writes: reader.varint() };
+}
+
 function readIntroduction(reader: ByteReader): Introduction {
   const readIds = () => Array.from({ length: reader.count(membersMax, 'nodes') }, () => readNodeId(reader));
   const [version, processId, index] = [reader.varint(), reader.varint(), reader.varint()];
-  const seen = { processId: reader.varint(), writes: reader.varint() };
+  const seen = readCount(reader);
   const [founders, voters] = [readIds(), readIds()];
   const length = reader.count(2 * settingsMax, 'names and values of settings') / 2;
   const settings = Object.fromEntries(Array.from({ length }, () => [reader.string(), reader.string()]));
   const epoch = reader.string() || undefined;
-  const disowned = Array.from({ length: reader.count(membersMax, 'processes') }, () => reader.varint());
+  const disowned = Array.from({ length: reader.count(membersMax, 'processes') }, () => readCount(reader));
   return {
     type: 'introduction',
     version,

@@ -18,7 +18,7 @@ import {
 } from './identity-messages.js';
 import type { Incarnations } from './incarnations.js';
 import { type SharedSettings, settingsProblem } from './shared-settings.js';
-import type { WriteCounts } from './write-counts.js';
+import { isDisowned, type WriteCounts } from './write-counts.js';
 
 interface Loop extends LoopCore {
   readonly incarnations: Incarnations;
@@ -246,11 +246,11 @@ function versionProblem(id: NodeId, theirs: number): string | undefined {
 /** Returns why a node cannot work with a peer that has followed a process whose writes the node lacks, if it has. */
 function copyProblem(
   id: NodeId,
-  disowned: readonly number[],
+  disowned: readonly WriteCount[],
   peer: NodeId,
   seen: WriteCount,
 ): string | undefined {
-  if (!disowned.includes(seen.processId)) return undefined;
+  if (!isDisowned(seen, disowned)) return undefined;
   return (
     `${peer} has worked with another copy of the directory of ${id}, so their logs may differ: replace the one ` +
     'that does not have the data you want with a node that has a new id and an empty directory'

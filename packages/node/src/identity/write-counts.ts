@@ -28,6 +28,11 @@ const markName = 'peer-writes';
 /** Maximum number of disowned processes that are remembered. */
 const disownedMax = 16;
 
+/** Returns whether a count that a peer has stored for a node includes writes that this node has disowned. */
+export function isDisowned(seen: WriteCount, disowned: readonly WriteCount[]): boolean {
+  return disowned.some(({ processId, writes }) => processId === seen.processId && writes < seen.writes);
+}
+
 /** The write counts of one node and its peers. */
 export class WriteCounts {
   readonly #loop: Loop;
@@ -54,9 +59,9 @@ export class WriteCounts {
     return this.#atStart.processId;
   }
 
-  /** The processes of this node whose writes its storage is known to lack. */
-  get disowned(): readonly number[] {
-    return this.#loop.marks.get('disowned')?.split(' ').map(Number) ?? [];
+  /** The processes of this node whose later writes its storage is known to lack, with the counts that it does have. */
+  get disowned(): readonly WriteCount[] {
+    return JSON.parse(this.#loop.marks.get('disowned') ?? '[]') as WriteCount[];
   }
 
   /** Returns the highest count that a peer has reported. */
@@ -67,7 +72,7 @@ export class WriteCounts {
   /** Checks the count that a peer has stored for this node, and stops the node if its storage is an older copy. */
   check(peer: NodeId, seen: WriteCount): void {
     const { storage, marks, incarnations, identities } = this.#loop;
-    if (storage.writeCount === undefined || this.disowned.includes(seen.processId)) return;
+    if (storage.writeCount === undefined || isDisowned(seen, this.disowned)) return;
     // The writes of this process do not replace those of an earlier one. The count of this process itself goes back
     // when a virtual machine is restored together with its memory.
     const isOwn = seen.processId === this.#atStart.processId;
@@ -78,7 +83,8 @@ export class WriteCounts {
       const reason = `it is an older copy: it contains ${present} writes, but ${peer} knows that it had ${seen.writes}`;
       incarnations.recordLoss('lost', reason);
     }
-    void marks.set('disowned', [...this.disowned, seen.processId].slice(-disownedMax).join(' '));
+    const disowned = [...this.disowned, { processId: seen.processId, writes: present }];
+    void marks.set('disowned', JSON.stringify(disowned.slice(-disownedMax)));
     identities.introduceAgain();
   }
 

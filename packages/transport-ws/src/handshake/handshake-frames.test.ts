@@ -40,6 +40,7 @@ describe('handshake frames', () => {
       Buffer.from(hello.incarnation),
       Buffer.from([32]),
       Buffer.from(hello.nonce),
+      Buffer.from([0, 0]),
     ]);
     expect(Buffer.from(sealHello(hello)).subarray(16).toString('hex')).toBe(expected.toString('hex'));
     expect(Buffer.from(sealWelcome()).subarray(16).toString('hex')).toBe('02');
