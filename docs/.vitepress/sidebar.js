@@ -74,6 +74,7 @@ const tasks = [
     guide('Backup and restore', 'backup'),
     guide('Disaster recovery', 'disaster-recovery'),
     guide('Replace a node', 'replace-a-node'),
+    guide('Lost disks, copies and epochs', 'epochs'),
     guide('Denial-of-service protection', 'attacks'),
   ]),
   section('Monitor and repair', [

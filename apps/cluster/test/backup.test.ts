@@ -142,7 +142,7 @@ describe('a restored cluster', () => {
     // Two of the three nodes know each other since the restore, so they do not wait for the third.
     await eventually(() => fetchJson(`${url}/v1/kv/color`, { method: 'PUT', body: 'red' }));
     await waitFor('the foreign node to be refused', () =>
-      /INCARNATION_LOST/.test(foreignNode.stdout + nodes.map(({ stdout }) => stdout).join('')),
+      /WRONG_EPOCH/.test(foreignNode.stdout + nodes.map(({ stdout }) => stdout).join('')),
     );
     const status = await readJson<{
       readonly engine?: { readonly leader?: string; readonly lastIndex: number };

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sealHello, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { helloOfA, listenAsRawPeer, RawPeer } from './raw-peer.js';
 import {
@@ -238,6 +238,15 @@ describe('a refused node', () => {
     await rawPeer.closed;
     expect(b.recorder.all('refusedByPeer')).toEqual([]);
     expect(b.recorder.events('refused')).toMatchObject([{ by: 'peer', peer: undefined }]);
+  });
+
+  it('does not believe that it has lost its disk if the listener has proved nothing', async () => {
+    const refusal = sealRefusal({ code: 'INCARNATION_LOST', reason: 'made up' });
+    const { url, close } = await listenAsRawPeer(({ socket }) => socket.send(refusal));
+    onTestFinished(close);
+    const a = await startNode('a', { token: 'a token of the cluster', peers: [{ id: 'b', address: url }] });
+    await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);
+    expect(a.recorder.all('refusedByPeer')[0]).toMatchObject({ refusal: { code: 'UNAUTHENTICATED' } });
   });
 
   it('reconnects by itself once it is admitted', async () => {

@@ -131,7 +131,9 @@ function addClearMark(wal: Command): void {
     .action(async (directory: string, { acceptDataLoss }: ClearMarkOptions) => {
       const mark = await clearMark(directory, { acceptDataLoss });
       if (mark === undefined) return printLine('The directory has no such mark.');
-      const outcome = acceptDataLoss ? 'The mark was removed.' : 'Nothing was changed. Use --accept-data-loss to remove the mark.';
+      const outcome = acceptDataLoss
+        ? 'The mark was removed.'
+        : 'Nothing was changed. Use --accept-data-loss to remove the mark.';
       printLine(`Mark: ${mark}\n\n${clearMarkRisk}\n\n${outcome}`);
     });
 }

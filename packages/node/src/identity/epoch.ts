@@ -2,6 +2,8 @@
  * Epochs tell two histories apart that have the same cluster name, token and node ids. A recovery draws a new epoch. A
  * cluster that is founded takes its epoch from the incarnation of its first founder, once that founder is admitted: only
  * one incarnation of a node is ever admitted, so the founders need no agreement. The other nodes learn it from any peer.
+ *
+ * docs/guide/epochs.md explains how the checks in this folder work together.
  */
 import type { Epoch, HelloRefusal, Incarnation, NodeId } from '@synod/core';
 

@@ -21,7 +21,7 @@ function identities(voters = founders, payloadBytesMax = 1000) {
     writeCounts: {
       processId: 1,
       disowned: [],
-      
+
       of: () => seen,
       check: () => undefined,
     },

@@ -20,7 +20,10 @@ export interface ClearMarkOptions {
  * @returns The message of the error that the mark causes; `undefined` if there is no such mark.
  * @throws InvalidArgumentError when the directory is not that of a node, and the errors of `openWalDirectory`.
  */
-export async function clearMark(directory: string, options: ClearMarkOptions = {}): Promise<string | undefined> {
+export async function clearMark(
+  directory: string,
+  options: ClearMarkOptions = {},
+): Promise<string | undefined> {
   const { acceptDataLoss } = parseKnown(options, 'options', ['acceptDataLoss']);
   // Opening would create a storage in any other directory.
   if (typeof directory !== 'string' || (await access(join(directory, 'identity')).catch(() => true)))

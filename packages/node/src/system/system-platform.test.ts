@@ -1,5 +1,8 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { type NodeOptions, openNode } from '../index.js';
 import { describeCluster, openSystemPlatform, type SystemPlatformOptions } from '../system.js';
@@ -53,6 +56,47 @@ it('neither describes the cluster to a node without the token nor adds it', asyn
     members: [{ id: 'n1' }],
   });
   expect(await node.members.list()).toHaveLength(1);
+});
+
+it('believes no answer to a join that is not signed with the token for this request', async () => {
+  const { node, address } = await start('n1', { token });
+  // The server relays the first two requests to the member, and then repeats the last answer or forges one.
+  let answer = { body: '', proof: '' };
+  let relays = 2;
+  const server = createServer(async (request, response) => {
+    const body = Buffer.concat(await request.toArray());
+    if (relays-- > 0) {
+      const headers = { authorization: request.headers.authorization ?? '' };
+      const real = await fetch(`${address.replace('ws', 'http')}/join`, { method: 'POST', headers, body });
+      answer = { body: await real.text(), proof: real.headers.get('authentication-info') ?? '' };
+    }
+    response.writeHead(200, { 'content-type': 'application/json', 'authentication-info': answer.proof });
+    response.end(answer.body);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const forger = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await describeCluster(forger, { token })).toMatchObject({ epoch: node.epoch });
+  await expect(describeCluster(forger, { token })).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+  answer.body = JSON.stringify({ code: 'INCARNATION_LOST', message: 'made up' });
+  await expect(start('n2', { token }, { join: forger })).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+});
+
+it('keeps a copy of a running node from moving it', async () => {
+  const { node, address } = await start('n1', {});
+  const port = await reservePorts();
+  const addresses = { n2: { peer: `ws://127.0.0.1:${port}` } };
+  const learner = await start('n2', { listen: { port } }, { join: address, addresses });
+  const { network, storage } = learner.node.platform;
+  const sender = {
+    id: 'n2',
+    cluster: 'test',
+    engine: 'raft',
+    incarnation: storage.incarnations.own,
+  } as const;
+  const move = network?.askToJoin(address, { type: 'join', ...sender, urls: { peer: 'ws://127.0.0.1:1' } });
+  await expect(move).rejects.toMatchObject({ code: 'WRONG_ADDRESS' });
+  expect(node.urlsOf('n2').peer).toBe(learner.address);
 });
 
 it('adds no node by its own request if joining needs a prior addition', async () => {

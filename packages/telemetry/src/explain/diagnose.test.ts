@@ -264,6 +264,7 @@ describe('findings', () => {
     ['HEAVY_LOAD n2, PROCESS_BUSY n1', { signals: { n1: busy, n2: serving({}, lists) } }],
     ['DISK_SLOW n1', { signals: { n1: { ...slowDisk, ...serving({ slow: 100, totalMs: 40_000 }) } } }],
     ['HEAVY_LOAD n1', { signals: { n1: serving(lists) } }],
+    ['OTHER_EPOCH n1', { signals: { n1: { history: [often('otherEpoch')] } } }],
     ['UNKNOWN_PEER n1', { signals: { n1: { history: [often('refusedNode')] } } }],
     ['NO_STATUS n3', { missing: ['n3'], links: { n3: { silentMs: 3_400, isReceiving: true } } }],
     [

@@ -1,0 +1,92 @@
+/** Nodes that return, move or run on the wrong directory. Whole recoveries are in `recovery-table.e2e.test.ts`. */
+import { join } from 'node:path';
+import { clearMark } from '@synod/node/system';
+import { cleanUp } from '@synod/testing/processes';
+import { afterAll, expect, it } from 'vitest';
+import { closeAll, first, Site, untilRefusal, untilRemoved } from './real-nodes.js';
+
+afterAll(cleanUp);
+
+/** Starts a cluster whose only founder is n1, and lets other nodes join it. */
+async function grow(site: Site, ids: readonly string[]) {
+  const at = (id: string) => ({ address: site.address('a', id) });
+  const founder = await site.start('old', 'n1', at('n1'));
+  await founder.write('first');
+  const others = await Promise.all(
+    ids.map((id) => site.start('old', id, { ...at(id), join: at('n1').address })),
+  );
+  for (const other of others) await other.read();
+  return { founder, others, at };
+}
+
+it.concurrent('tells a node that was removed while it was away, until it is added again', async (test) => {
+  const site = await Site.create('open', 'paxos', test);
+  const { founder, others, at } = await grow(site, ['n2']);
+  await closeAll(others);
+  await founder.node.members.remove('n2');
+  // A restart ends the time in which the founder still connects to n2.
+  await founder.node.close();
+  const restarted = await site.start('old', 'n1', at('n1'));
+  const removed = await site.start('old', 'n2', at('n2'));
+  await untilRemoved(removed);
+  await expect(removed.read(50)).rejects.toThrow('was removed');
+  await restarted.node.members.add('n2', at('n2').address);
+  expect(await removed.read()).toEqual(['first']);
+});
+
+it.concurrent('stops a founder that has founded an empty cluster on a wiped disk, once its real cluster works', async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const { founder, others, at } = await grow(site, ['n2', 'n3']);
+  for (const id of ['n2', 'n3']) await founder.node.members.promote(id);
+  for (const other of others) await other.write('second');
+  await closeAll([founder, ...others]);
+  const wiped = await site.start('wiped', 'n1', at('n1'));
+  await wiped.write('elsewhere');
+  const alone = await site.start('old', 'n2', at('n2'));
+  await untilRefusal(wiped, 'WRONG_EPOCH');
+  expect(await wiped.read()).toEqual(['elsewhere']);
+  await site.start('old', 'n3', at('n3'));
+  await expect(wiped.node.failed).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+  await wiped.node.close();
+  await expect(site.start('wiped', 'n1', at('n1'))).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+  expect(await alone.read()).toEqual(['first', 'second']);
+});
+
+it.concurrent('accepts a node at another address only after its move was announced', async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const { founder, others } = await grow(site, ['n2']);
+  await founder.node.close();
+  const address = site.address('b', 'n1');
+  const moved = await site.start('old', 'n1', { address });
+  await untilRefusal(first(others), 'WRONG_ADDRESS');
+  await moved.write('second');
+  await moved.node.members.add('n1', address);
+  expect(await first(others).read()).toEqual(['first', 'second']);
+});
+
+it.concurrent('runs on a directory again whose mark was cleared, but never with the peer that has followed its copy', async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const { founder, others, at } = await grow(site, ['n2']);
+  const learner = first(others);
+  await founder.node.close();
+  await site.copy('old', 'copy', 'n1');
+  const copy = await site.start('copy', 'n1', at('n1'));
+  await copy.write('test');
+  await learner.read();
+  await copy.node.close();
+  const marked = await site.start('old', 'n1', at('n1'));
+  await expect(marked.node.failed).rejects.toMatchObject({ code: 'DATA_LOST' });
+  await marked.node.close();
+
+  const directory = join(site.root, 'old', 'n1');
+  await expect(clearMark(site.root)).rejects.toThrow('not the data directory');
+  expect(await clearMark(directory)).toMatch('older copy');
+  await expect(site.start('old', 'n1', at('n1'))).rejects.toMatchObject({ code: 'DATA_LOST' });
+  await clearMark(directory, { acceptDataLoss: true });
+  learner.refusals.clear();
+  const cleared = await site.start('old', 'n1', at('n1'));
+  for (const side of [cleared, learner]) await untilRefusal(side, 'IDENTITY_MISMATCH');
+  expect((await learner.node.status()).reason).toMatch('n2 has worked with another copy');
+  await cleared.write('second');
+  expect(await cleared.read()).toEqual(['first', 'second']);
+});

@@ -1,0 +1,201 @@
+/** Nodes of `embed` and `open` on real directories and sockets, behind one interface. */
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { EngineKind } from '@synod/core';
+import { reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { expect, type TestContext, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { connect as connectToMachine } from '../src/client.js';
+import { type Client, connect, type EmbeddedStore, embed, machine, open } from '../src/index.js';
+
+export type Product = 'store' | 'open';
+
+/** A list of texts, as a node or a client sees it. */
+export interface Notes {
+  /** Adds a text, and returns a number that can be used as a fencing token. */
+  write(text: string): Promise<number>;
+  /** Returns the texts in alphabetical order, by a linearizable read. */
+  read(timeoutMs?: number): Promise<readonly string[]>;
+}
+
+export interface RealNode extends Notes {
+  readonly node: Pick<EmbeddedStore, 'id' | 'members' | 'status' | 'explain' | 'backup' | 'close' | 'failed'>;
+  /** The codes of the refusals that the node has sent or received. */
+  readonly refusals: Set<string>;
+}
+
+export interface StartOptions {
+  readonly peers?: Readonly<Record<string, string>>;
+  readonly address?: string;
+  readonly join?: string;
+  readonly cluster?: string;
+  /** Port for clients. */
+  readonly port?: number;
+}
+
+export const founders = ['n1', 'n2', 'n3'];
+const token = 'the same token in all clusters';
+const timeoutMs = 60_000;
+
+const notes = machine({
+  initial: { texts: new Set<string>() },
+  commands: {
+    add(state, text: string, { index }) {
+      state.texts.add(text);
+      return index;
+    },
+  },
+  views: { texts: (state) => [...state.texts].sort() },
+});
+
+function notesOf(client: Client): Notes {
+  const keys = client.keys('notes/', 'text');
+  return {
+    async write(text) {
+      // A write whose outcome is unknown can be repeated.
+      await vi.waitFor(() => keys.put(text, '', { timeoutMs }), timeoutMs);
+      const lock = await client.lock(text, { timeoutMs });
+      await lock.release();
+      return Number(lock.token);
+    },
+    async read(limitMs = timeoutMs) {
+      const texts: string[] = [];
+      for await (const { key } of keys.list({ timeoutMs: limitMs })) texts.push(key);
+      return texts;
+    },
+  };
+}
+
+/** The directories, addresses and nodes of one test. All are closed when it ends. */
+export class Site {
+  readonly product: Product;
+  readonly engine: EngineKind;
+  readonly root: string;
+  /** The errors with which nodes have stopped, by directory. */
+  readonly failures = new Map<string, unknown>();
+  readonly #firstPort: number;
+  readonly #ports = new Map<string, number>();
+  readonly #opened: { close(): unknown }[] = [];
+
+  static async create(product: Product, engine: EngineKind, { onTestFinished }: TestContext): Promise<Site> {
+    const site = new Site(product, engine, await temporaryDirectory('epochs'), await reservePorts(12));
+    onTestFinished(async () => void (await Promise.all(site.#opened.map((each) => each.close()))));
+    return site;
+  }
+
+  private constructor(product: Product, engine: EngineKind, root: string, firstPort: number) {
+    this.product = product;
+    this.engine = engine;
+    this.root = root;
+    this.#firstPort = firstPort;
+  }
+
+  /** Returns the same port for the same name. */
+  port(name: string): number {
+    const port = this.#ports.get(name) ?? this.#firstPort + this.#ports.size;
+    this.#ports.set(name, port);
+    return port;
+  }
+
+  /** Returns the address of a node in one of several networks. */
+  address(network: string, id: string): string {
+    return `ws://127.0.0.1:${this.port(`${network} ${id}`)}`;
+  }
+
+  peers(network: string, ids = founders): Record<string, string> {
+    return Object.fromEntries(ids.map((id) => [id, this.address(network, id)]));
+  }
+
+  /** Copies the directory of a node, as a snapshot of its volume does. */
+  copy(from: string, to: string, id: string): Promise<void> {
+    const filter = (path: string) => !/lock(\.socket)?$/.test(path);
+    return cp(join(this.root, from, id), join(this.root, to, id), { recursive: true, filter });
+  }
+
+  /** Opens a node on the directory `folder/id`. */
+  async start(folder: string, id: string, { port, ...given }: StartOptions): Promise<RealNode> {
+    const refusals = new Set<string>();
+    const options = {
+      ...given,
+      id,
+      token,
+      engine: this.engine,
+      directory: join(this.root, folder, id),
+      onEvent: ({ event }: { readonly event: object }) => {
+        if ('refusal' in event) refusals.add((event.refusal as { code: string }).code);
+      },
+    };
+    const started = await (this.product === 'store'
+      ? startStore(options, port)
+      : startMachine(options, port));
+    started.node.failed.catch((error: unknown) => this.failures.set(`${folder}/${id}`, error));
+    this.#opened.push(started.node);
+    return { ...started, refusals };
+  }
+
+  /** Opens the nodes in `peers`. */
+  startAll(folder: string, options: StartOptions): Promise<RealNode[]> {
+    return Promise.all(Object.keys(options.peers ?? {}).map((id) => this.start(folder, id, options)));
+  }
+
+  /** Connects a client that is not a node. */
+  connect(port: number): Notes {
+    if (this.product === 'store') {
+      const client = connect(`http://127.0.0.1:${port}`);
+      this.#opened.push(client);
+      return notesOf(client);
+    }
+    const client = connectToMachine<typeof notes>(`ws://127.0.0.1:${port}`, { WebSocket });
+    this.#opened.push(client);
+    return {
+      write: (text) => vi.waitFor(() => client.commands.add(text, { timeoutMs }), timeoutMs),
+      read: () => client.read('texts', { timeoutMs }),
+    };
+  }
+}
+
+type Options = Omit<Parameters<typeof embed>[0], 'serve' | 'client'>;
+
+async function startStore(options: Options, port: number | undefined) {
+  const node = await embed({ ...options, ...(port && { serve: { port } }) });
+  return { node, ...notesOf(node.client) };
+}
+
+async function startMachine(options: Options, port: number | undefined) {
+  const serve = { port: port ?? 0, commands: ['add'], views: ['texts'] } as const;
+  const node = await open({ ...options, machine: notes, ...(port && { serve }) });
+  return {
+    node,
+    write: (text: string) => node.commands.add(text, { timeoutMs }),
+    read: (limitMs = timeoutMs) => node.read((state) => [...state.texts].sort(), { timeoutMs: limitMs }),
+  };
+}
+
+/** Returns the first of several nodes. */
+export function first(nodes: readonly RealNode[]): RealNode {
+  return nodes[0] ?? expect.unreachable();
+}
+
+/** Closes nodes. */
+export async function closeAll(nodes: readonly RealNode[]): Promise<void> {
+  await Promise.all(nodes.map(({ node }) => node.close()));
+}
+
+/** Waits until a node has sent or received a refusal. */
+export async function untilRefusal({ refusals }: RealNode, code: string): Promise<void> {
+  await vi.waitFor(() => expect([...refusals]).toContain(code), timeoutMs);
+}
+
+/** Waits until a node reports that it was removed. */
+export async function untilRemoved({ node }: RealNode): Promise<void> {
+  await vi.waitFor(async () => expect((await node.status()).reason).toMatch('was removed'), timeoutMs);
+}
+
+/** Waits until the diagnosis of a node names another epoch. */
+export async function untilOtherEpoch({ node }: RealNode): Promise<void> {
+  const codes = async () => (await node.explain()).findings.map(({ code }) => code);
+  await vi.waitFor(async () => expect(await codes()).toContain('OTHER_EPOCH'), {
+    timeout: timeoutMs,
+    interval: 250,
+  });
+}
