@@ -1,31 +1,26 @@
 /**
  * Epochs tell two histories apart that have the same cluster name, token and node ids. A recovery draws a new epoch. A
  * cluster that is founded takes its epoch from the incarnation of its first founder, once that founder is admitted: only
- * one incarnation of a node is ever admitted, so the founders need no agreement. The other nodes learn it from any peer.
+ * one incarnation of a node is ever admitted, so the founders need no agreement. The other nodes know only the beginning
+ * of the epoch until they learn the rest from any peer.
  *
  * docs/guide/epochs.md explains how the checks in this folder work together.
  */
 import type { Epoch, HelloRefusal, Incarnation, NodeId } from '@synod/core';
 
-/** Epoch of a node that is admitted to a founded cluster, but has not learned the random part yet. */
-export const incompleteEpoch: Epoch = '0';
+/** The beginning of the epoch of every cluster that is founded empty. */
+export const foundedEpoch: Epoch = '0';
 
-/** Number of hexadecimal digits in the random part. */
-const digits = 16;
+/** Number of hexadecimal digits in the random part of a complete epoch. */
+export const epochDigits = 16;
 
-/** Returns the epoch of a cluster whose first founder has the given incarnation. */
-export function foundingEpoch(incarnation: Incarnation): Epoch {
-  return `0-${incarnation.slice(0, digits)}`;
-}
+/** Name of the mark with the beginning of the epoch, in a storage that was given a state before its first start. */
+export const seededEpochMark = 'seeded-epoch';
 
-/**
- * Returns a new epoch for a recovery.
- *
- * @param previous - Epoch that the data comes from, if it is known.
- */
-export function nextEpoch(previous: Epoch = incompleteEpoch): Epoch {
-  const random = [...crypto.getRandomValues(new Uint8Array(digits / 2))];
-  return `${recoveriesOf(previous) + 1}-${random.map((byte) => byte.toString(16).padStart(2, '0')).join('')}`;
+/** Fills up the beginning of an epoch with digits of the first founder's incarnation. */
+export function completeEpoch(beginning: Epoch, incarnation: Incarnation): Epoch {
+  const [recoveries, digits = ''] = beginning.split('-');
+  return `${recoveries}-${(digits + incarnation).slice(0, epochDigits)}`;
 }
 
 /** Returns the number of recoveries that have led to an epoch; 0 for a cluster that was founded empty. */
@@ -36,8 +31,7 @@ export function recoveriesOf(epoch: Epoch): number {
 /** Returns whether two nodes are known to have different histories. A node with an empty storage has no epoch yet. */
 export function epochsDiffer(one: Epoch | undefined, other: Epoch | undefined): boolean {
   if (one === undefined || other === undefined) return false;
-  if (one === incompleteEpoch || other === incompleteEpoch) return recoveriesOf(one) !== recoveriesOf(other);
-  return one !== other;
+  return !one.startsWith(other) && !other.startsWith(one);
 }
 
 /** A node and its epoch. */

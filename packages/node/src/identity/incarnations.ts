@@ -18,7 +18,7 @@ import { isStorageFull } from '../disk/marks.js';
 import { DataLostError, IncarnationLostError } from '../errors.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
-import { epochsDiffer, foundingEpoch, incompleteEpoch } from './epoch.js';
+import { completeEpoch, foundedEpoch } from './epoch.js';
 
 interface Loop extends LoopCore {
   readonly marks: Marks;
@@ -138,9 +138,8 @@ export class Incarnations {
 
   /** Adopts the epoch of the cluster from a member, unless this node knows it already. */
   learnEpoch(epoch: Epoch | undefined): void {
-    const own = this.identity.epoch;
-    if (epoch === undefined || epoch === own || epochsDiffer(own, epoch)) return;
-    if (own !== undefined && own !== incompleteEpoch) return;
+    const { epoch: own = '' } = this.identity;
+    if (epoch === undefined || epoch === own || !epoch.startsWith(own)) return;
     this.identity = { ...this.identity, epoch };
     this.#loop.identities.introduceAgain();
     if (this.admission.admitted) this.#saveEpoch();
@@ -195,8 +194,8 @@ export class Incarnations {
     const loop = this.#loop;
     this.#isAdmitting = true;
     const { incarnations } = loop.storage;
-    const { id, founders, epoch: heard = incompleteEpoch } = this.identity;
-    const epoch = heard === incompleteEpoch && id === founders[0] ? foundingEpoch(incarnations.own) : heard;
+    const { id, founders, epoch: heard = foundedEpoch } = this.identity;
+    const epoch = id === founders[0] ? completeEpoch(heard, incarnations.own) : heard;
     incarnations.admit({ ...this.identity, epoch }).then(
       () => {
         if (loop.hasEnded || this.loss !== undefined) return;

@@ -17,7 +17,7 @@ import {
 } from '@synod/core';
 import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
 import type { Platform } from '../platform.js';
-import { incompleteEpoch } from './epoch.js';
+import { foundedEpoch, seededEpochMark } from './epoch.js';
 import { settingText } from './shared-settings.js';
 
 /**
@@ -41,13 +41,14 @@ export function nodeIdentityOf(
     throw new InvalidArgumentError(`the transport has the id ${local}: use a transport with the id ${id}`);
   const identity = { id, founders: [...founders].sort(), ...(clusterId === undefined ? {} : { clusterId }) };
   const recorded = storage.incarnations.identity;
-  if (recorded === undefined) return identity;
+  const seeded = storage.incarnations.marks?.get(seededEpochMark);
+  if (recorded === undefined) return seeded === undefined ? identity : { ...identity, epoch: seeded };
   if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);
   if (recorded.clusterId !== undefined && clusterId !== undefined && clusterId !== recorded.clusterId)
     throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
   if (listOf(founders) !== listOf(recorded.founders))
     throw new IdentityMismatchError('founders', listOf(recorded.founders), listOf(founders));
-  return { ...identity, epoch: recorded.epoch ?? incompleteEpoch };
+  return { ...identity, epoch: recorded.epoch ?? foundedEpoch };
 }
 
 /**

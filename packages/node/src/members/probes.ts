@@ -8,6 +8,7 @@
  * - Nodes of different epochs both report it.
  */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import { parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { NotLeaderError } from '../errors.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
@@ -49,6 +50,7 @@ export class Probes {
   answer(probe: Probe): MemberList {
     const { id, index, urls } = probe;
     const { engine, events, incarnations, transport } = this.#loop;
+    parseNodeId(id, 'id');
     const refusal = epochRefusal(incarnations.identity, probe);
     this.#checkOwnDisk(probe, refusal === undefined);
     if (refusal !== undefined) {

@@ -27,13 +27,14 @@ import {
   parseString,
 } from '@synod/core/toolkit';
 import { createDirectory, openWalDirectory, useWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { nextEpoch } from '../../identity/epoch.js';
+import { seededEpochMark } from '../../identity/epoch.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
 import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, exists, syncDirectory } from '../new-file.js';
 import { readBackup } from './backup-file.js';
 import type { BackupHeader } from './backup-format.js';
 import { firstNumberAfter } from './first-number.js';
+import { nextEpoch, seededEpoch } from './new-epoch.js';
 
 /** Options of a new cluster. */
 export interface NewCluster {
@@ -162,6 +163,7 @@ export async function seedNode(
   const storage = await openWalDirectory(directory);
   try {
     if (storage.recover().identity !== undefined) return;
+    await storage.incarnations.mark?.(seededEpochMark, seededEpoch(machine.snapshot()));
     await storeState(storage, founders, engine, machine, firstEntry);
   } finally {
     await storage.close();

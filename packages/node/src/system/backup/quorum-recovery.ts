@@ -22,7 +22,7 @@ import {
 } from '@synod/core';
 import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { nextEpoch } from '../../identity/epoch.js';
+import { nextEpoch } from './new-epoch.js';
 import { SnapshotStore } from '../../snapshots/snapshot-store.js';
 import type { BackupHooks } from '../../state/backup-hooks.js';
 import { checkKind, readMachineKind } from '../machine-kind.js';
