@@ -60,8 +60,9 @@ export class ClusterMembers {
    */
   get clusterId(): bigint {
     const { cluster, epoch } = this.#node;
+    // Founders that were prepared separately know only the first ten characters of their epoch from the start.
     if (this.#clusterId === 0n && epoch !== undefined)
-      this.#clusterId = numericIdOf(recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch}`);
+      this.#clusterId = numericIdOf(recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch.slice(0, 10)}`);
     return this.#clusterId;
   }
 

@@ -22,7 +22,6 @@ import {
 } from '@synod/core';
 import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
-import { nextEpoch } from './new-epoch.js';
 import { SnapshotStore } from '../../snapshots/snapshot-store.js';
 import type { BackupHooks } from '../../state/backup-hooks.js';
 import { checkKind, readMachineKind } from '../machine-kind.js';
@@ -31,6 +30,7 @@ import { exists } from '../new-file.js';
 import { systemScheduler } from '../paced-input.js';
 import { firstNumberAfter } from './first-number.js';
 import { storeSnapshot } from './new-cluster.js';
+import { nextEpoch } from './new-epoch.js';
 
 /** Options of {@link recoverQuorum}. */
 export interface RecoveryOptions {
