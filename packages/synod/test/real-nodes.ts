@@ -154,7 +154,7 @@ export class Site {
   }
 }
 
-type Options = Omit<Parameters<typeof embed>[0], 'serve' | 'client'>;
+type Options = Pick<Parameters<typeof embed>[0], 'id' | 'directory'>;
 
 async function startStore(options: Options, port: number | undefined) {
   const node = await embed({ ...options, ...(port && { serve: { port } }) });
