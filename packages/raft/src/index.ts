@@ -29,5 +29,4 @@ export type {
   Vote,
 } from './messages.js';
 export type { RaftLimits, RaftOptions } from './options.js';
-export { type QuorumRecovery, type QuorumRecoveryOptions, recoverQuorum } from './quorum-recovery.js';
 export { createRaftEngine, restoreRaftEngine } from './raft-engine.js';

@@ -17,7 +17,7 @@
  */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseKnown } from '@synod/core/toolkit';
+import { parseFunction, parseKnown } from '@synod/core/toolkit';
 import { call, events, parseInput, read, watch } from './clients/client-requests.js';
 import { ClientConnection, type ClientSocket } from './clients/connection.js';
 import type { EventLog, LoggedEvent } from './machine/event-log.js';
@@ -37,6 +37,11 @@ export interface ConnectOptions {
   readonly WebSocket?: new (
     url: never,
   ) => ClientSocket;
+  /**
+   * Called with the new `context.epoch` when the client finds that the cluster was restored or recovered. Acknowledged
+   * commands may then be lost, so give up what they have granted, such as a lock.
+   */
+  readonly onEpoch?: ((epoch: number) => void) | undefined;
 }
 
 /** What a view returns. */
@@ -120,14 +125,14 @@ export type ClientOf<M> =
  * ```
  */
 export function connect<M>(url: string | readonly string[], options: ConnectOptions = {}): ClientOf<M> {
-  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'] } = parseKnown(options, 'options', [
-    'WebSocket',
-  ]);
+  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'], onEpoch } = parseKnown(options, 'options', ['WebSocket', 'onEpoch']);
+  if (onEpoch !== undefined) parseFunction(onEpoch, 'onEpoch');
   if (WebSocket === undefined)
     throw new InvalidArgumentError(
       'this platform has no WebSocket: install the package ws, and pass its WebSocket class in the options',
     );
   const connection = new ClientConnection([url].flat(), (address) => new WebSocket(address as never));
+  connection.onEpoch = onEpoch;
   const commands = new Proxy(
     {},
     {

@@ -10,7 +10,7 @@ import { Packr } from 'msgpackr';
 import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { connect } from '../src/client.js';
-import { type EventLog, machine, open } from '../src/index.js';
+import { type EventLog, machine, open, recoverQuorum } from '../src/index.js';
 import { encode } from '../src/state/codec.js';
 
 const config = machine({
@@ -47,6 +47,22 @@ const openNode = () =>
     directory,
     serve: { port, commands: ['set', 'fail'], views: ['flags'], origins: ['https://example.org'] },
   });
+
+it('a client learns of a new epoch', async () => {
+  const onEpoch = vi.fn();
+  await using old = await openNode();
+  await old.read(() => true);
+  const client = connect<typeof config>(`ws://127.0.0.1:${port}`, { WebSocket, onEpoch });
+  onTestFinished(() => client.close());
+  // The ping, whose answer has the epoch, is sent when the connection opens.
+  for (const name of ['a', 'b']) await client.commands.set({ name, on: true });
+  await old.close();
+  expect(onEpoch).not.toHaveBeenCalled();
+  await recoverQuorum({ directory });
+  await using _recovered = await openNode();
+  await vi.waitFor(() => expect(onEpoch).toHaveBeenCalledOnce(), 60_000);
+  expect(onEpoch.mock.calls[0]?.[0]).toBeGreaterThan(0);
+});
 
 it('calls are executed once, and views continue with the newest value, when the node restarts', async () => {
   let node = await openNode();

@@ -60,6 +60,9 @@ const optionByStatus: Readonly<Record<string, string>> = {
 
 /** The connection. */
 export class ClientConnection {
+  /** Called when a node that is up to date has another epoch than the one before. */
+  onEpoch: ((epoch: number) => void) | undefined;
+  #epoch: number | undefined;
   readonly #urls: readonly string[];
   readonly #createSocket: (url: string) => ClientSocket;
   /**
@@ -251,6 +254,12 @@ export class ClientConnection {
     this.#timer = setTimeout(connect, delayMs * (0.5 + Math.random() / 2));
   }
 
+  #confirm(lags: ReadonlyMap<number, number> | undefined, epoch = 0): void {
+    for (const [number, lagMs] of lags ?? []) this.#open.get(number)?.confirmed?.(lagMs);
+    if (epoch !== (this.#epoch ?? epoch)) queueMicrotask(() => this.onEpoch?.(epoch));
+    this.#epoch = epoch;
+  }
+
   #receive(bytes: Uint8Array<ArrayBuffer>): void {
     let message: ServerMessage;
     try {
@@ -260,8 +269,7 @@ export class ClientConnection {
     }
     if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) this.#silentPings = 0;
     if (message[0] === 0) {
-      if (message[1] === 'value' && message[2] === true)
-        for (const [number, lagMs] of message[3] ?? []) this.#open.get(number)?.confirmed?.(lagMs);
+      if (message[1] === 'value' && message[2] === true) this.#confirm(message[3], message[4]);
       this.#attempts = 0;
       this.#silentPingsMax = silentPingsMin;
     }

@@ -129,7 +129,7 @@ export class ServedClient {
     const isCurrent = await reads.read(() => true, pingRead).catch(() => false);
     this.#isAnsweringPing = false;
     const lags = [...this.#watches].map(([watch, progress]) => [watch, reads.lagOf(progress)] as const);
-    await this.#send([number, 'value', isCurrent, new Map(lags)]);
+    await this.#send([number, 'value', isCurrent, new Map(lags), reads.epoch]);
   }
 
   async #answer(message: CallMessage | ReadMessage | WatchMessage, signal: AbortSignal): Promise<void> {

@@ -51,6 +51,11 @@ export class Reads {
     this.#queries = new Queries(state, clock);
   }
 
+  /** The epoch of the local state. */
+  get epoch(): number {
+    return this.#state.epoch;
+  }
+
   async read<Value>(select: (state: never) => Value, options: ReadOptions = {}): Promise<Value> {
     const {
       timeoutMs,

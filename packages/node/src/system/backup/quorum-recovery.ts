@@ -52,6 +52,8 @@ export interface Recovery {
   readonly before: Membership;
   /** The last entry that it can apply. Among several survivors, choose the highest term, and then the highest index. */
   readonly logEnd: LogPosition;
+  /** Damage of its disk that was not repaired, if any. The log may then lack more than it would otherwise. */
+  readonly damage?: string | undefined;
 }
 
 /**
@@ -90,7 +92,7 @@ export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery>
     const before = change
       ? readMembership(new ByteReader(change.data))
       : (recovered.snapshot?.membership ?? createMembership(identity.founders));
-    const recovery = { id: identity.id, before, logEnd: { index, term } };
+    const recovery = { id: identity.id, before, logEnd: { index, term }, damage: recovered.damage?.reason };
     checkSurvivors(recovery, parseArray(survivors ?? [identity.id], 'survivors'));
     if (machine === undefined) return recovery;
     checkKind(directory, await readMachineKind(directory), machine.machineKind);
