@@ -26,19 +26,24 @@ function scriptedStore() {
     store.pageBytes.push(kvs.length * store.value.length);
     return { header: store.header, kvs, more: rest.length > limit };
   };
+  const lease = () => ({ header: store.header, ID: 7n, TTL: 3600 });
   const start: Channel['start'] = ({ method, frame }, receiver) => {
     queueMicrotask(() => {
       const isWatch = method.method === 'Watch';
       const header = { ...store.header, revision: store.header.revision - store.lag };
-      receiver.onFrame(encodeFrame(method.response, isWatch ? { header, created: true } : page(frame)));
+      const other = () => (method.method === 'Range' ? page(frame) : lease());
+      receiver.onFrame(encodeFrame(method.response, isWatch ? { header, created: true } : other()));
       if (isWatch) store.watches.push(receiver);
       else receiver.onEnd();
     });
     return { resume() {}, cancel() {} };
   };
-  const client = createClient([{ name: 'scripted', start, close() {} }]);
+  const warnings: string[] = [];
+  const client = createClient([{ name: 'scripted', start, close() {} }], {
+    onWarning: ({ message }) => void warnings.push(message),
+  });
   onTestFinished(() => client.close());
-  return { store, keys: client.keys('', 'bytes') };
+  return { store, client, warnings, keys: client.keys('', 'bytes') };
 }
 
 test.each([
@@ -53,6 +58,24 @@ test.each([
   for (const watch of store.watches) watch.onEnd();
   await expect(next).rejects.toMatchObject({ code: 'COMPACTED' });
   await expect.poll(() => [...mirror.current.keys()]).toEqual(['b']);
+});
+
+test('a new epoch ends the sessions, even if their leases were restored, and the old one is then refused', async () => {
+  const { store, client, warnings, keys } = scriptedStore();
+  const [old, before] = [store.header, await client.session()];
+  store.header = { clusterId: 2n, revision: 1.8e15 };
+  const after = await client.session();
+  expect([before.signal.reason?.code, after.isAlive]).toEqual(['SESSION_LOST', true]);
+  expect(warnings[0]).toContain('new epoch');
+  store.header = old;
+  await expect(keys.get('a', { timeoutMs: 1000 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+  await expect(keys.delete('a')).rejects.toMatchObject({
+    message: expect.stringContaining('earlier epoch'),
+    effect: 'unknown',
+  });
+  store.header = { clusterId: 3n, revision: 1.9e15 };
+  expect(await keys.revision()).toBe(1.9e15);
+  expect(after.isAlive).toBe(false);
 });
 
 test('a member that lags is not taken for a restored store', async () => {

@@ -125,7 +125,11 @@ export type ClientOf<M> =
  * ```
  */
 export function connect<M>(url: string | readonly string[], options: ConnectOptions = {}): ClientOf<M> {
-  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'], onEpoch } = parseKnown(options, 'options', ['WebSocket', 'onEpoch']);
+  const { WebSocket = globalThis.WebSocket as ConnectOptions['WebSocket'], onEpoch } = parseKnown(
+    options,
+    'options',
+    ['WebSocket', 'onEpoch'],
+  );
   if (onEpoch !== undefined) parseFunction(onEpoch, 'onEpoch');
   if (WebSocket === undefined)
     throw new InvalidArgumentError(

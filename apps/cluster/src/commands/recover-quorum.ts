@@ -67,7 +67,8 @@ async function run({ data: directory, members, yes }: RecoverFlags): Promise<voi
   printLine(`  old members    ${before.members.map((member) => `${member.id} (${member.role})`).join(', ')}`);
   printLine(`  new members    ${id}, in a new epoch`);
   printLine(`  removed        ${paint.red(removed.join(', ') || 'none')}`);
-  if (damage !== undefined) printLine(`  damaged        ${paint.red(damage)}: prefer another node, or a backup`);
+  if (damage !== undefined)
+    printLine(`  damaged        ${paint.red(damage)}: prefer another node, or a backup`);
   if (yes !== true) return printLine('\nNothing was changed. Use --yes to apply the change.');
   printLine(`\nDone. Start ${id} as usual. Other nodes must join with new ids and empty directories.`);
 }

@@ -10,6 +10,7 @@ import type { MessageName, Wire } from '../wire/messages.js';
 import { type Decoded, decode, encodeFrame, prefixBytes } from '../wire/protobuf.js';
 import { RpcError, status } from '../wire/rpc.js';
 import { MessageFactory, type Method, methods } from '../wire/schema.js';
+import { Epochs } from './epochs.js';
 import { failureOf, judge, timeoutOf, type Verdict } from './failures.js';
 import { proofMs, Route } from './route.js';
 import { type ClientOptions, type ClientSettings, resolveSettings } from './settings.js';
@@ -69,6 +70,7 @@ const streamQueueBytesMax = 64 * 1024;
 export class Connection {
   readonly settings: ClientSettings;
   readonly shutdown: Shutdown;
+  readonly epochs: Epochs;
   /** The key that proofs of progress read. A refusal is a proof too, but it would show in the store's monitoring. */
   readableKey: Uint8Array = Buffer.from('health');
   /** When the latest successful proof of any server was requested; see `route.ts`. */
@@ -91,6 +93,7 @@ export class Connection {
   constructor(channels: readonly Channel[], options: ClientOptions = {}) {
     this.settings = resolveSettings(options);
     this.shutdown = new Shutdown(this.settings);
+    this.epochs = new Epochs(this.settings.warn);
     const { token } = this.settings;
     // With `hasleader`, a server that is cut off from the majority refuses calls and ends its watches.
     this.#anonymous = {
@@ -185,7 +188,7 @@ export class Connection {
       for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
         exchange.resume();
         for (const frame of frames) {
-          const outcome = decodeResponse(name, frame);
+          const outcome = decodeResponse(name, frame, this.epochs);
           if ('error' in outcome) throw failure(outcome.error);
           yield outcome.response;
         }
@@ -266,7 +269,7 @@ export class Connection {
       policy.onAttempt?.(route);
       const startMs = performance.now();
       const answer = await this.#attempt(channel, { method, frame, metadata }, limitMs, signal);
-      const outcome = 'error' in answer ? answer : decodeResponse(name, answer);
+      const outcome = 'error' in answer ? answer : decodeResponse(name, answer, this.epochs);
       this.#trackSilence(route, outcome, startMs);
       if (!('error' in outcome)) return outcome.response;
       const { error, isUnsent } = outcome;
@@ -450,12 +453,14 @@ function methodOf(name: CallName): Method {
 function decodeResponse<Name extends CallName>(
   name: Name,
   frame: Buffer,
+  epochs: Epochs,
 ): { readonly response: Response<Name> } | Failure {
   try {
     // One revision can delete any number of keys.
     const factory = new MessageFactory(Number.POSITIVE_INFINITY);
     const response: unknown = decode(`${name}Response` as MessageName, frame, prefixBytes, factory);
-    return { response: response as Response<Name> };
+    const error = epochs.observe(Object(response).header);
+    return error === undefined ? { response: response as Response<Name> } : { error, isUnsent: false };
   } catch (error) {
     const message = `the answer cannot be decoded: ${describeThrown(error)}`;
     return { error: new RpcError(status.internal, message), isUnsent: false };

@@ -16,7 +16,7 @@ export interface ClientOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * Receives the problems that no caller sees, because the client handles them in the background: a store that stays
-   * unreachable, an invalid value in a mirror, a lost lock, a job that throws (the `cause`). Default: `process.emitWarning`.
+   * unreachable, an invalid value in a mirror, a lost lock, a restored store, a job that throws (the `cause`). Default: `process.emitWarning`.
    */
   readonly onWarning?: ((problem: Error) => void) | undefined;
 }

@@ -111,6 +111,12 @@ export class Lease implements Session {
     this.#renewal = new Scope(ended);
     this.signal = this.#scope.signal;
     this.#detach = onAbort(workEnded, () => void this.close());
+    // A restored store may have the lease, but not the keys that were attached to it, or keys that were released.
+    const epoch = connection.epochs.ended;
+    onAbort(
+      this.#renewal.signal,
+      onAbort(epoch, () => this.lose(epoch.reason)),
+    );
     void this.#renewRegularly();
   }
 

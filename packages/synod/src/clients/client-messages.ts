@@ -62,7 +62,13 @@ export type ClientMessage =
 /** A message from a node to a client. */
 export type ServerMessage =
   /** The answer to a ping also says for each watch how many milliseconds it is behind the node, and has the epoch. */
-  | readonly [number: number, type: 'value', value: unknown, lags?: ReadonlyMap<number, number>, epoch?: number]
+  | readonly [
+      number: number,
+      type: 'value',
+      value: unknown,
+      lags?: ReadonlyMap<number, number>,
+      epoch?: number,
+    ]
   | readonly [
       number: number,
       type: 'error',
