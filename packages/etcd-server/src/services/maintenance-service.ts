@@ -23,7 +23,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
   const alarmChanges = { inFlight: 0 };
   return {
     async Status(_, call) {
-      await access.authorize(call, anyUser);
+      await access.authorize(call, rootOnly);
       return statusOf(backend);
     },
     Alarm: async (request, call) => ({

@@ -1,6 +1,6 @@
 /**
- * Who may make which call of etcd's API while authentication is enabled. The table follows the source of etcd 3.5.33
- * and of its main branch in August 2026. Where they differ (`AuthStatus`), it has the stricter rule.
+ * Who may make which call of etcd's API while authentication is enabled. The table follows etcd 3.5.30, the source of 3.5.33
+ * and its main branch in August 2026. Where they differ (`Status`, `AuthStatus`, open ranges), it has the stricter rule.
  */
 import { encodeFrame, type Method, methods, openChannels } from '@synod/etcd-client/wire';
 import { jsonPaths } from '../../src/wire/json-gateway.js';
@@ -72,7 +72,7 @@ export const callTable: readonly Row[] = [
   ['MemberPromote', { ID: unknownMember }, rootOnly],
   ['MemberRemove', { ID: unknownMember }, rootOnly],
   ['MemberAdd', { peerURLs: ['http://127.0.0.1:1'], isLearner: true }, rootOnly],
-  ['Status', {}, loggedIn],
+  ['Status', {}, rootOnly],
   ['Alarm', {}, loggedIn],
   ['Alarm', { action: 1, alarm: 1, memberID: unknownMember }, rootOnly],
   ['Alarm', { action: 2, alarm: 1, memberID: unknownMember }, rootOnly],
