@@ -2,12 +2,13 @@
 import type { NodeId } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { readIdentityMessage, writeIdentityMessage } from '../src/identity/identity-messages.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, type Started, stop } from './nodes.js';
 import type { TestSettings } from './open-node.js';
 import { HeldTransport } from './scripted-engine.js';
-import { openSolo } from './single-node.js';
+import { openSolo, type Solo } from './single-node.js';
 
 const incarnationOf = ({ node }: Started) => node.platform.storage.incarnations.own;
 
@@ -194,4 +195,28 @@ it('the only voter keeps running when a peer refuses its incarnation', async () 
   await tick();
   expect(node.state).toBe('running');
   expect(storage.incarnations.marks?.has('wiped')).toBe(false);
+});
+
+it('a node is not retired by the writes of a copy that was started while it ran, but refuses their witness', async () => {
+  const reconnect = ({ transport }: Solo) => {
+    transport.handler.onPeerUp('n2');
+    const own = readIdentityMessage(transport.sent.at(-1)?.payload ?? new Uint8Array());
+    if (own.type !== 'introduction') expect.unreachable();
+    const theirs = { ...own, disowned: [], seen: { processId: 77, writes: 1000 } };
+    transport.handler.onPayload('n2', writeIdentityMessage(theirs));
+  };
+  const expectRefusal = async ({ node, tick }: Solo) => {
+    await tick();
+    expect(node.status()).toMatchObject({
+      state: 'running',
+      mismatches: [{ peer: 'n2', refusal: { reason: expect.stringContaining('another copy') } }],
+    });
+  };
+  const original = await openSolo();
+  reconnect(original);
+  await expectRefusal(original);
+  await original.node.stop();
+  const restarted = await openSolo({ storage: original.storage.reopen(), isConnected: false });
+  reconnect(restarted);
+  await expectRefusal(restarted);
 });

@@ -10,7 +10,7 @@ import type { AddressBook } from '../members/address-book.js';
 const markName = 'peer-addresses';
 
 /** The addresses of a peer when it was last accepted. They differ if this node reaches it through a proxy. */
-type Addresses = readonly [stated: string, dialed: string];
+type Addresses = readonly [stated: string, configured: string];
 
 /** The addresses with which the peers of one node were accepted. */
 export class PeerAddresses {
@@ -33,10 +33,10 @@ export class PeerAddresses {
   /** Records the address of a peer that connects, or returns why the peer is refused. */
   admit({ id, address }: PeerHello): HelloRefusal | undefined {
     if (address === undefined) return undefined;
-    const [stated, dialed] = [withoutScheme(address), withoutScheme(this.#book.of(id).peer)];
-    const [statedBefore, dialedBefore] = this.#accepted.get(id) ?? [];
-    const isExpected =
-      dialed !== dialedBefore || this.#book.candidates(id).map(withoutScheme).includes(stated);
+    const candidates = this.#book.candidates(id).map(withoutScheme);
+    const [stated, configured = ''] = [withoutScheme(address), candidates[0]];
+    const [statedBefore, configuredBefore] = this.#accepted.get(id) ?? [];
+    const isExpected = configured !== configuredBefore || candidates.includes(stated);
     if (this.differs(id, address) && !isExpected)
       return {
         code: 'WRONG_ADDRESS',
@@ -44,7 +44,7 @@ export class PeerAddresses {
           `${id} is known at ${statedBefore}, not at ${stated}. If it runs on a copy of the directory, stop it. ` +
           `If it has moved, run "synod member add ${id}=${address}", or start it with join`,
       };
-    this.#accepted.set(id, [stated, dialed]);
+    this.#accepted.set(id, [stated, configured]);
     void this.#marks.set(markName, JSON.stringify([...this.#accepted]));
     return undefined;
   }

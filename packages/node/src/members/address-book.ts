@@ -97,7 +97,7 @@ export class AddressBook {
   }
 
   /** Returns the peer addresses of a node from all sources, of which only one is used to connect. */
-  candidates(id: NodeId): readonly (string | undefined)[] {
+  candidates(id: NodeId): readonly [configured: string | undefined, ...others: (string | undefined)[]] {
     return [this.#configured.get(id)?.peer, this.#learned(id).peer, this.#introduced.get(id)];
   }
 

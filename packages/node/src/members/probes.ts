@@ -12,6 +12,7 @@ import { parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { NotLeaderError } from '../errors.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
+import { listOf } from '../identity/stored-identity.js';
 import type { NodeLoop } from '../loop/node-loop.js';
 import { describeRemoval } from '../waiting-report.js';
 import type { AddressBook } from './address-book.js';
@@ -74,7 +75,8 @@ export class Probes {
   }
 
   /** Acts on a probe whose sender knows this node with another disk. */
-  #checkOwnDisk({ id: peer, cluster, epoch = '', hasLeader, receiver }: Probe, isSameEpoch: boolean): void {
+  #checkOwnDisk(probe: Probe, isSameEpoch: boolean): void {
+    const { id: peer, cluster, epoch = '', founders = [], index = 0, hasLeader, receiver } = probe;
     const { id, incarnations, members, storage } = this.#loop;
     const { incarnation = storage.incarnations.own } = receiver;
     if (cluster !== this.#node.cluster || receiver.id !== id || incarnation === storage.incarnations.own)
@@ -83,8 +85,10 @@ export class Probes {
     if (isSameEpoch) return incarnations.refusedBy(peer, { code: 'INCARNATION_LOST', reason });
     // The only case in which another epoch stops a node: a founder on a wiped disk was not reached during its wait, and
     // has founded an empty cluster. If its real cluster works without it, both would accept writes.
-    const areFounded = [epoch, incarnations.identity.epoch ?? ''].every((each) => recoveriesOf(each) === 0);
-    if (areFounded && hasLeader && incarnations.canFoundAlone && members.index === 0)
+    const own = incarnations.identity;
+    const areFounded = [epoch, own.epoch ?? ''].every((each) => recoveriesOf(each) === 0);
+    const onlyTheirsHasGrown = listOf(founders) === listOf(own.founders) && index > 0 && members.index === 0;
+    if (incarnations.canFoundAlone && areFounded && onlyTheirsHasGrown && hasLeader)
       incarnations.recordLoss('wiped', peer);
   }
 
