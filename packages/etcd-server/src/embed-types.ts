@@ -62,7 +62,8 @@ export interface EmbeddedStore extends ApplicationNode {
    */
   backup(file: string): Promise<void>;
   /**
-   * Closes the client, which tells the holders of its locks to stop, and waits for them. Then transfers the leadership if
+   * Closes the client, which tells the holders of its locks to stop, and waits for them. It also waits, by default for at
+   * most 30 seconds, for other nodes that are doing the same and need a majority. Then it transfers the leadership if
    * this node leads, completes the requests in flight, and closes the node.
    *
    * @param options - Limits the wait for the holders. When the directory is opened again, the locks that were left are revoked.

@@ -7,7 +7,7 @@ import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/backup';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { connect, type EmbedOptions, embed } from '../src/index.js';
+import { connect, type EmbedOptions, embed, type Lock } from '../src/index.js';
 import { jsonClient, started } from './support/clients.js';
 
 afterAll(cleanUp);
@@ -178,6 +178,24 @@ describe('a single node', () => {
     await store.close();
     await expect(embed({ ...options, cluster: 'other' })).rejects.toThrow("set cluster: 'synod'");
   });
+});
+
+it('nodes that close together keep their majority until the work under a lock has ended', async () => {
+  const optionsOf = await clusterOf('n1', 'n2', 'n3');
+  const [busy, ...idle] = await Promise.all([
+    embed(optionsOf('n1')),
+    embed(optionsOf('n2')),
+    embed(optionsOf('n3')),
+  ]);
+  let closed: Promise<unknown> | undefined;
+  const work = async ({ guard }: Lock) => {
+    const idleClosed = Promise.all(idle.map((store) => store.close()));
+    closed = Promise.all([idleClosed, busy.close()]);
+    expect(await Promise.race([idleClosed, sleep(1000, 'still open')])).toBe('still open');
+    await busy.client.keys('').put('last', 1, { when: [guard] });
+  };
+  await busy.client.withLock('job', work, { timeoutMs: 30_000 });
+  await closed;
 });
 
 it('calls wait for a leader within their time limit, and fail without effect after it', async () => {

@@ -62,7 +62,7 @@ export class Shutdown {
     const stopListening = onAbort(signal, () => this.#patience.end());
     // Deferred, so that the listeners of the signal have run, one of which may be the caller.
     this.#closed ??= Promise.resolve().then(() => this.#run());
-    this.#steps.begun.end(new EtcdError('CLOSED', 'the client is closed: connect again'));
+    this.#steps.begun.end(new EtcdError('CLOSED', 'close() was called on this client'));
     await this.#closed.finally(stopListening);
   }
 
@@ -88,10 +88,10 @@ export class Shutdown {
     const { signal } = this.#patience;
     const remaining = () => [...this.#holders].filter(({ isRunning }) => isRunning || this.#hasLimit);
     await waitAtMost(timeoutMs, signal, endOf(this.#holders));
-    if (!signal.aborted && remaining().length > 0)
+    if (!this.#hasLimit && remaining().length > 0)
       warn(
         `close() still waits for the work under ${describeAll(remaining())}`,
-        'the work must end when its signal is aborted, and must not wait for close()',
+        'to limit this, pass timeoutMs. If the work itself waits for close(), neither will end',
       );
     while (!signal.aborted && remaining().length > 0)
       await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(remaining()));
@@ -99,7 +99,7 @@ export class Shutdown {
     if (this.#holders.size > 0)
       warn(
         `close() has not released ${describeAll([...this.#holders])}`,
-        'its work may still run, so it is left to expire. Release each lock when its signal is aborted, or use withLock',
+        `its work may still run, so it is left to expire. ${this.#hasLimit ? 'Give close() more time, or stop the work sooner' : 'Call release() before close(), or use withLock'}`,
       );
     this.#steps.workEnded.end(this.begun.reason);
     await waitAtMost(cleanUpMsMax, undefined, Promise.all(this.#cleanUps));

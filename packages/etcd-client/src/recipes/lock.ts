@@ -230,13 +230,17 @@ async function withLease<Outcome extends Ticket | undefined>(
   timeoutMs: number | undefined,
   attempt: (lease: Lease, signal: AbortSignal) => Promise<Outcome>,
 ): Promise<Outcome> {
-  const lease = await openLease(connection, subject, { ttlMs, signal: caller, timeoutMs });
+  const lease = await openLease(connection, `the place in the queue for ${subject}`, {
+    ttlMs,
+    signal: caller,
+    timeoutMs,
+  });
   const scope = new Scope(caller, lease.signal);
   try {
     const ticket = await attempt(lease, scope.signal);
     if (!lease.isAlive) throw abortError(lease.signal);
     if (ticket === undefined) await waitAtMost(Number.POSITIVE_INFINITY, caller, lease.close());
-    else lease.hold();
+    else lease.hold(subject);
     return ticket;
   } catch (error) {
     await waitAtMost(withdrawMsMax, undefined, lease.close());

@@ -86,7 +86,7 @@ export class Lease implements Session {
   /** Whether renewals continue after a loss, as the store may not have expired the lease. The owner must then close it. */
   outlivesLoss = false;
   readonly #connection: Connection;
-  readonly #subject: string;
+  #subject: string;
   readonly #ttlMs: number;
   /** Tells the owner to stop. */
   readonly #scope: Scope;
@@ -139,8 +139,9 @@ export class Lease implements Session {
     );
   }
 
-  /** Leaves the revocation to the owner. Closing the client then waits for it. */
-  hold(): void {
+  /** Leaves the revocation to the owner of a lock, which `subject` names from now on. Closing the client then waits for it. */
+  hold(subject: string): void {
+    this.#subject = subject;
     this.#detach();
     this.#detach = this.#connection.shutdown.waitFor(this.#subject, { isRunning: false });
   }

@@ -23,6 +23,7 @@ import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { countCalls } from './call-traffic.js';
 import type { ClientPortOptions } from './client-port.js';
+import { ClosingTogether } from './closing-together.js';
 import { type DirectStore, directChannel } from './direct-channel.js';
 import { ProcessLeases } from './process-leases.js';
 import { StoreHost } from './store-host.js';
@@ -72,10 +73,12 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
   if (!settings.memoryAlarm) warnOfLowMemory(node);
+  const together = new ClosingTogether(node);
   let closed: Promise<void> | undefined;
   const close = async (given?: CloseOptions) => {
     // The node serves until the holders of locks have finished. A later call can shorten that wait.
-    const finished = client.close(parseCloseOptions(given));
+    const limit = parseCloseOptions(given);
+    const finished = together.wait(client.close(limit), limit);
     closed ??= finished.then(() => host.drain()).finally(() => host.close());
     await closed;
   };

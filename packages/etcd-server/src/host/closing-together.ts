@@ -1,0 +1,44 @@
+/**
+ * Keeps the majority while all processes of an application shut down at once. The work under a lock needs the store until it
+ * has ended, so a node whose own client is closed stays while the client of another is still closing.
+ */
+import { sleep } from '@synod/core/toolkit';
+import type { CloseOptions } from '@synod/etcd-client';
+import type { ClusterNode } from '@synod/node';
+
+const method = 'etcd.isClosing';
+/** Times in milliseconds: the default limit of the wait, the pause between two questions, and the limit of one. */
+const times = { waitMs: 30_000, pauseMs: 100, answerMs: 1000 };
+
+/** The shutdown of one embedded node, as its peers see it. */
+export class ClosingTogether {
+  readonly #node: ClusterNode<unknown>;
+  #isClientClosing = false;
+  /** The limits of all calls of `close`. */
+  readonly #limits: { readonly endMs: number; readonly signal: AbortSignal | undefined }[] = [];
+
+  constructor(node: ClusterNode<unknown>) {
+    this.#node = node;
+    node.peers.handle(method, () => Uint8Array.of(Number(this.#isClientClosing)));
+  }
+
+  /** Resolves when this node's client and those of its connected peers have finished closing, or a limit has passed. */
+  async wait(clientClosed: Promise<void>, { timeoutMs = times.waitMs, signal }: CloseOptions): Promise<void> {
+    const { clock } = this.#node.platform;
+    if (this.#limits.push({ endMs: clock.now() + timeoutMs, signal }) === 1) this.#isClientClosing = true;
+    await clientClosed;
+    this.#isClientClosing = false;
+    const hasTime = () => this.#limits.every((limit) => clock.now() < limit.endMs && !limit.signal?.aborted);
+    // The first pause gives the others time to receive their signals.
+    while (hasTime() && !this.#node.ended.aborted && this.#node.status().connected.length > 0) {
+      await sleep(clock, times.pauseMs);
+      if (!(await this.#isAnyClosing())) return;
+    }
+  }
+
+  async #isAnyClosing(): Promise<boolean> {
+    const ask = (peer: string) =>
+      this.#node.peers.call(peer, method, new Uint8Array(), times.answerMs).catch(() => [0]);
+    return (await Promise.all(this.#node.status().connected.map(ask))).some(([isClosing]) => isClosing === 1);
+  }
+}
