@@ -3,7 +3,7 @@
 import { Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkExtensions } from '../src/clients/check-extensions.js';
+import { inspectMessage } from '../src/clients/inspect-message.js';
 import { decode, encode } from '../src/state/codec.js';
 import { type Container, isContainer } from '../src/state/container.js';
 import { digestOf } from '../src/state/digest.js';
@@ -236,8 +236,8 @@ describe('plain data', () => {
     fc.assert(
       fc.property(plainData, (value) => {
         const copy = copyPlain(value, 'the value');
-        checkExtensions(Buffer.from(encode(copy)));
-        expect(() => checkExtensions(Buffer.from(encode([copy, /a/])))).toThrow(/extension 120/);
+        inspectMessage(Buffer.from(encode(copy)));
+        expect(() => inspectMessage(Buffer.from(encode([copy, /a/])))).toThrow(/extension 120/);
         expect(encode(copy).length).toBeLessThanOrEqual(3 * plainSize(copy));
       }),
     );

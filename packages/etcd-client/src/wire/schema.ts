@@ -167,6 +167,8 @@ export function saturate(value: number): number {
 
 const depthMax = 600;
 const fieldsPerMessage = 6;
+/** Estimated memory of a decoded message with its empty lists, and of a field without its content. */
+const heapBytes = { message: 160, field: 64 };
 
 /**
  * Creates the message objects while one input is decoded. It limits their nesting depth and their number, to bound
@@ -180,6 +182,11 @@ export class MessageFactory {
   /** @param messagesMax - The default suffices for the largest transaction that a server accepts. */
   constructor(messagesMax = 40_000) {
     this.#messagesMax = messagesMax;
+  }
+
+  /** Estimated memory of the messages so far, without the content of their strings and byte arrays. */
+  get bytes(): number {
+    return this.#count * heapBytes.message + this.#fields * heapBytes.field;
   }
 
   /**

@@ -16,7 +16,9 @@ import { type CallInterceptor, deferredServices } from '../services/call-gate.js
 import { probeRoutes } from '../services/probes.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols } from '../wire/client-protocols.js';
-import { RootLogin } from './root-login.js';
+import type { Callers } from '../wire/server-call.js';
+import { callersOf } from './callers.js';
+import { callOf, RootLogin, throwAsRestError } from './root-login.js';
 import type { StoreObserver } from './store-observer.js';
 
 /** Options of a {@link ClientPort}. */
@@ -61,6 +63,8 @@ export class ClientPort {
   /** Serves gRPC. It differs from `web` only if HTTP/1.1 has addresses of its own. */
   readonly #grpc: HttpServer;
   readonly #metrics: HttpServer;
+  /** Those of `web`. */
+  readonly #callers: Callers;
   readonly #id: NodeId;
   readonly #options: ClientPortOptions;
   #store: OpenStore | undefined;
@@ -68,7 +72,8 @@ export class ClientPort {
   readonly #started = deferred();
 
   constructor(id: NodeId, settings: StoreSettings, options: ClientPortOptions, observer?: StoreObserver) {
-    const { http = [], metrics = [], security, peers = 0, wrapCalls = (inner) => inner } = options;
+    const { http = [], metrics = [], peers = 0, wrapCalls = (inner) => inner } = options;
+    const security = { ...options.security, hasLogins: true };
     this.#id = id;
     this.#options = options;
     this.budget = nodeConnections(Math.max(peers, peersMin), undefined, settings.connectionsMax);
@@ -94,6 +99,8 @@ export class ClientPort {
       { connectionsMax: metricsConnectionsMax },
       security,
     );
+    const backend = () => (this.#store && !this.login.isStarting ? this.#store.server.backend : undefined);
+    this.#callers = callersOf(this.web.anonymous, backend);
     const access = security.tokens && new ClientAccess(security);
     const authorize = ({ authorization }: { authorization?: string | undefined }, socket: Socket): void => {
       traffic?.request(socket.remoteAddress);
@@ -111,6 +118,8 @@ export class ClientPort {
       messageBytesMax,
       streamsMax: settings.streamsMax,
       authorize,
+      needsToken: Boolean(security.tokens?.length),
+      callers: { grpc: callersOf(this.#grpc.anonymous, backend), json: this.#callers },
       onActivity: this.#grpc.markBusy,
       onCall: observer?.calls.onCall,
       onStreamed: observer?.calls.onStreamed,
@@ -200,14 +209,30 @@ export class ClientPort {
   }
 
   /** Adds the checks that depend on the store to the handler of a route. The HTTP server checks the tokens. */
-  #guard({ access, handler }: HttpRoute): HttpHandler {
-    if (typeof access === 'object' && this.#options.security.operatorTokens === undefined)
-      return this.login.require(access.root, handler);
-    if (access !== 'client') return handler;
-    return async (request, outgoing) => {
-      if (this.#store === undefined) await this.#started.promise;
-      if (request.query.get('consistency') === 'stale') await this.login.learnUsers(request);
-      return await handler(request, outgoing);
+  #guard({ access, path, handler }: HttpRoute): HttpHandler {
+    if (access === 'anyone' || access === 'monitor') return handler;
+    const { anonymous, identify } = this.#callers;
+    if (access === 'client')
+      return async (request, outgoing) => {
+        const { socket } = outgoing.req;
+        if (this.#store === undefined) await this.#started.promise;
+        if (request.query.get('consistency') === 'stale') await this.login.learnUsers(request);
+        // The JSON gateway identifies its callers itself, because logins go through it.
+        if (anonymous.has(socket) && !path.startsWith('/v3')) {
+          const refusal = await identify(socket, callOf(request));
+          if (refusal !== undefined && request.method !== 'GET') throwAsRestError(refusal);
+        }
+        return await handler(request, outgoing);
+      };
+    const hasOwnTokens = this.#options.security.operatorTokens !== undefined;
+    const checked =
+      typeof access === 'object' && !hasOwnTokens ? this.login.require(access.root, handler) : handler;
+    return (request, outgoing) => {
+      const { socket } = outgoing.req;
+      if (hasOwnTokens) anonymous.remove(socket);
+      // Not awaited, because diagnostics must not wait for a leader.
+      else if (anonymous.has(socket)) void identify(socket, callOf(request));
+      return checked(request, outgoing);
     };
   }
 }

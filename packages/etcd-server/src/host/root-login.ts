@@ -49,7 +49,7 @@ export class RootLogin {
       if (check === 'diagnosis' || (check === 'forHash' && !request.query.has('hash')))
         return await handler(request, outgoing);
       const startMs = performance.now();
-      if (!isLocal || this.#isStarting) await this.#catchUp(request, check === 'leader');
+      if (!isLocal || this.isStarting) await this.#catchUp(request, check === 'leader');
       await this.authorize(request);
       request.waitedMs = Math.floor(performance.now() - startMs);
       try {
@@ -71,14 +71,14 @@ export class RootLogin {
 
   /** Waits until this node knows whether authentication is enabled. A stale read needs this, because it asks no leader. */
   async learnUsers(request: HttpRequest): Promise<void> {
-    if (this.#isStarting) await this.#catchUp(request, true);
+    if (this.isStarting) await this.#catchUp(request, true);
   }
 
   /**
    * Whether this node must catch up before it serves its local state. Without `catchesUpFirst`, it must only while
    * its disk holds a snapshot or entry that is not applied yet and may enable authentication.
    */
-  get #isStarting(): boolean {
+  get isStarting(): boolean {
     const { node } = this.#opened();
     return !node.hasCaughtUp && (this.#catchesUpFirst || node.appliedIndex < this.#authIndex);
   }
@@ -115,7 +115,10 @@ export class RootLogin {
     // Cancels a check of the password that has not started yet.
     const closed = new AbortController();
     response.once('close', () => closed.abort());
-    await access.passwords.check(user, password.join(':'), closed.signal);
+    await access.passwords.check(user, password.join(':'), {
+      address: response.req.socket.remoteAddress,
+      signal: closed.signal,
+    });
     if (!user?.roles.includes(root)) throw etcdError('permissionDenied');
   }
 

@@ -33,6 +33,8 @@ export interface ClientPortSecurity {
    * and are refused if the list is empty.
    */
   readonly operatorTokens?: readonly string[];
+  /** Whether the handlers check logins. They then decide when a connection stops being anonymous. Default `false`. */
+  readonly hasLogins?: boolean;
   /** Whether to refuse all requests of web pages, also those of the same origin. Default `false`. */
   readonly refusesWebPages?: boolean;
   /** Host names that requests without TLS may use, as a protection against DNS rebinding. */

@@ -1,7 +1,7 @@
 /** Limits of the resources that clients can use on a server: memory, connections, file descriptors and time. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { descriptorLimit, memoryLimit } from '@synod/node/internal';
+import { descriptorLimit, memoryShare } from '@synod/node/internal';
 
 /**
  * Returns the limits on one body, and on all bodies in flight, under which every message of a size is accepted. JSON
@@ -9,9 +9,12 @@ import { descriptorLimit, memoryLimit } from '@synod/node/internal';
  */
 export function bodyLimits(messageBytesMax: number): { bodyBytesMax: number; bodiesBytesMax: number } {
   const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3);
-  const budget = Math.min(64 * 2 ** 20, Math.floor(memoryLimit() / 32));
+  const budget = memoryShare(1 / 32, 64 * 2 ** 20);
   return { bodyBytesMax, bodiesBytesMax: Math.max(budget, 2 * bodyBytesMax) };
 }
+
+/** Maximum size of the headers of a request, in bytes. */
+export const headerBytesMax = 16 * 1024;
 
 /** Default limits of the resources that clients can use. */
 export const httpLimits = {

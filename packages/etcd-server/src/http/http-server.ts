@@ -8,13 +8,13 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { paceInput, runInOrder } from '@synod/node/internal';
+import { type AnonymousConnections, paceInput, runInOrder } from '@synod/node/internal';
 import { isLoopback, systemScheduler } from '@synod/node/system';
 import type { RecentTraffic } from '@synod/telemetry/internal';
 import type { ClientPortSecurity, PortTls } from './client-access.js';
 import { ClientAccess, checkListedHost, checkRebinding } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
-import { type HttpLimits, httpLimits } from './http-limits.js';
+import { type HttpLimits, headerBytesMax, httpLimits } from './http-limits.js';
 import { type BodyBudget, HttpRequest } from './http-request.js';
 import type { ListenAddress } from './listeners.js';
 import { detectTls, listenOn } from './listeners.js';
@@ -27,9 +27,15 @@ const drainPollMs = 10;
 /** The requests of clients. Those of gateways and operators also fail during a restart that no client notices. */
 const storePaths = /^\/(v1\/kv|v3)/;
 
+/** Estimated memory of a request and its response, and of each name or value of a header besides its text. */
+const requestBytes = 8 * 1024;
+const headerPartBytes = 32;
+
 /** An HTTP server with a list of routes. */
 export class HttpServer {
   readonly routes: readonly HttpRoute[];
+  /** The connections whose client has not authenticated yet. */
+  readonly anonymous: AnonymousConnections;
   readonly #limits: HttpLimits;
   readonly #budget: BodyBudget;
   readonly #access: ClientAccess;
@@ -69,12 +75,14 @@ export class HttpServer {
     this.#security = security;
     this.#limits = { ...httpLimits, ...limits };
     this.#access = new ClientAccess(security);
-    this.#connections = new HttpConnections(this.#limits.connectionsMax, (reason) =>
+    this.#connections = new HttpConnections(this.#limits, (reason) =>
       this.#traffic?.refusal(reason, undefined, () => this.#connections.describe()),
     );
+    this.anonymous = this.#connections.anonymous;
     this.markBusy = this.#connections.startRequest.bind(this.#connections);
     this.#budget = { bodyBytesMax: this.#limits.bodyBytesMax, freeBytes: this.#limits.bodiesBytesMax };
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
+      if (this.anonymous.has(incoming.socket)) this.#holdAnonymous(incoming, outgoing);
       runInOrder(outgoing, () => void this.#handle(incoming, outgoing));
     };
     const options: http.ServerOptions = {
@@ -82,7 +90,7 @@ export class HttpServer {
       requestTimeout: this.#limits.requestTimeoutMs,
       keepAliveTimeout: this.#limits.keepAliveMs,
       connectionsCheckingInterval: 1_000,
-      maxHeaderSize: 16 * 1024,
+      maxHeaderSize: headerBytesMax,
     };
     if (security.tls !== undefined) this.#secure = this.#secureServer(security.tls, options);
     this.#plain = http.createServer(options);
@@ -197,7 +205,7 @@ export class HttpServer {
 
   #accept(socket: Socket, schemes: readonly string[]): void {
     if (this.#isSuspended) return void socket.on('error', () => {}).resetAndDestroy();
-    this.#connections.add(socket);
+    this.#connections.add(socket, schemes.includes('https'));
     if (socket.destroyed) return;
     const serve = (isTls: boolean): void => {
       socket.allowHalfOpen = !isTls;
@@ -237,6 +245,19 @@ export class HttpServer {
     return server;
   }
 
+  /** Counts a request from its arrival, because pipelined requests need memory while they wait. */
+  #holdAnonymous(
+    { socket, url = '', rawHeaders }: http.IncomingMessage,
+    outgoing: http.ServerResponse,
+  ): void {
+    const bytes = rawHeaders.reduce(
+      (sum, part) => sum + headerPartBytes + part.length,
+      requestBytes + url.length,
+    );
+    this.anonymous.hold(socket, bytes);
+    outgoing.once('close', () => this.anonymous.hold(socket, -bytes));
+  }
+
   async #handle(incoming: http.IncomingMessage, outgoing: http.ServerResponse): Promise<void> {
     let request: HttpRequest | undefined;
     let reply: HttpReply | undefined;
@@ -250,6 +271,8 @@ export class HttpServer {
       this.#access.check(request, found.route.access);
       // With TLS, the certificate prevents DNS rebinding.
       if (!('encrypted' in incoming.socket)) this.#checkHost(request, found.route);
+      if (!this.#security.hasLogins && found.route.access !== 'anyone')
+        this.anonymous.remove(incoming.socket);
       reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object' && found.route.path.startsWith('/v1/kv'))
         this.#traffic?.response(

@@ -214,7 +214,7 @@ class AuthStore {
     const { accounts } = access;
     if (!accounts.isEnabled) throw etcdError('authNotEnabled');
     const user = accounts.users.get(name);
-    await access.passwords.check(user, password, call.signal);
+    await access.passwords.check(user, password, call);
     return await access.tokens.issue(name, user);
   }
 }

@@ -3,6 +3,7 @@
 import type { Steps } from '@synod/core';
 import { isStepFull, sleep } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, status, type Wire } from '@synod/etcd-client/wire';
+import { memoryShare } from '@synod/node/internal';
 import { etcdError, toEtcdError } from '../errors.js';
 import { intervalOf } from '../kv/index.js';
 import { inSlices, startSteps, visitInSlices } from '../slices.js';
@@ -10,11 +11,11 @@ import { type WatchContext, WatchStream } from '../watch/watch-stream.js';
 import { BufferBudget } from '../wire/buffer-budget.js';
 import type { Backend } from './backend.js';
 
-/** Maximum number of watches on one node. */
-const watchesMax = 500_000;
+/** Maximum number of watches on one node. Each needs about 512 bytes. */
+const watchesMax = memoryShare(1 / 8, 500_000 * 512) / 512;
 /** Limits on the total size of the watched keys, and of the responses queued for slow clients. Both use heap memory. */
-const keyBytesMax = 128 * 2 ** 20;
-const queuedBytesMax = 256 * 2 ** 20;
+const keyBytesMax = memoryShare(1 / 32, 128 * 2 ** 20);
+const queuedBytesMax = memoryShare(1 / 8, 256 * 2 ** 20);
 /** A client has at least this long to read queued events that have been compacted. */
 const compactedGraceMs = 30_000;
 /** Time between two searches for streams that are behind, and the time after which such a stream counts as slow. */

@@ -6,17 +6,19 @@ import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/wire';
-import { memoryLimit, paceInput } from '@synod/node/internal';
+import { memoryShare, paceInput } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 import { BufferBudget } from './buffer-budget.js';
 import { type Http2Options, Http2Server } from './http2-server.js';
 import { JsonGateway } from './json-gateway.js';
-import { type CallHost, type CallListeners, type Route, serverStopped } from './server-call.js';
+import { type Callers, type CallHost, type CallListeners, type Route, serverStopped } from './server-call.js';
 import { healthService, reflectionService } from './standard-services.js';
 
 /** Options of {@link ClientProtocols}. */
 export interface ClientProtocolsOptions extends Http2Options, CallListeners {
+  /** Identify the clients of each protocol. Default: all are known. */
+  readonly callers?: { readonly grpc: Callers; readonly json: Callers } | undefined;
   /** The handlers. */
   readonly services: EtcdServices;
   /** Returns the status for gRPC health checks. */
@@ -53,8 +55,14 @@ export class ClientProtocols {
   constructor(options: ClientProtocolsOptions) {
     this.#host = {
       messageBytesMax: options.messageBytesMax ?? 2 * mebibyte,
-      requests: new BufferBudget(options.requestsBytesMax ?? Math.min(128 * mebibyte, memoryLimit() / 16)),
-      responses: new BufferBudget(options.responsesBytesMax ?? Math.min(512 * mebibyte, memoryLimit() / 4)),
+      requests: new BufferBudget(options.requestsBytesMax ?? memoryShare(1 / 16, 128 * mebibyte)),
+      responses: new BufferBudget(options.responsesBytesMax ?? memoryShare(1 / 4, 512 * mebibyte)),
+      anonymous: {
+        // Enough for a login with the longest name.
+        messageBytesMax: 8 * 1024,
+        requests: new BufferBudget(memoryShare(1 / 16, 64 * mebibyte)),
+        responses: new BufferBudget(memoryShare(1 / 64, 16 * mebibyte)),
+      },
       streams: new Set(),
       onCall: options.onCall,
       onStreamed: options.onStreamed,
@@ -66,8 +74,13 @@ export class ClientProtocols {
       ServerReflection: reflectionService,
     });
     this.#started = options.started;
-    this.#http2 = new Http2Server(this.#host, routes, options);
-    this.#gateway = new JsonGateway(this.#host, routes, options.streamsMax ?? Infinity);
+    this.#http2 = new Http2Server(this.#host, routes, options, options.callers?.grpc);
+    this.#gateway = new JsonGateway(
+      this.#host,
+      routes,
+      options.streamsMax ?? Infinity,
+      options.callers?.json,
+    );
   }
 
   /**

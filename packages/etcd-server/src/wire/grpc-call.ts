@@ -5,6 +5,7 @@ import {
   type Call,
   decode,
   encodeFrame,
+  MessageFactory,
   prefixBytes,
   RpcError,
   rpcErrorOf,
@@ -58,7 +59,10 @@ export class GrpcCall extends ServerCall {
     if (frame[0] !== 0) throw unsupportedFormat(frame[0], this.metadata('grpc-encoding'));
     this.requestBytes = frame.length - prefixBytes;
     try {
-      return decode(this.route.request.name, frame, prefixBytes);
+      const factory = new MessageFactory();
+      const request = decode(this.route.request.name, frame, prefixBytes, factory);
+      this.decodedBytes = this.requestBytes + factory.bytes;
+      return request;
     } catch (error) {
       if (error instanceof RpcError) throw error;
       throw new RpcError(status.internal, `grpc: error unmarshalling request: ${rpcErrorOf(error).message}`);

@@ -2,13 +2,14 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { memoryShare } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 import { GrpcCall, refuse } from './grpc-call.js';
 import { errorCodes } from './http2-frames.js';
 import { Http2Session } from './http2-session.js';
 import type { Http2Stream } from './http2-stream.js';
-import type { CallHost, Route } from './server-call.js';
+import { type Callers, type CallHost, hostFor, type Route } from './server-call.js';
 
 /** Settings of HTTP/2 connections. */
 export interface Http2Options {
@@ -17,12 +18,14 @@ export interface Http2Options {
    * calls wait. Default: no limit.
    */
   readonly streamsMax?: number | undefined;
-  /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB, which is enough for about 120,000 calls. */
+  /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB for about 120,000 calls, or an eighth of the memory limit if that is less. */
   readonly streamsBytesMax?: number | undefined;
   /** Called before each gRPC call. To refuse the call, throw an {@link RpcError}. */
   readonly authorize?:
     | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
     | undefined;
+  /** Whether `authorize` refuses a client that shows nothing. Otherwise a connection can be known before its first call. */
+  readonly needsToken?: boolean | undefined;
   /**
    * Called when an idle HTTP/2 connection opens a stream. It returns a function to call when the connection is idle
    * again.
@@ -35,13 +38,16 @@ interface Connection {
   readonly session: Http2Session;
   readonly address: string | undefined;
   readonly commonName: string | undefined;
-  /** Estimated memory of the open streams. */
+  /** Estimated memory of the open streams, without those that began while the connection was anonymous. */
   bytes: number;
+  streams: number;
   onIdle: (() => void) | undefined;
 }
 
 /** Estimated memory of a stream besides its headers and buffers. */
 const streamBytes = 4096;
+/** The same for an anonymous stream, with the bytes that a call may always hold in each direction. */
+const anonymousStreamBytes = 3 * streamBytes;
 const lingerMs = 100;
 const keepAliveMs = 30_000;
 
@@ -50,14 +56,16 @@ export class Http2Server {
   readonly #host: CallHost;
   readonly #routes: ReadonlyMap<string, Route>;
   readonly #options: Http2Options;
+  readonly #callers: Callers | undefined;
   readonly #connections = new Set<Connection>();
   #bytesLeft: number;
 
-  constructor(host: CallHost, routes: readonly Route[], options: Http2Options) {
+  constructor(host: CallHost, routes: readonly Route[], options: Http2Options, callers?: Callers) {
+    this.#callers = callers;
     this.#host = host;
     this.#routes = new Map(routes.map((route) => [`/${route.service}/${route.method}`, route]));
     this.#options = options;
-    this.#bytesLeft = options.streamsBytesMax ?? 512 * 1024 * 1024;
+    this.#bytesLeft = options.streamsBytesMax ?? memoryShare(1 / 8, 512 * 2 ** 20);
   }
 
   /** Serves a connection. */
@@ -66,20 +74,22 @@ export class Http2Server {
     // RFC 9113 §9.2.1.
     if (socket instanceof TLSSocket) socket.disableRenegotiation();
     const streamsMax = Math.min(this.#options.streamsMax ?? Infinity, 2 ** 31 - 1);
-    const session = new Http2Session(socket, streamsMax, (stream, headerBytes) =>
-      this.#open(connection, stream, streamBytes + headerBytes),
-    );
+    const session = new Http2Session(socket, streamsMax, (stream) => this.#open(connection, stream));
     const connection: Connection = {
       socket,
       session,
       address: socket.remoteAddress,
       commonName: commonNameOf(socket),
       bytes: 0,
+      streams: 0,
       onIdle: undefined,
     };
     this.#connections.add(connection);
     socket.on('close', () => this.#connections.delete(connection));
     if (this.#host.isDraining) session.drain();
+    this.#callers?.anonymous.hold(socket, 0);
+    if (!this.#options.needsToken)
+      void this.#callers?.identify(socket, { metadata: () => undefined, commonName: connection.commonName });
   }
 
   /** Sends GOAWAY. Each connection closes when its calls are complete. */
@@ -92,18 +102,51 @@ export class Http2Server {
     for (const { session } of this.#connections) session.end(lingerMs);
   }
 
-  #open(connection: Connection, stream: Http2Stream, bytes: number): void {
-    const { headers } = stream;
-    if (headers.get(':method') !== 'POST' || !headers.get('content-type')?.startsWith('application/grpc'))
-      return stream.reset(errorCodes.http11Required);
+  #open(connection: Connection, stream: Http2Stream): Promise<void> | undefined {
+    const route = this.#routeOf(connection, stream);
+    if (route === undefined) return undefined;
+    if (this.#callers?.anonymous.has(connection.socket))
+      return this.#openAnonymous(connection, stream, route, this.#callers);
+    this.#openKnown(connection, stream, route);
+    return undefined;
+  }
+
+  async #openAnonymous(
+    connection: Connection,
+    stream: Http2Stream,
+    route: Route,
+    callers: Callers,
+  ): Promise<void> {
+    const { socket, commonName } = connection;
+    const refusal = await callers.identify(socket, {
+      metadata: (name) => stream.headers.get(name),
+      commonName,
+    });
+    if (stream.isClosed || socket.destroyed) return;
+    if (callers.anonymous.has(socket)) {
+      const bytes = anonymousStreamBytes + 2 * stream.headers.bytes;
+      callers.anonymous.hold(socket, bytes);
+      const call = new GrpcCall(hostFor(this.#host, refusal), route, stream, connection);
+      this.#start(connection, stream, call, () => callers.anonymous.hold(socket, -bytes));
+    } else this.#openKnown(connection, stream, route);
+    if (stream.isRequestComplete) stream.listeners.end();
+  }
+
+  #openKnown(connection: Connection, stream: Http2Stream, route: Route): void {
+    const bytes = streamBytes + stream.headers.bytes;
     if (bytes > this.#bytesLeft && !this.#makeRoom(connection, bytes))
       return stream.reset(errorCodes.refusedStream);
-    const call = this.#createCall(connection, stream);
-    if (call === undefined) return;
     this.#account(connection, bytes);
+    const call = new GrpcCall(this.#host, route, stream, connection);
+    this.#start(connection, stream, call, () => this.#account(connection, -bytes));
+  }
+
+  #start(connection: Connection, stream: Http2Stream, call: GrpcCall, release: () => void): void {
+    if (connection.streams++ === 0) connection.onIdle = this.#options.onActivity?.(connection.socket);
     stream.on('close', () => {
       call.closed();
-      this.#account(connection, -bytes);
+      release();
+      if (--connection.streams === 0) connection.onIdle?.();
     });
     call.start(stream);
   }
@@ -121,19 +164,21 @@ export class Http2Server {
   }
 
   #account(connection: Connection, bytes: number): void {
-    if (connection.bytes === 0) connection.onIdle = this.#options.onActivity?.(connection.socket);
     connection.bytes += bytes;
     this.#bytesLeft -= bytes;
-    if (connection.bytes === 0) connection.onIdle?.();
   }
 
-  #createCall(connection: Connection, stream: Http2Stream): GrpcCall | undefined {
+  /** Returns the route of a stream, or refuses the stream. */
+  #routeOf(connection: Connection, stream: Http2Stream): Route | undefined {
+    const { headers } = stream;
+    if (headers.get(':method') !== 'POST' || !headers.get('content-type')?.startsWith('application/grpc'))
+      return void stream.reset(errorCodes.http11Required);
     try {
       this.#options.authorize?.({ authorization: stream.headers.get('authorization') }, connection.socket);
       const path = stream.headers.get(':path') ?? '';
       const route = this.#routes.get(path);
       if (route === undefined) throw this.#unimplemented(path);
-      return new GrpcCall(this.#host, route, stream, connection);
+      return route;
     } catch (error) {
       refuse(stream, rpcErrorOf(error));
       return undefined;

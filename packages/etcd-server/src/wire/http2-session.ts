@@ -29,6 +29,9 @@ interface OpenBlock {
   bytes: number;
 }
 
+/** Serves a new stream. If it returns a promise, no further frame is handled until that has resolved. */
+type StreamHandler = (stream: Http2Stream) => Promise<void> | undefined;
+
 /** A violation of the protocol that ends the connection (§5.4.1). */
 class ConnectionError extends Error {
   readonly code: number;
@@ -75,7 +78,7 @@ export class Http2Session implements StreamOwner {
   initialWindow = defaultWindowBytes;
   readonly #socket: Socket;
   readonly #streamsMax: number;
-  readonly #onStream: (stream: Http2Stream, headerBytes: number) => void;
+  readonly #onStream: StreamHandler;
   readonly #streams = new Map<number, Http2Stream>();
   readonly #input = new ByteQueue();
   readonly #decoder = new HeaderDecoder();
@@ -84,8 +87,9 @@ export class Http2Session implements StreamOwner {
   #block: OpenBlock | undefined;
   #hasPreface = false;
   #hasSettings = false;
-  /** Whether received frames wait for a later turn of the event loop. */
+  /** Whether received frames wait for a later turn of the event loop, or for `#opening`. */
   #isWaiting = false;
+  #opening: Promise<void> | undefined;
   #lastId = 0;
   /** The last stream id that GOAWAY has named, once the connection is draining. */
   #finalId: number | undefined;
@@ -93,11 +97,7 @@ export class Http2Session implements StreamOwner {
   /** Time at which the token bucket of {@link workLimit} will be full again. */
   #workRestoredMs = 0;
 
-  constructor(
-    socket: Socket,
-    streamsMax: number,
-    onStream: (stream: Http2Stream, headerBytes: number) => void,
-  ) {
+  constructor(socket: Socket, streamsMax: number, onStream: StreamHandler) {
     this.#socket = socket;
     this.#streamsMax = streamsMax;
     this.#onStream = onStream;
@@ -160,6 +160,7 @@ export class Http2Session implements StreamOwner {
 
   /** Handles received frames for as long as this turn of the event loop has time. */
   #receive(): void {
+    this.#opening = undefined;
     this.#isWaiting = !systemScheduler.hasTime();
     try {
       if (!this.#socket.writable) this.#input.take();
@@ -170,8 +171,13 @@ export class Http2Session implements StreamOwner {
       this.end(waitMs);
       this.#closeStreams();
     }
-    if (this.#isWaiting) systemScheduler.later(() => this.#receive());
+    if (this.#isWaiting) this.#receiveLater();
     this.#regulateInput();
+  }
+
+  #receiveLater(): void {
+    if (this.#opening === undefined) systemScheduler.later(() => this.#receive());
+    else void this.#opening.then(() => this.#receive());
   }
 
   #regulateInput(): void {
@@ -198,7 +204,7 @@ export class Http2Session implements StreamOwner {
       const id = bytes.readUInt32BE(at + 5) & int31Max;
       this.#handleFrame(bytes[at + 3] ?? 0, bytes[at + 4] ?? 0, id, bytes.subarray(end - length, end));
       at = end;
-      this.#isWaiting = at < bytes.length && !systemScheduler.hasTime();
+      this.#isWaiting = this.#opening !== undefined || (at < bytes.length && !systemScheduler.hasTime());
     }
     return at;
   }
@@ -268,7 +274,7 @@ export class Http2Session implements StreamOwner {
       return this.sendReset(id, errorCodes.refusedStream);
     const stream = new Http2Stream(this, id, list);
     this.#streams.set(Math.imul(id, idFactor), stream);
-    this.#onStream(stream, list.bytes);
+    this.#opening = this.#onStream(stream);
   }
 
   #handleData(frameFlags: number, id: number, payload: Buffer): void {

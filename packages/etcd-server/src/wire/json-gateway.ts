@@ -8,8 +8,8 @@ import { type EtcdServices, encodedSize, type RpcError, rpcErrorOf, status } fro
 import { runInOrder } from '@synod/node/internal';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
-import { type CallHost, type Route, ServerCall } from './server-call.js';
-import { acceptWebSocket, isCrossOrigin, isWebSocket } from './websocket.js';
+import { type Callers, type CallHost, hostFor, type Route, ServerCall } from './server-call.js';
+import { acceptWebSocket, adoptToken, isCrossOrigin, isWebSocket } from './websocket.js';
 
 /** The path of each method below `/v3/`. */
 export const jsonPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -83,6 +83,7 @@ export class JsonGateway {
   readonly #host: CallHost;
   readonly #routes = new Map<string, Route>();
   readonly #callsMax: number;
+  readonly #callers: Callers | undefined;
   /** Calls beyond the limit, oldest first. */
   readonly #waiting = new Map<JsonCall, Readable>();
   readonly #streaming = new WeakSet<Socket>();
@@ -92,7 +93,8 @@ export class JsonGateway {
    * @param callsMax - Maximum number of concurrent calls. Further calls wait. As in etcd, all calls count as the
    *   streams of one connection.
    */
-  constructor(host: CallHost, routes: readonly Route[], callsMax: number) {
+  constructor(host: CallHost, routes: readonly Route[], callsMax: number, callers?: Callers) {
+    this.#callers = callers;
     this.#host = host;
     this.#callsMax = callsMax;
     for (const route of routes) {
@@ -113,7 +115,7 @@ export class JsonGateway {
     if (route === undefined) sendStatus(response, 404);
     else if (request.method !== 'POST' && !isWebSocket(request)) sendStatus(response, 405);
     else if (request.method === 'GET' && isCrossOrigin(request)) sendStatus(response, 403);
-    else runInOrder(response, () => this.#accept(route, request, response));
+    else runInOrder(response, () => void this.#accept(route, request, response));
     return true;
   }
 
@@ -122,22 +124,31 @@ export class JsonGateway {
     return this.#streaming.has(socket);
   }
 
-  #accept(route: Route, request: IncomingMessage, response: ServerResponse): void {
+  async #accept(route: Route, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
+    if (request.method !== 'POST') adoptToken(request);
+    let host = this.#host;
+    if (this.#callers?.anonymous.has(socket)) {
+      const credentials = { metadata: (name: string) => metadataOf(request, name), commonName: undefined };
+      host = hostFor(host, await this.#callers.identify(socket, credentials));
+    }
+    if (socket.destroyed) return;
     if (route.kind === 'bidirectional') {
       this.#streaming.add(socket);
       response.on('close', () => this.#streaming.delete(socket));
     }
     if (request.method === 'POST')
-      this.#admit(new JsonCall(this.#host, route, request, response), request, response);
+      this.#admit(new JsonCall(host, route, request, response), request, response);
     else
-      acceptWebSocket(request, this.#host, (stream) =>
-        this.#admit(new WebSocketCall(this.#host, route, request, response, stream), stream, response),
+      acceptWebSocket(request, host, (stream) =>
+        this.#admit(new WebSocketCall(host, route, request, response, stream), stream, response),
       );
   }
 
   #admit(call: JsonCall, input: Readable, response: ServerResponse): void {
-    response.on('close', () => this.#closed(call));
+    // Anonymous calls must not take the places of others.
+    response.on('close', () => (call.isAnonymous ? call.closed() : this.#closed(call)));
+    if (call.isAnonymous) return call.start(input);
     if (this.#running < this.#callsMax) this.#start(call, input);
     else this.#waiting.set(call, input);
   }
@@ -168,6 +179,12 @@ const httpStatuses = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400
 /** Metadata keys that are sent as plain HTTP headers, without the prefix `Grpc-Metadata-`. */
 const plainHeaders = ['grpc-timeout', 'traceparent', 'tracestate'];
 
+function metadataOf({ headers }: IncomingMessage, name: string): string | undefined {
+  if (plainHeaders.includes(name)) return headers[name]?.toString();
+  const isToken = name === 'token' || name === 'authorization';
+  return headers[`grpc-metadata-${name}`]?.toString() ?? (isToken ? headers.authorization : undefined);
+}
+
 /**
  * A call through the JSON gateway. A stream is a sequence of JSON objects. Each response is written on its own line.
  */
@@ -192,11 +209,12 @@ class JsonCall extends ServerCall {
     this.#response = response;
   }
 
+  get isAnonymous(): boolean {
+    return this.host.refusal !== undefined;
+  }
+
   metadata(name: string): string | undefined {
-    const { headers } = this.#request;
-    if (plainHeaders.includes(name)) return headers[name]?.toString();
-    const isToken = name === 'token' || name === 'authorization';
-    return headers[`grpc-metadata-${name}`]?.toString() ?? (isToken ? headers.authorization : undefined);
+    return metadataOf(this.#request, name);
   }
 
   override closed(): void {
@@ -208,6 +226,7 @@ class JsonCall extends ServerCall {
     const length = this.#scanner.objectLength(bytes);
     // A JSON message may be larger than the protobuf limit, to allow for base64 and field names.
     this.checkSize(length || bytes.length, 2 * this.host.messageBytesMax);
+    if (length > 0) this.decodedBytes = this.#scanner.decodedBytes;
     return length;
   }
 

@@ -150,9 +150,13 @@ function mismatch(name: string, expected: string): Error {
 const [quote, backslash, openingBrace, closingBrace, openingBracket, comma] = Buffer.from('"\\{}[,');
 /** Maximum number of values in a request. Limits the memory of the parsed text. */
 const valuesMax = 120_000;
+/** Estimated memory of a value: in the parsed text, and in the message that is made from it. */
+const valueBytes = 256;
 
 /** Finds the ends of the objects in a stream of JSON, reading each byte once. */
 export class JsonScanner {
+  /** Estimated memory of the latest complete object once it is decoded. */
+  decodedBytes = 0;
   #offset = 0;
   #depth = 0;
   #values = 0;
@@ -175,7 +179,10 @@ export class JsonScanner {
         if (byte === openingBrace) this.#depth += 1;
         if (++this.#values > valuesMax) throw tooManyOperations();
       } else if (byte === closingBrace && --this.#depth <= 0) {
+        // The bytes, the text and the decoded strings exist at the same time.
+        this.decodedBytes = 3 * offset + this.#values * valueBytes;
         this.#offset = 0;
+        this.#depth = 0;
         this.#values = 0;
         this.#isInString = false;
         return offset;

@@ -1,4 +1,5 @@
 /** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
+import type { Socket } from 'node:net';
 import type { Steps } from '@synod/core';
 import {
   ByteQueue,
@@ -13,6 +14,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/wire';
+import type { AnonymousConnections } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
@@ -57,15 +59,38 @@ export interface CallListeners {
   readonly onStreamed?: ((method: MethodName, call: CallFigures) => void) | undefined;
 }
 
-/** What the calls of a server share. */
-export interface CallHost extends CallListeners {
+/** What shows who makes a call. */
+export type Credentials = Pick<Call, 'metadata' | 'commonName'>;
+
+/** Tells the clients that have authenticated from the others. A connection stays known once one of its calls was. */
+export interface Callers {
+  readonly anonymous: AnonymousConnections;
+  /** Checks a call on an anonymous connection. Resolves with the reason why its caller is not known, if it is not. */
+  identify(socket: Socket, credentials: Credentials): Promise<RpcError | undefined>;
+}
+
+/** The memory that calls may use. */
+interface CallBudgets {
   readonly messageBytesMax: number;
   readonly requests: BufferBudget;
   readonly responses: BufferBudget;
+}
+
+/** What the calls of a server share. */
+export interface CallHost extends CallListeners, CallBudgets {
+  /** Replaces the budgets for callers that are not known. */
+  readonly anonymous: CallBudgets;
+  /** Set for such a caller: the error with which its call ends if it exceeds a limit. */
+  readonly refusal?: RpcError;
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;
   readonly traffic: { receivedBytes: number; sentBytes: number };
   isDraining: boolean;
+}
+
+/** Returns the host for a call, given the result of {@link Callers.identify}. */
+export function hostFor(host: CallHost, refusal: RpcError | undefined): CallHost {
+  return refusal === undefined ? host : { refusal, ...host, ...host.anonymous };
 }
 
 /** The error with which streaming calls end when the server stops. Clients then resume the calls on another node. */
@@ -78,6 +103,8 @@ const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too 
  * Limit on the queued request bytes of one stream. A stream may exceed this limit by the maximum size of one message.
  */
 const backlogBytesMax = 16 * 1024 * 1024;
+/** Time for an anonymous call, unless its handler is at work, and the memory that its handler is estimated to need. */
+const anonymousCall = { ms: 30_000, bytes: 8 * 1024 };
 /** A message of at most this size or weight is decoded or encoded even if the turn has no time left. */
 const smallBytes = 32 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
@@ -93,6 +120,8 @@ const timeoutUnitsMs: Readonly<Record<string, number>> = {
 export abstract class ServerCall implements Call, Sink<object>, Holder {
   requestBytes = 0;
   responseBytes = 0;
+  /** Estimated memory of the latest request once it is decoded. Tiny fields need a hundred times their encoded size. */
+  protected decodedBytes = 0;
   readonly startMs = performance.now();
   protected readonly host: CallHost;
   protected readonly route: Route;
@@ -113,6 +142,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #error: RpcError | undefined;
   #controller: AbortController | undefined;
   #deadline: NodeJS.Timeout | undefined;
+  #anonymousTimer: NodeJS.Timeout | undefined;
 
   constructor(host: CallHost, route: Route, output: Output) {
     this.host = host;
@@ -125,7 +155,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   abstract get commonName(): string | undefined;
   /** Returns the length of the first message with its framing, or 0 if it is incomplete. */
   protected abstract frameLength(bytes: Buffer): number;
-  /** Decodes a message and sets `requestBytes`. */
+  /** Decodes a message and sets `requestBytes`. Either this method or `frameLength` sets `decodedBytes`. */
   protected abstract decode(frame: Buffer): object;
   /** Decodes the bytes that remain after the last complete message; `undefined` if they contain no request. */
   protected abstract decodeRest(rest: Buffer): object | undefined;
@@ -165,6 +195,9 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       this.#inputState = 'ended';
       this.#process();
     });
+    // Clients watch the health of a server without a login, for as long as they are connected.
+    if (this.host.refusal !== undefined && (this.route.group !== 'Health' || this.route.kind === 'unary'))
+      this.#anonymousTimer = setTimeout(() => this.#expire(), anonymousCall.ms);
     if (this.route.kind !== 'unary') this.#guarded(() => this.#startStream());
   }
 
@@ -191,6 +224,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     // yet.
     if (!this.#isHandling) this.host.requests.release(this);
     clearTimeout(this.#deadline);
+    clearTimeout(this.#anonymousTimer);
     if (!this.isDisconnected) this.finish(error, body);
     this.host.onCall?.(this.route, this.#error?.code ?? status.ok, this.#error?.message, this);
     if (this.#error !== undefined) this.#controller?.abort(this.#error);
@@ -213,6 +247,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Like {@link ServerCall.decode}, with a pause at the end. */
   protected *decodeInSteps(frame: Buffer): Steps<object> {
     const request = this.decode(frame);
+    this.holdRequests(this.decodedBytes);
     yield;
     return request;
   }
@@ -220,10 +255,23 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Refuses a message that is larger than allowed. */
   protected checkSize(bytes: number, bytesMax = this.host.messageBytesMax): void {
     if (bytes > bytesMax)
-      throw new RpcError(
-        status.resourceExhausted,
-        `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
+      throw (
+        this.host.refusal ??
+        new RpcError(
+          status.resourceExhausted,
+          `grpc: received message larger than max (${bytes} vs. ${bytesMax})`,
+        )
       );
+  }
+
+  protected holdRequests(bytes: number): void {
+    if (!this.host.requests.hold(this, bytes)) throw tooManyRequests;
+  }
+
+  /** Ends an anonymous call whose time is up. A login may wait longer for its turn. */
+  #expire(): void {
+    if (this.#isHandling && this.route.kind === 'unary') return;
+    systemScheduler.later(() => this.end(this.host.refusal));
   }
 
   #startStream(): void {
@@ -314,8 +362,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
         else break;
       }
       if (this.#inputState === 'done') return;
-      if (this.#input.bytes.length > backlogBytesMax + 2 * this.host.messageBytesMax) throw tooManyRequests;
-      this.#holdRequests(this.#input.retain() + (this.#isHandling ? this.requestBytes : 0));
+      const { refusal, messageBytesMax } = this.host;
+      if (this.#input.bytes.length > (refusal ? 0 : backlogBytesMax) + 2 * messageBytesMax)
+        throw refusal ?? tooManyRequests;
+      this.holdRequests(this.#input.retain() + (this.#isHandling ? this.decodedBytes : 0));
     } catch (error) {
       this.end(rpcErrorOf(error));
     }
@@ -337,7 +387,9 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   async #handleLarge(frame: Buffer): Promise<void> {
     this.#isHandling = true;
     this.requestBytes = frame.length;
+    this.decodedBytes = Math.max(this.decodedBytes, frame.length);
     try {
+      this.holdRequests(this.decodedBytes);
       const request = await inSlices(systemScheduler, this.decodeInSteps(frame));
       // Nothing may be awaited from here on, or the next request of a stream could overtake this one.
       this.#endHandling();
@@ -351,9 +403,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   }
 
   #handle(request: object): void {
+    if (this.host.refusal !== undefined) this.decodedBytes += anonymousCall.bytes;
     if (this.route.kind !== 'bidirectional') {
       this.#endInput();
-      this.#holdRequests(this.requestBytes);
+      this.holdRequests(this.decodedBytes);
     }
     const result =
       this.#listener === undefined
@@ -408,10 +461,6 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #endInput(): void {
     this.#inputState = 'done';
     this.#input.take();
-  }
-
-  #holdRequests(bytes: number): void {
-    if (!this.host.requests.hold(this, bytes)) throw tooManyRequests;
   }
 
   #updateUnread(): void {

@@ -6,6 +6,8 @@ import type { CallHost } from './server-call.js';
 
 /** Pings get no answer while the client has left this many bytes unread. */
 const unreadBytesMax = 64 * 1024;
+/** Memory of a received chunk besides its content. */
+const chunkBytes = 256;
 
 /** Returns whether a request asks for a WebSocket. */
 export function isWebSocket({ method, headers }: IncomingMessage): boolean {
@@ -20,6 +22,14 @@ export function isCrossOrigin({ headers: { origin, host } }: IncomingMessage): b
   return origin !== undefined && origin.replace(/^\w+:\/\//, '') !== host;
 }
 
+/** Browsers cannot set headers, so they send their token as the subprotocols "Bearer, TOKEN". Moves it to `authorization`. */
+export function adoptToken({ headers }: IncomingMessage): void {
+  const [, token] = /^Bearer, ?(.+)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
+  if (token === undefined) return;
+  headers.authorization ??= token;
+  headers['sec-websocket-protocol'] = 'Bearer';
+}
+
 /**
  * Takes a connection over from the HTTP server. The event `upgrade` is not used, because it would bypass the server's
  * access checks, and would also divert the clients that offer an upgrade to HTTP/2.
@@ -31,15 +41,14 @@ export function acceptWebSocket(
   { messageBytesMax, requests }: CallHost,
   onOpen: (stream: Duplex) => void,
 ): void {
-  const { socket, headers } = request;
-  // Browsers cannot set headers, so they send their token as the subprotocols "Bearer, TOKEN".
-  const [, token] = /^Bearer, ?(.+)/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
-  if (token !== undefined) {
-    headers.authorization ??= token;
-    headers['sec-websocket-protocol'] = 'Bearer';
-  }
+  const { socket } = request;
   socket.removeAllListeners('data').removeAllListeners('end');
-  const server = new WebSocketServer({ noServer: true, autoPong: false, maxPayload: 2 * messageBytesMax });
+  const server = new WebSocketServer({
+    noServer: true,
+    autoPong: false,
+    maxPayload: 2 * messageBytesMax,
+    maxFragments: messageBytesMax / 256,
+  });
   server.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
     // An incomplete message counts against the memory for requests. So do the pings between its fragments, because a
     // fragment keeps the whole buffer in which it arrived.
@@ -47,7 +56,7 @@ export function acceptWebSocket(
     let bytes = 0;
     socket.on('close', () => requests.release(holder));
     socket.on('data', (chunk: Buffer) => {
-      bytes = isWithinMessage(webSocket) ? bytes + chunk.length : 0;
+      bytes = isWithinMessage(webSocket) ? bytes + chunk.length + chunkBytes : 0;
       if (!requests.hold(holder, bytes)) holder.reset();
     });
     webSocket.on('message', () => {

@@ -11,6 +11,7 @@ const mebibyte = 2 ** 20;
 /** A state ends only this far below its threshold, so that it does not flap. */
 const hysteresis = 0.05;
 let shared: MemoryGauge | undefined;
+let usableBytes: number | undefined;
 
 /** Returns the memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
 export function memoryLimit(): number {
@@ -23,6 +24,16 @@ export function heapLimit(): number {
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   // The limit that V8 reports includes the young generation. That adds less than a tenth, unless this flag is set.
   return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
+}
+
+/**
+ * Returns the size of a memory budget, in bytes: a share of the memory limit, but at most `bytesMax`. Node.js gives the
+ * heap half of a container's memory, so a smaller heap counts as a limit of twice its size.
+ */
+export function memoryShare(share: number, bytesMax: number): number {
+  // Bun's heap has no fixed limit.
+  usableBytes ??= Math.min(memoryLimit(), 'bun' in process.versions ? Infinity : 2 * heapLimit());
+  return Math.min(bytesMax, Math.floor(share * usableBytes));
 }
 
 /**

@@ -10,7 +10,7 @@ import {
   parseInteger,
   parseKnown,
 } from '@synod/core/toolkit';
-import { paceInput } from '@synod/node/internal';
+import { AnonymousConnections, memoryShare, paceInput, tcpOf } from '@synod/node/internal';
 import { isLoopback } from '@synod/node/system';
 import { mountAt } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
@@ -58,17 +58,19 @@ const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum size of the headers of a request in bytes. Browsers send all cookies of a site, which can exceed Node's 16 KiB. */
 const headerBytesMax = 256 * 1024;
 /** Memory for the inputs of all clients' open requests, and for their watches, in bytes. */
-const inputBytesMax = 64 * 1024 * 1024;
-const watchBytesMax = 128 * 1024 * 1024;
+const inputBytesMax = memoryShare(1 / 16, 256 * 2 ** 20);
+const watchBytesMax = memoryShare(1 / 8, 128 * 2 ** 20);
 /** What each client can always use of either. */
 const shareBytesMin = 16 * 1024;
 /**
- * Limit for the total size of unsent responses to all clients, in bytes. When it is exceeded, the client with the
- * largest backlog is disconnected.
+ * Limit for the total size of unsent responses and of incomplete requests, in bytes. When it is exceeded, the client
+ * with the most is disconnected.
  */
-const unsentBytesMax = 128 * 1024 * 1024;
-/** Time limit in milliseconds for each of two steps: receiving a connection's HTTP request, and authorizing it. */
-const handshakeMs = 10_000;
+const bufferedBytesMax = memoryShare(1 / 8, 128 * 2 ** 20);
+/** Limits on the parts of one message, each of which needs memory however short it is. */
+const partsMax = { maxFragments: 1024, maxBufferedChunks: 16 * 1024 };
+/** Time limit in milliseconds for receiving a connection's HTTP request and authorizing it. */
+const handshakeMs = 20_000;
 /** Interval between pings that check whether the clients are still connected, in milliseconds. */
 const pingMs = 30_000;
 
@@ -79,10 +81,12 @@ export class ClientServer {
   readonly #connectionsMax: number;
   /** All TCP connections, including those that have not completed the WebSocket handshake. */
   readonly #sockets = new Set<Socket>();
+  /** Those of them that `authorize` has not accepted yet. */
+  readonly #anonymous = new AnonymousConnections({ headerBytesMax, deadlineMs: handshakeMs });
   readonly #clients = new Set<ServedClient>();
   #timer: NodeJS.Timeout | undefined;
   #stopListening: () => unknown = () => undefined;
-  #unsentBytes = 0;
+  #bufferedBytes = 0;
 
   private constructor(node: ServedNode, options: ServeOptions<never, never>, connectionsMax: number) {
     const { origins = [], authorize = () => true } = options;
@@ -93,6 +97,7 @@ export class ClientServer {
       node,
       commands: pick(node.machine.commands, options.commands ?? [], 'serve.commands'),
       views: pick<View>(node.machine.views, options.views ?? [], 'serve.views'),
+      messageBytesMax: inputBytesMax / 2,
       inputs: new ClientShares(inputBytesMax, shareBytesMin),
       watches: new ClientShares(watchBytesMax, shareBytesMin),
     };
@@ -101,6 +106,7 @@ export class ClientServer {
       // Pongs are sent explicitly, so that they count towards the limit on unsent bytes.
       autoPong: false,
       maxPayload: messageBytesMax,
+      ...partsMax,
       perMessageDeflate: false,
       verifyClient: ({ origin, req }: { origin: string | undefined; req: IncomingMessage }, answer) => {
         if (origin !== undefined && !origins.includes(origin)) return answer(false, 403);
@@ -154,7 +160,7 @@ export class ClientServer {
   async #listen({ port, host = '127.0.0.1' }: ServeOptions<never, never>): Promise<void> {
     parseInteger(port as number, 'serve.port', 0, 65_535);
     const server = createServer(
-      { requestTimeout: handshakeMs, maxHeaderSize: headerBytesMax },
+      { maxHeaderSize: headerBytesMax },
       (_, response) => void response.writeHead(426, { Connection: 'close' }).end(),
     );
     server.on('connection', (socket) => this.#admit(socket)).on('connection', paceInput);
@@ -180,7 +186,8 @@ export class ClientServer {
       );
     const unmount = mountAt(server, path, {
       upgrade: (request, head) => {
-        if (this.#admit(request.socket)) this.#upgrade(request, head);
+        this.#admit(request.socket);
+        this.#upgrade(request, head);
       },
     });
     this.#stopListening = () => {
@@ -189,31 +196,33 @@ export class ClientServer {
     };
   }
 
-  /** Counts a new connection, or closes it and returns `false`. */
-  #admit(socket: Socket): boolean {
-    this.#sockets.add(socket);
-    // The WebSocket library clears this timeout when the connection is upgraded.
-    socket.setTimeout(handshakeMs, () => socket.destroy());
-    socket.on('close', () => this.#sockets.delete(socket));
-    if (this.#sockets.size <= this.#connectionsMax) return true;
-    const surplus = newestOfBusiestAddress(this.#sockets) ?? socket;
-    this.#sockets.delete(surplus.destroy());
-    return surplus !== socket;
+  /** Counts a new connection. One more than the limit may be open, so that a client can show that it is authorized. */
+  #admit(socket: Socket): void {
+    const closed = this.#sockets.size >= this.#connectionsMax ? this.#anonymous.closeCostliest() : undefined;
+    if (closed !== undefined) this.#sockets.delete(closed);
+    const tcp = tcpOf(socket);
+    this.#sockets.add(tcp);
+    tcp.on('close', () => this.#sockets.delete(tcp));
+    this.#anonymous.add(socket);
   }
 
   #upgrade(request: IncomingMessage, head: Buffer): void {
     this.#upgrades.handleUpgrade(request, request.socket, head, (socket) => {
-      const client = new ServedClient(socket, this.#offer, (bytes) => this.#countUnsent(bytes));
+      this.#anonymous.remove(request.socket);
+      const client = new ServedClient(socket, this.#offer, (bytes) => this.#countBuffered(bytes));
       this.#clients.add(client);
       socket.on('close', () => this.#clients.delete(client));
+      request.socket.prependListener('data', (chunk: Buffer) => client.countInput(chunk.length));
+      const surplus = this.#sockets.size > this.#connectionsMax && newestOfBusiestAddress(this.#sockets);
+      if (surplus) this.#sockets.delete(surplus.destroy());
     });
   }
 
-  #countUnsent(bytes: number): void {
-    this.#unsentBytes += bytes;
-    if (bytes > 0 && this.#unsentBytes > unsentBytesMax)
+  #countBuffered(bytes: number): void {
+    this.#bufferedBytes += bytes;
+    if (bytes > 0 && this.#bufferedBytes > bufferedBytesMax)
       [...this.#clients]
-        .reduce((most, client) => (client.unsentBytes > most.unsentBytes ? client : most))
+        .reduce((most, client) => (client.bufferedBytes > most.bufferedBytes ? client : most))
         .close();
   }
 }

@@ -11,8 +11,7 @@ import { validateInput } from '../machine/validate-input.js';
 import type { Progress } from '../node/query.js';
 import { parseCursor, parseKey, parseTimeout } from '../options.js';
 import { noticeData } from '../state/built-ins.js';
-import { encode } from '../state/codec.js';
-import { checkExtensions } from './check-extensions.js';
+import { decode, encode } from '../state/codec.js';
 import {
   type CallMessage,
   type ClientMessage,
@@ -23,6 +22,7 @@ import {
   type ServerMessage,
   type WatchMessage,
 } from './client-messages.js';
+import { inspectMessage } from './inspect-message.js';
 import type { ServedNode } from './served-node.js';
 
 /** A view of the machine. */
@@ -33,6 +33,8 @@ export interface Offer {
   readonly node: ServedNode;
   readonly commands: ReadonlyMap<string, unknown>;
   readonly views: ReadonlyMap<string, View>;
+  /** Memory that one message may need once it is decoded, in bytes. */
+  readonly messageBytesMax: number;
   /** Memory for the inputs of open requests. */
   readonly inputs: ClientShares<ServedClient>;
   /** Memory for the watches that have an input or a position. */
@@ -41,8 +43,10 @@ export interface Offer {
 
 /** Maximum number of open calls, reads and subscriptions of one client. */
 const openMax = 1000;
-/** Memory that an unsent message needs besides its content, in bytes. */
+/** Memory that an unsent message, a received chunk and an open request need besides their content, in bytes. */
 const messageBytes = 1024;
+const chunkBytes = 256;
+const requestBytes = 2048;
 /** Error codes that a node returns while it shuts down. The client retries the call on another connection. */
 const closingCodes: readonly string[] = ['CLOSED', 'OUTCOME_UNKNOWN'];
 /** The read that answers a ping. Pings that arrive at about the same time share one message to the leader. */
@@ -54,7 +58,7 @@ export class ServedClient {
   readonly #offer: Offer;
   /** Open calls and subscriptions by number. */
   readonly #open = new Map<number, AbortController>();
-  readonly #countUnsent: (bytes: number) => void;
+  readonly #countBuffered: (bytes: number) => void;
   /** Calls are submitted in the order of their arrival, even if their validation is asynchronous. */
   readonly #calls = new Turns();
   /** Views are read one after the other, so that other clients get their turns. */
@@ -69,11 +73,12 @@ export class ServedClient {
   #isAnsweringPing = false;
   #isAlive = true;
   #isClosed = false;
-  /** Size of the responses that have not been written to the network yet, in bytes. */
-  unsentBytes = 0;
+  /** Size of the responses that have not been written to the network yet, and of an incomplete request, in bytes. */
+  bufferedBytes = 0;
+  #incompleteBytes = 0;
 
-  constructor(socket: WebSocket, offer: Offer, countUnsent: (bytes: number) => void) {
-    this.#countUnsent = countUnsent;
+  constructor(socket: WebSocket, offer: Offer, countBuffered: (bytes: number) => void) {
+    this.#countBuffered = countBuffered;
     this.#socket = socket;
     this.#offer = offer;
     socket.on('message', (data) => this.#receive(data as Buffer));
@@ -93,18 +98,33 @@ export class ServedClient {
     this.#socket.ping();
   }
 
+  /** Counts received bytes until their message is complete. */
+  countInput(length: number): void {
+    this.#incompleteBytes += length + chunkBytes;
+    this.#count(length + chunkBytes);
+  }
+
   close(): void {
-    this.#count(-this.unsentBytes);
+    this.#count(-this.bufferedBytes);
     this.#isClosed = true;
     this.#socket.terminate();
     for (const abort of this.#open.values()) abort.abort();
   }
 
   #receive(data: Buffer): void {
+    this.#count(-this.#incompleteBytes);
+    this.#incompleteBytes = 0;
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     let message: ClientMessage;
+    let decodedBytes: number;
     try {
-      checkExtensions(data);
+      const inspected = inspectMessage(data);
+      decodedBytes = inspected.decodedBytes;
+      if (decodedBytes > this.#offer.messageBytesMax)
+        return void this.#fail(
+          Number(decode(inspected.number)),
+          tooLarge(decodedBytes, this.#offer.messageBytesMax),
+        );
       message = decodeMessage<ClientMessage>(data);
     } catch {
       return this.#socket.close(1007, 'malformed message');
@@ -116,7 +136,7 @@ export class ServedClient {
       return this.#socket.close(1007, 'malformed message');
     const abort = new AbortController();
     this.#open.set(number, abort);
-    this.#answer(message, abort.signal)
+    this.#answer(message, decodedBytes, abort.signal)
       .catch((error: unknown) => this.#fail(number, error))
       .catch(() => undefined)
       .finally(() => this.#open.delete(number));
@@ -132,12 +152,16 @@ export class ServedClient {
     await this.#send([number, 'value', isCurrent, new Map(lags), reads.epoch]);
   }
 
-  async #answer(message: CallMessage | ReadMessage | WatchMessage, signal: AbortSignal): Promise<void> {
+  async #answer(
+    message: CallMessage | ReadMessage | WatchMessage,
+    decodedBytes: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { commands, views, inputs } = this.#offer;
     const [, type, name, input] = message;
     if (type === 'call' && !commands.has(name)) throw notOffered('command', name, commands);
     if (type !== 'call' && !views.has(name)) throw notOffered('view', name, views);
-    const bytes = checkDecodedSize(name, input);
+    const bytes = requestBytes + Math.max(decodedBytes, checkDecodedSize(name, input));
     if (this.#open.size > openMax || !inputs.fits(this, bytes)) throw overloaded;
     inputs.add(this, bytes);
     try {
@@ -246,8 +270,8 @@ export class ServedClient {
 
   #count(bytes: number): void {
     if (this.#isClosed) return;
-    this.unsentBytes += bytes;
-    this.#countUnsent(bytes);
+    this.bufferedBytes += bytes;
+    this.#countBuffered(bytes);
   }
 }
 
@@ -280,6 +304,11 @@ const overloaded = new SynodError({
   message: `this client has ${openMax} open requests, or they exceed its share of the node's memory: wait for answers, or end watches`,
   retryable: true,
 });
+
+function tooLarge(bytes: number, bytesMax: number): SynodError {
+  const message = `the input would need about ${bytes} bytes of memory, but this node allows ${bytesMax}: split it into smaller calls, or give the node more memory`;
+  return new SynodError({ code: 'TOO_LARGE', message });
+}
 
 function notOffered(what: string, name: string, offered: ReadonlyMap<string, unknown>): SynodError {
   const names = [...offered.keys()].join(', ') || 'none';
