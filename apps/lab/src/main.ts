@@ -22,6 +22,10 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: 'measure engines and clusters, and compare packages with their peers (also: npm run bench)',
     load: () => import('./bench/command.js'),
   },
+  costs: {
+    summary: 'search for the input that costs a node the most memory and CPU time for each byte',
+    load: () => import('./costs/command.js'),
+  },
   etcd: {
     summary: 'compare the throughput, memory and failover of "synod etcd" with those of etcd',
     load: () => import('./etcd/command.js'),

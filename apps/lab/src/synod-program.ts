@@ -19,6 +19,8 @@ export function programFile(): string {
 
 /** Sends requests over persistent connections. */
 export class HttpClient {
+  /** Headers of every request. */
+  readonly headers: http.OutgoingHttpHeaders = {};
   readonly #agent: http.Agent;
 
   /** @param connections - Maximum number of connections to one address. Default: no limit. */
@@ -29,7 +31,8 @@ export class HttpClient {
   /** Sends a request and reads the whole response. The status is 0 if no response arrived. */
   async send(method: string, url: string, body?: Uint8Array | string, timeoutMs = 10_000): Promise<Answer> {
     return await new Promise((resolve) => {
-      const headers = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
+      const headers =
+        body === undefined ? this.headers : { 'content-length': Buffer.byteLength(body), ...this.headers };
       const outgoing = http.request(url, { agent: this.#agent, method, headers, timeout: timeoutMs });
       outgoing.on('error', (error) => resolve({ status: 0, body: error.message }));
       outgoing.on('timeout', () => outgoing.destroy(new Error(`no answer within ${timeoutMs} ms`)));

@@ -50,7 +50,7 @@ export interface Attack {
 const width = 64;
 
 /** HTTP request for an upgrade to WebSocket. */
-const upgradeRequest = Buffer.from(
+export const upgradeRequest = Buffer.from(
   'GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Version: 13\r\n\r\n',
 );
 
@@ -244,7 +244,7 @@ function untilClosed(socket: Socket, timeoutMs: number): Promise<void> {
  * @param first - First byte of the frame: the FIN bit and the opcode. Default: a complete binary message.
  * @param announced - The announced length. Default: the payload's length.
  */
-function webSocketFrame(payload: Uint8Array, first = 0x82, announced = payload.length): Buffer {
+export function webSocketFrame(payload: Uint8Array, first = 0x82, announced = payload.length): Buffer {
   const head = Buffer.alloc(14);
   head[0] = first;
   head[1] = 0xff;

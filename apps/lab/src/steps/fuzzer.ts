@@ -12,7 +12,7 @@ import type { Random } from '@synod/core';
 import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
 import { encodeControl, storeOf } from '@synod/etcd-server/internal';
-import { type Chooser, keyAt, kinds, putsFrom, type Request, revocation, sharedLease } from './requests.js';
+import { keyAt, kinds, putsFrom, type Request, revocation, sharedLease, varyChoices } from './requests.js';
 
 /** Options of {@link fuzzSteps}. */
 export interface FuzzOptions {
@@ -59,12 +59,7 @@ export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> 
       for (const [kind, create] of Object.entries(kinds).filter(([name]) => only?.test(name) ?? true)) {
         const revision = await refill(etcd, keys, kind === 'compact' || kind === 'defragment');
         const earlier = round % 2 === 1 ? (longest.get(kind)?.choices ?? []) : [];
-        const choices: number[] = [];
-        const pick: Chooser['pick'] = (...values) => {
-          const choice = (random.float() < 0.7 ? earlier[choices.length] : undefined) ?? random.float();
-          choices.push(choice);
-          return values[Math.floor(choice * values.length)] as (typeof values)[number];
-        };
+        const { pick, choices } = varyChoices(random, earlier);
         const [protocol, request] = [pick('gRPC', 'JSON'), create({ pick, keys, revision })];
         const send = prepare(etcd, protocol, request);
         const { result, longestMs } = await measure(async () => {

@@ -1,4 +1,5 @@
 /** The kinds of requests that the fuzzer sends. Each derives its size and its options from a list of random numbers. */
+import type { Random } from '@synod/core';
 import type { Wire } from '@synod/etcd-client/wire';
 
 /** A request for gRPC or the JSON gateway. */
@@ -18,6 +19,17 @@ export interface Chooser {
   /** Number of keys with which the store is filled, and its current revision. */
   readonly keys: number;
   readonly revision: number;
+}
+
+/** Returns a function that makes choices and records them. It repeats most of the earlier choices. */
+export function varyChoices(random: Random, earlier: readonly number[]) {
+  const choices: number[] = [];
+  const pick: Chooser['pick'] = (...values) => {
+    const choice = (random.float() < 0.7 ? earlier[choices.length] : undefined) ?? random.float();
+    choices.push(choice);
+    return values[Math.floor(choice * values.length)] as (typeof values)[number];
+  };
+  return { pick, choices };
 }
 
 /** The lease of all keys with which the store is filled. */

@@ -211,15 +211,14 @@ export class ClientPort {
   /** Adds the checks that depend on the store to the handler of a route. The HTTP server checks the tokens. */
   #guard({ access, path, handler }: HttpRoute): HttpHandler {
     if (access === 'anyone' || access === 'monitor') return handler;
-    const { anonymous, identify } = this.#callers;
     if (access === 'client')
       return async (request, outgoing) => {
         const { socket } = outgoing.req;
         if (this.#store === undefined) await this.#started.promise;
         if (request.query.get('consistency') === 'stale') await this.login.learnUsers(request);
         // The JSON gateway identifies its callers itself, because logins go through it.
-        if (anonymous.has(socket) && !path.startsWith('/v3')) {
-          const refusal = await identify(socket, callOf(request));
+        if (this.web.anonymous.has(socket) && !path.startsWith('/v3')) {
+          const refusal = await this.#callers.identify(socket, callOf(request));
           if (refusal !== undefined && request.method !== 'GET') throwAsRestError(refusal);
         }
         return await handler(request, outgoing);
@@ -229,9 +228,9 @@ export class ClientPort {
       typeof access === 'object' && !hasOwnTokens ? this.login.require(access.root, handler) : handler;
     return (request, outgoing) => {
       const { socket } = outgoing.req;
-      if (hasOwnTokens) anonymous.remove(socket);
+      if (hasOwnTokens) this.web.anonymous.remove(socket);
       // Not awaited, because diagnostics must not wait for a leader.
-      else if (anonymous.has(socket)) void identify(socket, callOf(request));
+      else if (this.web.anonymous.has(socket)) void this.#callers.identify(socket, callOf(request));
       return checked(request, outgoing);
     };
   }

@@ -58,9 +58,11 @@ const messageBytesMax = 2 * 1024 * 1024;
 /** Maximum size of the headers of a request in bytes. Browsers send all cookies of a site, which can exceed Node's 16 KiB. */
 const headerBytesMax = 256 * 1024;
 /** Memory for the inputs of all clients' open requests, and for their watches, in bytes. */
-const inputBytesMax = memoryShare(1 / 16, 256 * 2 ** 20);
+const inputBytesMax = memoryShare(1 / 16, 64 * 2 ** 20);
 const watchBytesMax = memoryShare(1 / 8, 128 * 2 ** 20);
-/** What each client can always use of either. */
+/** Memory for the open requests themselves, in bytes. */
+const requestBytesMax = memoryShare(1 / 8, 2 ** 31);
+/** What each client can always use of each. */
 const shareBytesMin = 16 * 1024;
 /**
  * Limit for the total size of unsent responses and of incomplete requests, in bytes. When it is exceeded, the client
@@ -99,6 +101,7 @@ export class ClientServer {
       views: pick<View>(node.machine.views, options.views ?? [], 'serve.views'),
       messageBytesMax: inputBytesMax / 2,
       inputs: new ClientShares(inputBytesMax, shareBytesMin),
+      requests: new ClientShares(requestBytesMax, shareBytesMin),
       watches: new ClientShares(watchBytesMax, shareBytesMin),
     };
     this.#upgrades = new WebSocketServer({

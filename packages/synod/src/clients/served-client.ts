@@ -35,7 +35,8 @@ export interface Offer {
   readonly views: ReadonlyMap<string, View>;
   /** Memory that one message may need once it is decoded, in bytes. */
   readonly messageBytesMax: number;
-  /** Memory for the inputs of open requests. */
+  /** Memory for open requests, and for their inputs. */
+  readonly requests: ClientShares<ServedClient>;
   readonly inputs: ClientShares<ServedClient>;
   /** Memory for the watches that have an input or a position. */
   readonly watches: ClientShares<ServedClient>;
@@ -157,19 +158,22 @@ export class ServedClient {
     decodedBytes: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const { commands, views, inputs } = this.#offer;
+    const { commands, views, inputs, requests } = this.#offer;
     const [, type, name, input] = message;
     if (type === 'call' && !commands.has(name)) throw notOffered('command', name, commands);
     if (type !== 'call' && !views.has(name)) throw notOffered('view', name, views);
-    const bytes = requestBytes + Math.max(decodedBytes, checkDecodedSize(name, input));
-    if (this.#open.size > openMax || !inputs.fits(this, bytes)) throw overloaded;
+    const bytes = Math.max(decodedBytes, checkDecodedSize(name, input));
+    if (this.#open.size > openMax || !inputs.fits(this, bytes) || !requests.fits(this, requestBytes))
+      throw overloaded;
     inputs.add(this, bytes);
+    requests.add(this, requestBytes);
     try {
       if (type === 'call') await this.#call(message, signal);
       else if (type === 'read') await this.#read(message, signal);
       else await this.#watch(message, signal);
     } finally {
       inputs.add(this, -bytes);
+      requests.add(this, -requestBytes);
     }
   }
 

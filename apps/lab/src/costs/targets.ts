@@ -1,0 +1,92 @@
+/** Starts the program, `embed` or `open` in a process that has the limits of a container with 512 MiB. */
+import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import type { Machine } from 'synod';
+import { connect } from 'synod/client';
+import { WebSocket } from 'ws';
+import { HttpClient, programFile } from '../synod-program.js';
+
+/** The memory limit of a target, in MiB. */
+export const limitMiB = 512;
+
+/** A running node. Its port for peers follows that for clients. */
+export interface Target {
+  readonly process: Subprocess;
+  readonly port: number;
+  /** The token of a logged-in client. */
+  readonly token: string;
+  /** Writes as that client, on an open connection and on a new one. Rejects if either fails. */
+  write(): Promise<unknown>;
+}
+
+/** @param isPublic - Whether `open` accepts every client. */
+export async function startTarget(name: string, isPublic: boolean): Promise<Target> {
+  const [port, directory] = [await reservePorts(2), await temporaryDirectory('costs')];
+  const [url, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+  const node = JSON.stringify({
+    id: 'n1',
+    directory,
+    peers: { n1: peer.replace('http', 'ws') },
+    token: 'p'.repeat(32),
+  });
+  const serve = `port: ${port}, commands: ['add'], authorize: ({ url }) => ${isPublic} || url === '/secret'`;
+  const call =
+    name === 'embed'
+      ? `embed({ ...${node}, serve: { port: ${port} } })`
+      : `open({ ...${node}, serve: { ${serve} }, machine: machine({ initial: { sum: 0 }, commands: { add: (state) => ++state.sum } }) })`;
+  const program =
+    name === 'program'
+      ? [
+          programFile(),
+          'etcd',
+          `--data-dir=${directory}`,
+          `--listen-client-urls=${url}`,
+          `--advertise-client-urls=${url}`,
+          `--listen-peer-urls=${peer}`,
+        ]
+      : ['--input-type=module', '-e', `import { embed, machine, open } from 'synod'; await ${call}`];
+  const limits = [
+    `--max-old-space-size=${limitMiB / 2}`,
+    `--import=data:text/javascript,process.constrainedMemory=()=>${limitMiB * 2 ** 20}`,
+  ];
+  const child = new Subprocess([process.execPath, ...limits, ...program], {
+    cwd: new URL('.', import.meta.url),
+    env: { NODE_ENV: 'production' },
+  });
+  const client = name === 'open' ? machineClient(port) : await etcdClient(url);
+  await waitFor('a first write', () => client.write().catch(() => false));
+  return { process: child, port, ...client };
+}
+
+function machineClient(port: number) {
+  const open = () =>
+    connect<Machine<object, { add(): number }>>(`ws://127.0.0.1:${port}/secret`, { WebSocket });
+  const kept = open();
+  const write = async () => {
+    const fresh = open();
+    return await Promise.all([kept, fresh].map(({ commands }) => commands.add())).finally(fresh.close);
+  };
+  return { token: '', write };
+}
+
+async function etcdClient(url: string) {
+  const kept = new HttpClient();
+  const call = async (client: HttpClient, path: string, body: object) => {
+    const answer = await client.send('POST', `${url}/v3/${path}`, JSON.stringify(body));
+    if (answer.status !== 200) throw new Error(answer.body);
+    return JSON.parse(answer.body);
+  };
+  const root = { name: 'root', user: 'root', role: 'root', password: 'right' };
+  await waitFor('the node', () => call(kept, 'auth/user/add', root).catch(() => false));
+  for (const path of ['role/add', 'user/grant', 'enable']) await call(kept, `auth/${path}`, root);
+  const { token } = await call(kept, 'auth/authenticate', root);
+  kept.headers.authorization = token;
+  const write = async () => {
+    const fresh = new HttpClient();
+    fresh.headers.authorization = token;
+    const put = { key: btoa('k'), value: btoa('v'.repeat(20_000)) };
+    return await Promise.all([kept, fresh].map((each) => call(each, 'kv/put', put))).finally(() =>
+      fresh.close(),
+    );
+  };
+  return { token, write };
+}
