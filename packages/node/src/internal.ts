@@ -14,12 +14,19 @@ export {
   spellSetting,
 } from './settings/settings.js';
 export { type NodeCaller, withAdvice } from './system/advice.js';
-export { AnonymousConnections, tcpOf } from './system/anonymous-connections.js';
+export { AnonymousConnections } from './system/anonymous-connections.js';
 export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
 export * from './system/certificates-in-use.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
 export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-file.js';
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
-export { paceInput, runInOrder } from './system/paced-input.js';
+export {
+  anonymousScheduler,
+  paceInput,
+  runInOrder,
+  schedulerOf,
+  spendCredit,
+  tcpOf,
+} from './system/paced-input.js';
 export { descriptorLimit, heapLimit, memoryLimit, memoryShare } from './system/process-memory.js';
 export { formatBytes, formatDuration } from './system/units.js';

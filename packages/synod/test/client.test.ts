@@ -216,12 +216,16 @@ it('a client that does not read its answers is disconnected', async () => {
   await new Promise((resolve) => socket.on('close', resolve));
 });
 
-it('idle connections are limited, and do not keep the node from closing', async () => {
+it('idle connections give way to clients, which are limited, and do not keep the node from closing', async () => {
   const node = await open({ machine: config, id: 'n1', directory, serve: { port }, connectionsMax: 1 });
-  const idle = createConnection(port, '127.0.0.1');
-  await once(idle, 'connect');
+  const first = createConnection(port, '127.0.0.1');
+  await once(first, 'connect');
+  const [client] = await Promise.all([rawSocket(), once(first, 'close')]);
   await expect(rawSocket()).rejects.toThrow();
-  await Promise.all([node.close(), once(idle, 'close')]);
+  expect(client.readyState).toBe(WebSocket.OPEN);
+  const idle = createConnection(port, '127.0.0.1').on('error', () => undefined);
+  await once(idle, 'connect');
+  await Promise.all([node.close(), new Promise((resolve) => idle.on('close', resolve))]);
 });
 
 const positive = (value: unknown) =>

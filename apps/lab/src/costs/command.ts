@@ -47,9 +47,11 @@ export const command = new Command('costs')
           let worst = { choices: [] as number[], cost: 0 };
           for (let round = 0; round < flags.rounds && target.process.isRunning; round++) {
             const { pick, choices } = varyChoices(random, round % 2 === 1 ? worst.choices : []);
-            const [port, connections] = [pick(0, 0, 0, 1), pick(1, 30, 900, 4000)];
+            const [port, wanted] = [pick(0, 0, 0, 1), pick(1, 30, 900, 4000)];
             const parts = create(pick, flags.login ? target.token : pick('', 'wrong'));
             const bytes = Buffer.concat(parts.map((part) => Buffer.from(part)));
+            // More would exhaust the kernel's memory for TCP, which both ends share.
+            const connections = Math.min(wanted, Math.ceil(300e6 / bytes.length));
             const { sent, peak, growth, cpuMs, slowestMs, failure } = await flood(
               target,
               port,
@@ -104,6 +106,6 @@ async function flood(target: Target, portOffset: number, connections: number, by
     result.slowestMs = Math.max(result.slowestMs, performance.now() - startMs);
   }
   clearInterval(timer);
-  for (const socket of sockets) socket.destroy();
+  for (const socket of sockets) socket[socket.connecting ? 'destroy' : 'resetAndDestroy']();
   return { ...result, cpuMs: target.process.isRunning ? cpuMs() - before.cpuMs : 0 };
 }

@@ -5,6 +5,7 @@ import type { NodeId } from '@synod/core';
 import { deferred, describeThrown } from '@synod/core/toolkit';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import type { StoreSettings } from '@synod/node';
+import { anonymousScheduler } from '@synod/node/internal';
 import type { OpenStore } from '../etcd-server.js';
 import { ClientAccess, type ClientPortSecurity } from '../http/client-access.js';
 import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-limits.js';
@@ -210,7 +211,13 @@ export class ClientPort {
 
   /** Adds the checks that depend on the store to the handler of a route. The HTTP server checks the tokens. */
   #guard({ access, path, handler }: HttpRoute): HttpHandler {
-    if (access === 'anyone' || access === 'monitor') return handler;
+    if (access === 'anyone') return handler;
+    if (access === 'monitor')
+      return async (request, outgoing) => {
+        // Metrics take milliseconds, and may need no token.
+        if (!anonymousScheduler.hasTime()) await anonymousScheduler.wait();
+        return outgoing.req.socket.destroyed ? 'delegated' : await handler(request, outgoing);
+      };
     if (access === 'client')
       return async (request, outgoing) => {
         const { socket } = outgoing.req;

@@ -18,6 +18,8 @@ export interface ListenAddress {
   readonly schemes?: readonly ('http' | 'https')[];
 }
 
+/** Connections that may wait to be accepted. Beyond Node's default of 511, clients of a burst would wait for seconds. */
+const backlog = 4096;
 /** First byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshakeType = 22;
 
@@ -34,7 +36,7 @@ export async function listenOn(
   const server = new Server({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, accept);
   try {
     if (path !== undefined) await removeStaleSocket(path);
-    await once(server.listen(path === undefined ? { host, port } : { path }), 'listening');
+    await once(server.listen(path === undefined ? { host, port, backlog } : { path, backlog }), 'listening');
     // A failed `accept`, for example without a free file descriptor, must not end the process.
     return server.on('error', () => {});
   } catch (error) {

@@ -8,6 +8,7 @@ import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
+import { schedulerOf, spendCredit } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
@@ -55,6 +56,8 @@ const int31Max = 2 ** 31 - 1;
 const blockBytesMax = 4 * headerBytesMax;
 /** What an empty frame counts towards that limit, since no client needs many of them. */
 const emptyFrameBytes = blockBytesMax / 8;
+/** What a frame costs a client that has not authenticated. Clients need about five frames for their first call. */
+const frameCreditBytes = 256;
 const priorityBytes = 5;
 /** Number of reset streams for which frames that were already in flight are ignored (§5.1). */
 const resetIdsMax = 1024;
@@ -161,7 +164,7 @@ export class Http2Session implements StreamOwner {
   /** Handles received frames for as long as this turn of the event loop has time. */
   #receive(): void {
     this.#opening = undefined;
-    this.#isWaiting = !systemScheduler.hasTime();
+    this.#isWaiting = !schedulerOf(this.#socket).hasTime();
     try {
       if (!this.#socket.writable) this.#input.take();
       else if (!this.#isWaiting && this.#readPreface()) this.#input.take(this.#readFrames(this.#input.bytes));
@@ -176,7 +179,7 @@ export class Http2Session implements StreamOwner {
   }
 
   #receiveLater(): void {
-    if (this.#opening === undefined) systemScheduler.later(() => this.#receive());
+    if (this.#opening === undefined) schedulerOf(this.#socket).later(() => this.#receive());
     else void this.#opening.then(() => this.#receive());
   }
 
@@ -204,7 +207,9 @@ export class Http2Session implements StreamOwner {
       const id = bytes.readUInt32BE(at + 5) & int31Max;
       this.#handleFrame(bytes[at + 3] ?? 0, bytes[at + 4] ?? 0, id, bytes.subarray(end - length, end));
       at = end;
-      this.#isWaiting = this.#opening !== undefined || (at < bytes.length && !systemScheduler.hasTime());
+      spendCredit(this.#socket, frameCreditBytes);
+      this.#isWaiting =
+        this.#opening !== undefined || (at < bytes.length && !schedulerOf(this.#socket).hasTime());
     }
     return at;
   }

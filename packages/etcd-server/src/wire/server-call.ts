@@ -14,7 +14,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/wire';
-import type { AnonymousConnections } from '@synod/node/internal';
+import { type AnonymousConnections, anonymousScheduler } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
@@ -373,10 +373,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
 
   /** Returns true if the time of this turn is up. One chunk or a backlog can hold thousands of requests. */
   #awaitsTurn(): boolean {
-    if (this.#isWaiting || this.#input.bytes.length === 0 || systemScheduler.hasTime())
-      return this.#isWaiting;
+    const scheduler = this.host.refusal === undefined ? systemScheduler : anonymousScheduler;
+    if (this.#isWaiting || this.#input.bytes.length === 0 || scheduler.hasTime()) return this.#isWaiting;
     this.#isWaiting = true;
-    systemScheduler.later(() => {
+    scheduler.later(() => {
       this.#isWaiting = false;
       this.#process();
     });

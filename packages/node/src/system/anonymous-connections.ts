@@ -4,6 +4,7 @@
  * then lock everybody out. A connection is closed instead, and a new client only has to authenticate before its turn.
  */
 import type { Socket } from 'node:net';
+import { credits, tcpOf } from './paced-input.js';
 import { memoryShare } from './process-memory.js';
 
 /** Options of {@link AnonymousConnections}. */
@@ -35,6 +36,8 @@ interface Entry {
 
 /** Estimated memory of an idle connection. */
 const connectionBytes = { plain: 12 * 1024, tls: 48 * 1024 };
+/** Input that is handled as quickly as that of authenticated clients. */
+const creditBytes = 4096;
 /** What a socket and its parser can buffer besides headers. */
 const readAheadBytes = 128 * 1024;
 /** Estimated memory for each received byte. Many short headers need the most. */
@@ -69,6 +72,7 @@ export class AnonymousConnections {
       heldBytes: 0,
       bytes: 0,
     });
+    credits.set(tcp, creditBytes);
     tcp.once('close', () => this.remove(tcp));
     this.#timer ??= setInterval(() => this.#sweep(), sweepMs).unref();
     this.hold(socket, 0);
@@ -96,6 +100,7 @@ export class AnonymousConnections {
     if (entry === undefined) return;
     this.#charge(entry, 0);
     this.#entries.delete(entry.tcp);
+    credits.delete(entry.tcp);
   }
 
   /**
@@ -158,9 +163,4 @@ export class AnonymousConnections {
     this.remove(tcp);
     output.destroy();
   }
-}
-
-/** Returns the socket below a TLS socket, and any other socket itself. Node.js has no public property for it. */
-export function tcpOf(socket: Socket): Socket {
-  return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
 }

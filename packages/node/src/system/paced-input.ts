@@ -17,6 +17,38 @@ export const systemScheduler: Scheduler = new Scheduler(
   (callback) => void eventLoop.yield().then(callback),
 );
 
+/** Time between two turns of {@link anonymousScheduler}, in milliseconds. */
+const pauseMs = 40;
+let nextTurn: Promise<void> | undefined;
+
+/**
+ * The scheduler for clients that have not authenticated. Its turns are rare, so it gets at most a quarter of the time.
+ * In between, the event loop turns quickly, which matters because Node.js accepts one connection in each turn.
+ */
+export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callback) => {
+  nextTurn ??= eventLoop.wait(pauseMs).then(() => (nextTurn = undefined));
+  void nextTurn.then(() => eventLoop.yield()).then(callback);
+});
+
+/** For each anonymous TCP socket, the bytes that it may still send at the pace of other clients, to authenticate. */
+export const credits = new WeakMap<Socket, number>();
+
+/** Returns the scheduler for the input of a socket. */
+export function schedulerOf(socket: Socket): Scheduler {
+  return credits.get(tcpOf(socket)) === 0 ? anonymousScheduler : systemScheduler;
+}
+
+/** Counts work for a socket, if it is anonymous. */
+export function spendCredit(socket: Socket, bytes: number): void {
+  const credit = credits.get(tcpOf(socket));
+  if (credit) credits.set(tcpOf(socket), Math.max(0, credit - bytes));
+}
+
+/** Returns the socket below a TLS socket, and any other socket itself. Node.js has no public property for it. */
+export function tcpOf(socket: Socket): Socket {
+  return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
+}
+
 /** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
 const sliceBytes = 2048;
 const pipelinedMax = 256;
@@ -40,7 +72,8 @@ export function runInOrder(response: ServerResponse, handle: () => void): void {
   if (count(1) > pipelinedMax) socket.destroy();
   response.once('socket', () => {
     count(-1);
-    systemScheduler.later(() => socket.destroyed || handle());
+    spendCredit(socket, Infinity);
+    schedulerOf(socket).later(() => socket.destroyed || handle());
   });
 }
 
@@ -65,12 +98,13 @@ export function paceInput(socket: Socket): void {
       return true;
     }
     if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
-    isWaiting ||= !systemScheduler.hasTime();
+    isWaiting ||= !schedulerOf(socket).hasTime();
     if (isWaiting) {
       socket.pause().unshift(chunk);
-      systemScheduler.later(resume);
+      schedulerOf(socket).later(resume);
       return true;
     }
+    spendCredit(socket, Math.min(chunk.length, sliceBytes));
     if (chunk.length > sliceBytes) {
       // The rest goes back first, because a listener may pause the socket or put back a part of its slice.
       socket.pause().unshift(chunk.subarray(sliceBytes));

@@ -116,7 +116,10 @@ export class ClientServer {
         Promise.resolve(req)
           .then(authorize)
           .then(
-            (isAuthorized) => answer(isAuthorized === true, 401),
+            (isAuthorized) => {
+              if (isAuthorized === true) this.#makeRoom(req.socket);
+              answer(isAuthorized === true, 401);
+            },
             () => answer(false, 500),
           );
       },
@@ -169,7 +172,7 @@ export class ClientServer {
     server.on('connection', (socket) => this.#admit(socket)).on('connection', paceInput);
     server.on('upgrade', (request, _, head) => this.#upgrade(request, head));
     await new Promise<void>((resolve, reject) => {
-      server.listen(port, host, resolve);
+      server.listen({ port, host, backlog: 4096 }, resolve);
       server.on('error', ({ message }) =>
         reject(new InvalidArgumentError(`serve.port is ${port}, which cannot be used: ${message}`)),
       );
@@ -209,15 +212,20 @@ export class ClientServer {
     this.#anonymous.add(socket);
   }
 
+  /** Makes room for an authorized client, or closes its connection. */
+  #makeRoom(socket: Socket): void {
+    this.#anonymous.remove(socket);
+    if (this.#sockets.size <= this.#connectionsMax) return;
+    const surplus = this.#anonymous.closeCostliest() ?? newestOfBusiestAddress(this.#sockets);
+    if (surplus !== undefined) this.#sockets.delete(surplus.destroy());
+  }
+
   #upgrade(request: IncomingMessage, head: Buffer): void {
     this.#upgrades.handleUpgrade(request, request.socket, head, (socket) => {
-      this.#anonymous.remove(request.socket);
       const client = new ServedClient(socket, this.#offer, (bytes) => this.#countBuffered(bytes));
       this.#clients.add(client);
       socket.on('close', () => this.#clients.delete(client));
       request.socket.prependListener('data', (chunk: Buffer) => client.countInput(chunk.length));
-      const surplus = this.#sockets.size > this.#connectionsMax && newestOfBusiestAddress(this.#sockets);
-      if (surplus) this.#sockets.delete(surplus.destroy());
     });
   }
 
