@@ -11,7 +11,7 @@ import { afterEach, beforeEach, expect, expectTypeOf, it, onTestFinished, vi } f
 import { WebSocket, WebSocketServer } from 'ws';
 import { connect } from '../src/client.js';
 import { type EventLog, machine, open, recoverQuorum } from '../src/index.js';
-import { encode } from '../src/state/codec.js';
+import { decode, encode } from '../src/state/codec.js';
 
 const config = machine({
   initial: { flags: new Map<string, boolean>(), changes: 0, secret: 'hidden' },
@@ -320,6 +320,17 @@ it('the large inputs and slow validations of one client do not hold up another',
     socket.send(encode([number, 'call', 'hang', 'x'.repeat(1.9e6), undefined, 60_000]));
   expect(String(await once(socket, 'message'))).toContain('OVERLOADED');
   await numbersClient().commands.append(1);
+});
+
+it('a message is judged by the memory that it would need, before it is decoded', async () => {
+  await using _node = await openNumbers();
+  const socket = await rawSocket();
+  socket.send(encode([7, 'call', 'append', Array(200_000).fill(new Map()), undefined, 60_000]));
+  const [answer] = await once(socket, 'message');
+  expect(decode(answer)).toMatchObject({ 0: 7, 2: 'TOO_LARGE' });
+  // Each of these arrays announces 33 million elements.
+  socket.send(Buffer.from('dd01ffffff'.repeat(100), 'hex'));
+  expect((await once(socket, 'close'))[0]).toBe(1007);
 });
 
 it('a client cannot fill the memory with watches that differ in their inputs', async () => {

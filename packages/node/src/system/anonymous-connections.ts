@@ -4,7 +4,7 @@
  * then lock everybody out. A connection is closed instead, and a new client only has to authenticate before its turn.
  */
 import type { Socket } from 'node:net';
-import { credits, tcpOf } from './paced-input.js';
+import { setAnonymous, tcpOf } from './paced-input.js';
 import { memoryShare } from './process-memory.js';
 
 /** Options of {@link AnonymousConnections}. */
@@ -36,8 +36,6 @@ interface Entry {
 
 /** Estimated memory of an idle connection. */
 const connectionBytes = { plain: 12 * 1024, tls: 48 * 1024 };
-/** Input that is handled as quickly as that of authenticated clients. */
-const creditBytes = 4096;
 /** What a socket and its parser can buffer besides headers. */
 const readAheadBytes = 128 * 1024;
 /** Estimated memory for each received byte. Many short headers need the most. */
@@ -72,8 +70,8 @@ export class AnonymousConnections {
       heldBytes: 0,
       bytes: 0,
     });
-    credits.set(tcp, creditBytes);
-    tcp.once('close', () => this.remove(tcp));
+    setAnonymous(tcp, true);
+    tcp.once('close', () => this.#forget(tcp));
     this.#timer ??= setInterval(() => this.#sweep(), sweepMs).unref();
     this.hold(socket, 0);
   }
@@ -94,13 +92,10 @@ export class AnonymousConnections {
     this.#makeRoom();
   }
 
-  /** Removes a connection, because its client has authenticated or it is closed. */
+  /** Removes a connection whose client has authenticated. */
   remove(socket: Socket): void {
-    const entry = this.#entries.get(tcpOf(socket));
-    if (entry === undefined) return;
-    this.#charge(entry, 0);
-    this.#entries.delete(entry.tcp);
-    credits.delete(entry.tcp);
+    setAnonymous(socket, false);
+    this.#forget(tcpOf(socket));
   }
 
   /**
@@ -159,8 +154,14 @@ export class AnonymousConnections {
     while (this.#bytes > this.#bytesMax) this.closeCostliest();
   }
 
+  #forget(tcp: Socket): void {
+    const entry = this.#entries.get(tcp);
+    if (entry !== undefined) this.#charge(entry, 0);
+    this.#entries.delete(tcp);
+  }
+
   #close({ tcp, output }: Entry): void {
-    this.remove(tcp);
+    this.#forget(tcp);
     output.destroy();
   }
 }

@@ -29,8 +29,9 @@ export interface PeerCredentials {
 
 const path = '/join';
 const proofHeader = 'authentication-info';
-/** Maximum size of a request or response in bytes. */
-const bytesMax = 1024 * 1024;
+/** Maximum sizes in bytes. A request is read before its sender is known. */
+const requestBytesMax = 16 * 1024;
+const responseBytesMax = 1024 * 1024;
 /** Time limit of one request in milliseconds. The member closes the connection after five seconds. */
 const attemptMs = 4500;
 /** Time for which a challenge (nonce) is valid, in milliseconds. */
@@ -109,7 +110,7 @@ async function post(
       )
       .end(body);
   });
-  const text = await textOf(response);
+  const text = await textOf(response, responseBytesMax);
   if (response.headers['content-type'] !== 'application/json')
     throw new Error(`status ${response.statusCode}, ${JSON.stringify(text.slice(0, 200))}`);
   const proof = String(response.headers[proofHeader]);
@@ -160,7 +161,7 @@ export class JoinRoute {
     if (request.method !== 'POST' || request.url !== path)
       return send(404, { code: 'NOT_FOUND', message: 'this address is for members, not for clients' });
     try {
-      text = await textOf(request);
+      text = await textOf(request, requestBytesMax);
       send(200, await this.#answerTo(text, proof, certificateNames));
     } catch (error) {
       const { code, message, effect, retryable } = isSynodError(error)
@@ -225,7 +226,7 @@ function isEqual(proof: string | undefined, expected: string): boolean {
   return given.length === wanted.length && timingSafeEqual(given, wanted);
 }
 
-async function textOf(message: IncomingMessage): Promise<string> {
+async function textOf(message: IncomingMessage, bytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of message as AsyncIterable<Buffer>) {

@@ -31,7 +31,14 @@ export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callbac
 });
 
 /** For each anonymous TCP socket, the bytes that it may still send at the pace of other clients, to authenticate. */
-export const credits = new WeakMap<Socket, number>();
+const credits = new WeakMap<Socket, number>();
+const creditBytes = 4096;
+
+/** Sets whether the client of a socket has yet to authenticate. Default `false`. */
+export function setAnonymous(socket: Socket, isAnonymous: boolean): void {
+  if (isAnonymous) credits.set(tcpOf(socket), creditBytes);
+  else credits.delete(tcpOf(socket));
+}
 
 /** Returns the scheduler for the input of a socket. */
 export function schedulerOf(socket: Socket): Scheduler {
@@ -49,8 +56,8 @@ export function tcpOf(socket: Socket): Socket {
   return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
 }
 
-/** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
-const sliceBytes = 2048;
+/** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests, or 10. */
+const sliceBytes = { known: 2048, anonymous: 256 };
 const pipelinedMax = 256;
 
 /** Number of pipelined requests that wait, by connection. */
@@ -69,10 +76,10 @@ export function runInOrder(response: ServerResponse, handle: () => void): void {
     pipelined.set(socket, total);
     return total;
   };
+  spendCredit(socket, creditBytes);
   if (count(1) > pipelinedMax) socket.destroy();
   response.once('socket', () => {
     count(-1);
-    spendCredit(socket, Infinity);
     schedulerOf(socket).later(() => socket.destroyed || handle());
   });
 }
@@ -92,34 +99,37 @@ export function paceInput(socket: Socket): void {
   };
   socket.emit = (event: string, ...args: unknown[]): boolean => {
     const [chunk] = args;
-    if (event === 'close' && pipelined.get(socket)) {
+    const isAnonymous = credits.has(tcpOf(socket));
+    if (event === 'close' && pipelined.get(socket) && !isAnonymous) {
       // Node.js aborts every waiting request with an error of its own, and many connections can close at once.
       systemScheduler.later(() => Reflect.apply(emit, socket, [event, ...args]));
       return true;
     }
     if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
-    isWaiting ||= !schedulerOf(socket).hasTime();
+    // An anonymous client cannot pile up requests.
+    isWaiting ||= (isAnonymous && Boolean(pipelined.get(socket))) || !schedulerOf(socket).hasTime();
     if (isWaiting) {
       socket.pause().unshift(chunk);
       schedulerOf(socket).later(resume);
       return true;
     }
-    spendCredit(socket, Math.min(chunk.length, sliceBytes));
-    if (chunk.length > sliceBytes) {
+    const length = Math.min(chunk.length, isAnonymous ? sliceBytes.anonymous : sliceBytes.known);
+    spendCredit(socket, length);
+    if (chunk.length > length) {
       // The rest goes back first, because a listener may pause the socket or put back a part of its slice.
-      socket.pause().unshift(chunk.subarray(sliceBytes));
+      socket.pause().unshift(chunk.subarray(length));
       socket.resume();
     }
-    return Reflect.apply(emit, socket, [event, firstSlice(chunk)]);
+    return Reflect.apply(emit, socket, [event, firstSlice(chunk, length)]);
   };
   // Node's HTTP parser bypasses the socket's events unless they have another listener.
   socket.on('data', ignore);
 }
 
 /** Copies a slice of a larger buffer, because a parser that keeps one byte of it would keep the whole buffer. */
-function firstSlice(chunk: Buffer): Buffer {
-  if (chunk.buffer.byteLength <= sliceBytes) return chunk;
-  const slice = Buffer.allocUnsafeSlow(Math.min(chunk.length, sliceBytes));
+function firstSlice(chunk: Buffer, length: number): Buffer {
+  if (chunk.buffer.byteLength === length) return chunk;
+  const slice = Buffer.allocUnsafeSlow(length);
   chunk.copy(slice);
   return slice;
 }

@@ -1,5 +1,7 @@
 /** The platform of a real node: the system's clock, a write-ahead log in a directory, and WebSocket connections. */
+
 import { randomUUID } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseKnown } from '@synod/core/toolkit';
@@ -18,7 +20,7 @@ import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
-import { endPacing, paceInput, runInOrder, systemScheduler } from './paced-input.js';
+import { endPacing, paceInput, runInOrder, setAnonymous, systemScheduler } from './paced-input.js';
 import { processMemory } from './process-memory.js';
 import { systemClock, systemDefer } from './system-clock.js';
 
@@ -127,7 +129,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
     listen,
     peers: [],
     reconnect: { capMs: reconnectMsMax },
-    pacing: { paceInput, endPacing, runInOrder },
+    pacing: { paceInput: paceHandshake, endPacing, runInOrder },
     onRequest: (request, response, certificateNames) =>
       void route.handle(request, response, certificateNames),
     onEvent: (event) => listener(event),
@@ -228,4 +230,10 @@ export function isLoopback(host: string): boolean {
   loopback.addSubnet('127.0.0.0', 8);
   loopback.addAddress('::1', 'ipv6');
   return loopback.check(host, family === 4 ? 'ipv4' : 'ipv6');
+}
+
+/** Paces a connection to the peer port, which is anonymous until its upgrade ends the pacing. */
+function paceHandshake(socket: Socket): void {
+  setAnonymous(socket, true);
+  paceInput(socket);
 }

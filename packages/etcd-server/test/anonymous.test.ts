@@ -1,0 +1,100 @@
+/** What a client can use before it has logged in, and what its messages are charged afterwards. */
+import { once } from 'node:events';
+import * as net from 'node:net';
+import { encode, status } from '@synod/etcd-client/wire';
+import { eventually } from '@synod/testing/processes';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { Passwords } from '../src/auth/passwords.js';
+import type { StartEtcdOptions } from '../src/index.js';
+import { jsonClient, started } from './support/clients.js';
+import { framed, rawClient, serve, statusOf } from './wire/stub-server.js';
+
+const root = { name: 'root', user: 'root', role: 'root', password: 'right' };
+const put = { key: btoa('k'), value: btoa('v'.repeat(100_000)) };
+
+async function protectedEtcd(options: StartEtcdOptions = {}) {
+  const etcd = await started({ bcryptCost: 4, ...options });
+  // Connections from before authentication was enabled are known, so these are not kept.
+  const call = jsonClient(etcd, { connection: 'close' });
+  for (const path of ['user/add', 'role/add', 'user/grant', 'enable']) await call(`auth/${path}`, root);
+  const token = String((await call('auth/authenticate', root)).token);
+  return { etcd, call, token, asRoot: jsonClient(etcd, { authorization: token, connection: 'close' }) };
+}
+
+it('a large message is refused before it has arrived, unless its headers have a valid token', async () => {
+  const { etcd, call, token, asRoot } = await protectedEtcd();
+  const message = framed(encode('PutRequest', { key: Buffer.from('k'), value: Buffer.alloc(100_000) }));
+  const client = rawClient(etcd.endpoint);
+  const start = (headers: Record<string, string>) => {
+    const stream = client.open('KV/Put', headers);
+    stream.write(message.subarray(0, 100));
+    return statusOf(stream);
+  };
+  expect([await start({}), await start({ token: 'wrong' })]).toEqual([
+    status.invalidArgument,
+    status.unauthenticated,
+  ]);
+  expect(await client.call('KV/Put', message, { token })).toBe(status.ok);
+  expect(await call('auth/authenticate', { ...root, ignored: put.value })).toHaveProperty('error');
+  expect(await asRoot('kv/put', put)).toHaveProperty('header');
+});
+
+it('anonymous streams take neither the connections nor the streams of logged-in clients', async () => {
+  const { etcd, asRoot } = await protectedEtcd({ connectionsMax: 4, streamsMax: 2 });
+  for (let count = 0; count < 8; count++) {
+    const socket = net.connect(Number(new URL(etcd.endpoint).port), '127.0.0.1').on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.write('POST /v3/watch HTTP/1.1\r\nhost: a\r\ncontent-length: 999\r\n\r\n{"create_request":{}}');
+    await once(socket, 'data');
+  }
+  expect(await asRoot('kv/put', put)).toHaveProperty('header');
+});
+
+it('an anonymous stream ends after 30 seconds, and that of a logged-in client does not', async () => {
+  const { etcd, token } = await protectedEtcd();
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const create = framed(encode('WatchRequest', { createRequest: { key: Buffer.from('k') } } as never));
+  const [anonymous, known] = [{}, { token }].map((headers) =>
+    rawClient(etcd.endpoint).open('Watch/Watch', headers),
+  );
+  if (!anonymous || !known) throw new Error('no streams');
+  const ended = statusOf(anonymous);
+  for (const stream of [anonymous, known]) stream.write(create);
+  await Promise.all([once(anonymous, 'data'), once(known, 'data')]);
+  const deadlines = timers.mock.calls.filter(([, ms]) => ms === 30_000);
+  timers.mockRestore();
+  expect(deadlines).toHaveLength(1);
+  deadlines[0]?.[0]();
+  expect(await ended).toBe(status.invalidArgument);
+});
+
+it('logins wait for their turn, addresses alternate, and a canceled login leaves at once', async () => {
+  const passwords = new Passwords(4);
+  const { signal } = new AbortController();
+  const user = { password: await passwords.hash('right', signal), roles: [] };
+  const order: string[] = [];
+  const logIn = (address: string) =>
+    passwords.check(user, 'right', { address, signal }).then(() => order.push(address));
+  const logins = [...Array(300).fill('flood'), 'other'].map(logIn);
+  const canceled = new AbortController();
+  const leaving = passwords.check(user, 'right', { address: 'flood', signal: canceled.signal });
+  canceled.abort(new Error('canceled'));
+  await expect(leaving).rejects.toThrow('canceled');
+  expect(order).toEqual([]);
+  await Promise.all(logins);
+  expect(order.indexOf('other')).toBe(2);
+});
+
+it.each(['gRPC', 'JSON'])('a short %s message of many parts is charged by its memory', async (protocol) => {
+  const Txn = vi.fn(() => new Promise<object>(() => {}));
+  const { url } = await serve({ KV: { Txn } }, { requestsBytesMax: 100_000 });
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+  onTestFinished(() => void vi.restoreAllMocks());
+  const send = async () =>
+    protocol === 'gRPC'
+      ? await rawClient(url).call('KV/Txn', framed(Buffer.alloc(2000, '1200', 'hex')))
+      : (await jsonClient({ endpoint: url })('kv/txn', { success: Array(500).fill({}) })).code;
+  for (let count = 0; count < 2; count++) send().catch(() => {});
+  await eventually(() => expect(Txn).toHaveBeenCalledTimes(2));
+  expect(await send()).toBe(status.resourceExhausted);
+});
