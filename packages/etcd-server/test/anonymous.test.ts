@@ -1,13 +1,13 @@
 /** What a client can use before it has logged in, and what its messages are charged afterwards. */
 import { once } from 'node:events';
 import * as net from 'node:net';
-import { encode, status } from '@synod/etcd-client/wire';
+import { status } from '@synod/etcd-client/wire';
 import { eventually } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Passwords } from '../src/auth/passwords.js';
 import type { StartEtcdOptions } from '../src/index.js';
 import { jsonClient, started } from './support/clients.js';
-import { framed, rawClient, serve, statusOf } from './wire/stub-server.js';
+import { codecOf, framed, rawClient, serve, statusOf } from './wire/stub-server.js';
 
 const root = { name: 'root', user: 'root', role: 'root', password: 'right' };
 const put = { key: btoa('k'), value: btoa('v'.repeat(100_000)) };
@@ -23,7 +23,7 @@ async function protectedEtcd(options: StartEtcdOptions = {}) {
 
 it('a large message is refused before it has arrived, unless its headers have a valid token', async () => {
   const { etcd, call, token, asRoot } = await protectedEtcd();
-  const message = framed(encode('PutRequest', { key: Buffer.from('k'), value: Buffer.alloc(100_000) }));
+  const message = framed(codecOf('KV/Put')[1]({ key: Buffer.from('k'), value: Buffer.alloc(100_000) }));
   const client = rawClient(etcd.endpoint);
   const start = (headers: Record<string, string>) => {
     const stream = client.open('KV/Put', headers);
@@ -53,7 +53,7 @@ it('anonymous streams take neither the connections nor the streams of logged-in 
 it('an anonymous stream ends after 30 seconds, and that of a logged-in client does not', async () => {
   const { etcd, token } = await protectedEtcd();
   const timers = vi.spyOn(globalThis, 'setTimeout');
-  const create = framed(encode('WatchRequest', { createRequest: { key: Buffer.from('k') } } as never));
+  const create = framed(codecOf('Watch/Watch')[1]({ createRequest: { key: Buffer.from('k') } }));
   const [anonymous, known] = [{}, { token }].map((headers) =>
     rawClient(etcd.endpoint).open('Watch/Watch', headers),
   );

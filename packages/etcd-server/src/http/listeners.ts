@@ -33,7 +33,11 @@ export async function listenOn(
   accept: (socket: Socket) => void,
 ): Promise<Server> {
   // Keep-alive probes detect that a client's machine has disappeared, so that the client's watches are closed.
-  const server = new Server({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, accept);
+  const server = new Server({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, (socket) => {
+    // A connection that was reset while it waited has no address, but its requests could still be read.
+    if (path === undefined && socket.remoteAddress === undefined) socket.destroy();
+    else accept(socket);
+  });
   try {
     if (path !== undefined) await removeStaleSocket(path);
     await once(server.listen(path === undefined ? { host, port, backlog } : { path, backlog }), 'listening');

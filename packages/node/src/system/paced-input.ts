@@ -33,11 +33,14 @@ export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callbac
 /** For each anonymous TCP socket, the bytes that it may still send at the pace of other clients, to authenticate. */
 const credits = new WeakMap<Socket, number>();
 const creditBytes = 4096;
+/** Continues the input of a TCP socket, if it waits. */
+const resumers = new WeakMap<Socket, () => void>();
 
 /** Sets whether the client of a socket has yet to authenticate. Default `false`. */
 export function setAnonymous(socket: Socket, isAnonymous: boolean): void {
-  if (isAnonymous) credits.set(tcpOf(socket), creditBytes);
-  else credits.delete(tcpOf(socket));
+  const tcp = tcpOf(socket);
+  if (isAnonymous) credits.set(tcp, creditBytes);
+  else if (credits.delete(tcp)) resumers.get(tcp)?.();
 }
 
 /** Returns the scheduler for the input of a socket. */
@@ -56,8 +59,8 @@ export function tcpOf(socket: Socket): Socket {
   return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
 }
 
-/** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests, or 10. */
-const sliceBytes = { known: 2048, anonymous: 256 };
+/** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
+const sliceBytes = 2048;
 const pipelinedMax = 256;
 
 /** Number of pipelined requests that wait, by connection. */
@@ -94,9 +97,10 @@ export function paceInput(socket: Socket): void {
   const emit = socket.emit;
   let isWaiting = false;
   const resume = (): void => {
+    if (isWaiting) socket.resume();
     isWaiting = false;
-    socket.resume();
   };
+  resumers.set(tcpOf(socket), resume);
   socket.emit = (event: string, ...args: unknown[]): boolean => {
     const [chunk] = args;
     const isAnonymous = credits.has(tcpOf(socket));
@@ -113,8 +117,10 @@ export function paceInput(socket: Socket): void {
       schedulerOf(socket).later(resume);
       return true;
     }
-    const length = Math.min(chunk.length, isAnonymous ? sliceBytes.anonymous : sliceBytes.known);
-    spendCredit(socket, length);
+    // It gets one request at a time, and its credit suffices for two.
+    const headEnd = isAnonymous ? chunk.subarray(0, sliceBytes).indexOf('\r\n\r\n') : -1;
+    const length = headEnd < 0 ? Math.min(chunk.length, sliceBytes) : headEnd + 4;
+    spendCredit(socket, headEnd < 0 ? length : sliceBytes);
     if (chunk.length > length) {
       // The rest goes back first, because a listener may pause the socket or put back a part of its slice.
       socket.pause().unshift(chunk.subarray(length));
@@ -128,7 +134,7 @@ export function paceInput(socket: Socket): void {
 
 /** Copies a slice of a larger buffer, because a parser that keeps one byte of it would keep the whole buffer. */
 function firstSlice(chunk: Buffer, length: number): Buffer {
-  if (chunk.buffer.byteLength === length) return chunk;
+  if (chunk.length === length && chunk.buffer.byteLength <= sliceBytes) return chunk;
   const slice = Buffer.allocUnsafeSlow(length);
   chunk.copy(slice);
   return slice;
