@@ -56,8 +56,8 @@ const int31Max = 2 ** 31 - 1;
 const blockBytesMax = 4 * headerBytesMax;
 /** What an empty frame counts towards that limit, since no client needs many of them. */
 const emptyFrameBytes = blockBytesMax / 8;
-/** What a frame costs a client that has not authenticated. Clients need about five frames for their first call. */
-const frameCreditBytes = 256;
+/** What frames cost a client that has not authenticated. Its credit suffices for the start of its second call. */
+const creditBytes = { frame: 256, stream: 2048 };
 const priorityBytes = 5;
 /** Number of reset streams for which frames that were already in flight are ignored (§5.1). */
 const resetIdsMax = 1024;
@@ -207,7 +207,7 @@ export class Http2Session implements StreamOwner {
       const id = bytes.readUInt32BE(at + 5) & int31Max;
       this.#handleFrame(bytes[at + 3] ?? 0, bytes[at + 4] ?? 0, id, bytes.subarray(end - length, end));
       at = end;
-      spendCredit(this.#socket, frameCreditBytes);
+      spendCredit(this.#socket, creditBytes.frame);
       this.#isWaiting =
         this.#opening !== undefined || (at < bytes.length && !schedulerOf(this.#socket).hasTime());
     }
@@ -273,6 +273,7 @@ export class Http2Session implements StreamOwner {
 
   #openStream(id: number, list: HeaderList): void {
     this.#lastId = id;
+    spendCredit(this.#socket, creditBytes.stream);
     if (list.bytes > headerBytesMax) return this.sendReset(id, errorCodes.excessiveLoad);
     if (!isRequest(list)) return this.sendReset(id, errorCodes.protocol);
     if (this.#finalId !== undefined || this.#streams.size >= this.#streamsMax)
