@@ -1,5 +1,6 @@
 /** Injects the faults of a script. Each function resolves when the fault has ended. */
 import { Random } from '@synod/core';
+import { openWal } from '@synod/storage-wal/portable';
 import { pick } from '@synod/testing/simulation';
 import { changeMembers, codeOf } from './change-members.js';
 import { drawTiming } from './cluster-options.js';
@@ -105,6 +106,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     const isRecorded = fault.node.open?.node.status().engine.commitIndex !== 0;
     if (isRecorded) await startWrongly(fault, [fault.node], { hasOtherEngine: true });
   },
+  otherEpoch: startInOtherEpoch,
   swappedDisks: async (fault) => {
     const [node, other] = [fault.node, pick(fault.random, fault.cluster.nodes)];
     if (other !== node) await startWrongly(fault, [node, other], {}, [other.machine.disk, node.machine.disk]);
@@ -279,6 +281,27 @@ async function startWrongly(
     return void (await Promise.all(nodes.map((node) => node.start())));
   await Promise.all([...startWith(disks, true), cluster.pause(durationMs)]);
   await Promise.all(startWith(own, false));
+}
+
+/** Starts a node on a copy of its disk that has since run in another epoch. No peer may stop for what it says. */
+async function startInOtherEpoch(fault: Fault): Promise<void> {
+  const { cluster, node, random } = fault;
+  const { disk } = node.machine;
+  const isJoined = cluster.members.length - cluster.learners.size >= 3 && cluster.members.includes(node);
+  if (!isJoined || !cluster.members.every((each) => isFounded(each) && each.running?.hasCaughtUp)) return;
+  if (cluster.damaged.size > 0 || !disk.drive.files().includes('log-end')) return;
+  const drive = disk.drive.copy();
+  const storage = await openWal({ fileSystem: drive.boot(), incarnation: '0'.repeat(32), reserveBytes: 0 });
+  const { incarnations } = storage;
+  const peers = cluster.members.filter((each) => each !== node).map(({ id }) => id);
+  const counts = peers.map((peer) => `${incarnations.known(peer)} 1 ${2 ** 40}`);
+  await incarnations.mark?.('peer-writes', counts.join('\n'));
+  for (const peer of peers)
+    if (random.chance(0.5)) await incarnations.record(peer, 'f'.repeat(32), incarnations.known(peer));
+  const { identity } = incarnations;
+  if (identity !== undefined) await incarnations.admit({ ...identity, epoch: `1-${'f'.repeat(16)}` });
+  await storage.close();
+  await startWrongly(fault, [node], {}, [{ ...disk, drive }]);
 }
 
 /** Starts a node with an empty disk. Its peers must refuse it, because it has lost its votes. */

@@ -62,6 +62,8 @@ export const misconfigurationKinds = [
   'swappedDisks',
   /** A node is started with another engine. */
   'otherEngine',
+  /** A node is started on a disk of another epoch, whose records say that the disks of its peers are old or wiped. */
+  'otherEpoch',
 ] as const;
 
 /** Name of a fault. */

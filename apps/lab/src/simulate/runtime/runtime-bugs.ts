@@ -167,6 +167,16 @@ const bugs: readonly PlantedBug[] = [
     from: 'if (wasRemoved(state)) return tickRemoved(state);',
     to: '',
   }),
+  inNode('other-epoch-believed', 'retires its disk on the word of a node of another epoch (once in Synod)', {
+    file: 'node/identity/peer-identities.ts',
+    from: 'if (clusterProblem === undefined) {',
+    to: 'if (peer.isUp || !peer.isUp) {',
+  }),
+  inNode('refusal-believed', 'stops although it was admitted, because one peer has recorded another disk', {
+    file: 'node/identity/admission.ts',
+    from: " && !this.#admitted ? 'lost'",
+    to: " ? 'lost'",
+  }),
   inRaft(
     'damaged-node-votes',
     'lets a node vote before its log is repaired (Alagappan and others, FAST 2018)',
@@ -242,6 +252,8 @@ const wrongStarts = [...misconfigurationKinds, 'kill', 'restart', 'isolate'];
 /** All planted bugs. A run draws each listed fault by chance, so a kind that is listed several times is rarely left out. */
 export const runtimeBugs = withFaults(bugs, 5, {
   'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
+  'other-epoch-believed': ['otherEpoch'],
+  'refusal-believed': ['otherEpoch'],
   'short-log-accepted': ['lostData'],
   'damage-forgotten': ['lostData'],
   'damaged-node-votes': ['lostData'],
