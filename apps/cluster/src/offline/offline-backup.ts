@@ -118,7 +118,7 @@ function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, st
   });
   let reason: string | undefined;
   if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
-  else if (marks.has('lost') || marks.has('wiped'))
+  else if (['lost', 'wiped', 'damaged'].some((name) => marks.has(name)))
     reason = 'the node has found that its disk lacks acknowledged data';
   else if (marks.has('diverged')) reason = 'the state of the node has diverged';
   else if (!identity.admitted) reason = 'the node was never admitted';
