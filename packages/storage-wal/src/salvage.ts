@@ -38,6 +38,7 @@ export async function dropDamagedSnapshots(fileSystem: FileSystem, emit: WalLimi
   if (file === undefined || damage === undefined) return;
   emit({ type: 'damageFound', reason: damage.finding });
   await fileSystem.rename(file, file + damagedSuffix);
+  await fileSystem.syncDirectory(snapshotFilesDirectory);
   await dropDamagedSnapshots(fileSystem, emit);
 }
 

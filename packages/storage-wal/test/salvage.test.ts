@@ -86,6 +86,11 @@ it('loses nothing with a damaged snapshot whose entries are still in the log', a
   flip(disk, snapshot, -60);
   const state = (await openOn(disk)).recover();
   expect([state.damage, state.snapshot, state.entries.length]).toEqual([undefined, undefined, count]);
+  for (let seed = 1; seed <= 5; seed++) {
+    const crashed = disk.copyAsIs();
+    crashed.crash(new Random(seed));
+    expect(crashed.files()).not.toContain(snapshot);
+  }
 });
 
 it('refuses a damaged log if no peers can repair it, or if the term is lost too', async () => {

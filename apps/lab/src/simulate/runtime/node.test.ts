@@ -18,6 +18,12 @@ it.each(['raft', 'paxos'] as const)(
   60_000,
 );
 
+it('does not compare the log of a discarded cluster with that of the next one', async () => {
+  const script = JSON.stringify({ seed: 1, durationMs: 1000, startsAlone: true, nodes: 5, faults: [] });
+  const { result, explanation } = await runtimeSimulation({ node: true, engine: 'raft' }).parse(script).run();
+  expect(result.rule, explanation).toBeUndefined();
+}, 60_000);
+
 // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
 // It counts a seed only if the shipped code passes it.
 it.each([

@@ -9,7 +9,6 @@ import {
   type RuntimeRunOptions,
   type RuntimeScript,
   runRuntime,
-  runtimeFaultKinds,
 } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
 import { bugRow, searchBug } from '../bugs/bug-search.js';
@@ -98,9 +97,10 @@ describe('the real runtime in virtual time', () => {
     ['paxos', 257, 'a failing disk is moved to another node'],
     ['raft', 500_101, 'a node is still starting when all are closed'],
   ] as const)('violates no rule with %s and seed %i, which once failed: %s', async (engine, seed, _) => {
-    // These seeds were found without this kind of fault.
-    const kinds = runtimeFaultKinds.filter((kind) => kind !== 'brokenSnapshot');
-    const script = drawRuntimeScript(seed, { faults: [...kinds, ...misconfigurationKinds] });
+    // These seeds were found without these kinds of faults.
+    const later: readonly string[] = ['brokenSnapshot', 'lostData', 'rot', 'otherEpoch'];
+    const faults = allRuntimeFaults.filter((kind) => !later.includes(kind));
+    const script = drawRuntimeScript(seed, { faults });
     expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
   });
 
@@ -148,6 +148,8 @@ describe('bugs planted into the runtime', () => {
     ['tail-cut-too-far', 'nodes start', 35],
     ['tail-cut-at-damage', 'damage detected', 5],
     ['held-write-overtaken', 'saves in order', 14],
+    ['damaged-node-votes', 'equal commands', 5],
+    ['other-epoch-believed', 'hosts keep running', 5],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {
