@@ -301,7 +301,14 @@ async function startInOtherEpoch(fault: Fault): Promise<void> {
   const { identity } = incarnations;
   if (identity !== undefined) await incarnations.admit({ ...identity, epoch: `1-${'f'.repeat(16)}` });
   await storage.close();
-  await startWrongly(fault, [node], {}, [{ ...disk, drive }]);
+  // A node is most likely to doubt its own disk when it has just started.
+  const restarted = cluster.node(pick(random, peers));
+  const restartPeer = async () => {
+    await cluster.pause(fault.durationMs / 4);
+    if (restarted !== undefined && isFounded(restarted))
+      await crash({ ...fault, node: restarted, durationMs: 0 }, 'process');
+  };
+  await Promise.all([startWrongly(fault, [node], {}, [{ ...disk, drive }]), restartPeer()]);
 }
 
 /** Starts a node with an empty disk. Its peers must refuse it, because it has lost its votes. */

@@ -149,7 +149,7 @@ describe('bugs planted into the runtime', () => {
     ['tail-cut-at-damage', 'damage detected', 5],
     ['held-write-overtaken', 'saves in order', 14],
     ['damaged-node-votes', 'equal commands', 5],
-    ['other-epoch-believed', 'hosts keep running', 5],
+    ['other-epoch-believed', 'hosts keep running', 22],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {
