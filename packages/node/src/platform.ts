@@ -12,7 +12,6 @@ import type { MemoryNetwork } from '@synod/core/memory';
 import { parseFunctions } from '@synod/core/toolkit';
 import type { WalEvent } from '@synod/storage-wal';
 import type { TransportEvent } from '@synod/transport-ws';
-import type { ClusterNode } from './cluster-node.js';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
 import { Scheduler } from './scheduler.js';
@@ -59,8 +58,8 @@ export interface Platform {
 export interface BackupSchedule {
   /** Time of the newest backup of this node and epoch, in milliseconds since 1970; absent if none is known. */
   newestMs?: number | undefined;
-  /** Writes backups until the node ends. */
-  start(node: ClusterNode<unknown>, directory: string): void;
+  /** Writes backups of a `ClusterNode` until it ends. */
+  start(node: { readonly ended: AbortSignal }, directory: string): void;
 }
 
 /** The part of a platform that measures the memory of the process. */

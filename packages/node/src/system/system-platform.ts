@@ -14,6 +14,7 @@ import {
   type TransportTls,
   type WebSocketTransport,
 } from '@synod/transport-ws';
+import type { ClusterNode } from '../cluster-node.js';
 import { parseAddress } from '../members/addresses.js';
 import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
@@ -194,7 +195,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
 /** Returns a schedule whose code is loaded when it starts. */
 function backupSchedule(emit: (event: BackupEvent) => void): BackupSchedule {
   const schedule: BackupSchedule = {
-    start: (node, directory) =>
+    start: (node: ClusterNode<unknown>, directory) =>
       void import('./backup/backup-schedule.js').then(
         ({ runBackups }) => runBackups(node, directory, schedule, emit),
         (error: unknown) => emit({ type: 'backupFailed', reason: describeThrown(error) }),
