@@ -471,6 +471,12 @@ importers:
       '@synod/core':
         specifier: workspace:^
         version: link:../core
+      '@synod/etcd-client':
+        specifier: workspace:*
+        version: link:../etcd-client
+      '@synod/etcd-server':
+        specifier: workspace:*
+        version: link:../etcd-server
       '@synod/node':
         specifier: workspace:*
         version: link:../node

@@ -9,7 +9,11 @@ import * as path from 'node:path';
 import { parseArgs } from 'node:util';
 import { cleanEnvironment, exitCode, pnpm, root, say, setup, workspaces } from './pm.mjs';
 
-const hashedRuns = ['apps/lab/dist/main.js', 'simulate', '--hashes', '--seeds', '1..20', '--ticks', '600'];
+const printHashes = ['apps/lab/dist/main.js', 'simulate', '--hashes', '--seeds', '1..20'];
+const hashedRuns = [
+  [...printHashes, '--ticks', '600'],
+  [...printHashes, '--apps'],
+];
 const unitTests = [
   'node_modules/vitest/vitest.mjs',
   'run',
@@ -36,8 +40,9 @@ async function main(majors, determinismOnly) {
       if (!(await loadsLibraries(major))) failures.push(`loading the libraries on Node ${version}`);
       if ((await onNode(major, unitTests)).code !== 0) failures.push(`unit tests on Node ${version}`);
     }
-    const { code, stdout } = await onNode(major, hashedRuns, { capture: true });
-    if (code === 0) runs.push({ version, hashes: stdout.trim().split('\n') });
+    const results = await Promise.all(hashedRuns.map((flags) => onNode(major, flags, { capture: true })));
+    if (results.every(({ code }) => code === 0))
+      runs.push({ version, hashes: results.flatMap(({ stdout }) => stdout.trim().split('\n')) });
     else failures.push(`the simulator on Node ${version}`);
   }
   failures.push(...differences(runs));

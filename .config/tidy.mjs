@@ -34,6 +34,18 @@ const allowedInPure = {
   'packages/simulator/': ['async', 'await', 'Promise'],
   // Uses the platform to wait for the end of a turn of the event loop.
   'packages/simulator/src/world.ts': ['globalThis'],
+  // A separate entry point that replaces the clocks, timers and sockets of Node.js, and runs code that uses them.
+  'packages/simulator/src/applications/': [
+    'node:',
+    'globalThis',
+    'process',
+    'performance',
+    'Date',
+    'Math.random',
+    'setTimeout',
+    'setInterval',
+    'queueMicrotask',
+  ],
   // The file system interface returns promises.
   'packages/testing/': ['async', 'await', 'Promise'],
 };

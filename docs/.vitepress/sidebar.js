@@ -27,6 +27,7 @@ const tasks = [
       guide('Service discovery', 'service-discovery'),
       page('Manual of the client', '/packages/etcd-client'),
       guide('Embed a store', 'embedded-store'),
+      guide('Testing your jobs under faults', 'testing-your-jobs'),
       guide('Move to etcd', 'move-to-etcd'),
       guide('Coming from ZooKeeper, Consul, Redlock or etcd3', 'coming-from'),
     ],

@@ -48,6 +48,10 @@ it('an embedded store shares its keys and locks with a remote client', async () 
   expect(await runExample('embedded-store.js')).toBe('true undefined\n');
 });
 
+it('a job that fences its writes passes the simulation of applications', async () => {
+  expect(await runExample('test-job.js')).toBe('3 runs: no number was used twice\n');
+});
+
 // The runs take about 25 s of processor time, which they share with the other test files.
 it('a correct bank violates no rule in twenty runs', { timeout: 400_000 }, async () => {
   const output = await runExample('test-bank.js');

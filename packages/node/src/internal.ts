@@ -29,4 +29,5 @@ export {
   tcpOf,
 } from './system/paced-input.js';
 export { descriptorLimit, heapLimit, memoryLimit, memoryShare } from './system/process-memory.js';
+export { simulated, simulatedParts } from './system/simulated-parts.js';
 export { formatBytes, formatDuration } from './system/units.js';

@@ -1,7 +1,10 @@
 /** Everything that a node needs from its environment. The node itself uses no global clock, timer, socket or file. */
 import {
   type Clock,
+  type ConsensusEngine,
   type Defer,
+  type EngineMessage,
+  type MessageCodec,
   type NodeId,
   type NodeStorage,
   type PeerAddress,
@@ -50,6 +53,11 @@ export interface Platform {
   readonly certificates?: CertificatesInUse;
   /** Writes backups at an interval. Absent if the node has no files. */
   readonly backups?: BackupSchedule;
+  /** Wraps the engine to observe it, as a simulation does to record all nodes. */
+  watchEngine?<Message extends EngineMessage>(
+    engine: ConsensusEngine<Message>,
+    codec: MessageCodec<Message>,
+  ): ConsensusEngine<Message>;
   /** Sets the receiver of the events of storage and transport. It also gets those from before this call. */
   onEvent?(listener: (event: PlatformEvent) => void): void;
 }

@@ -43,6 +43,8 @@ export class Machine {
   readonly #world: World;
   readonly #pace: MachinePace;
   readonly #syncListeners: (() => void)[] = [];
+  /** The syncs that wait while the disk hangs. */
+  #hungSyncs: (() => void)[] | undefined;
   #process = 0;
   #pausedUntilUs = 0;
   /** Events that are delayed until the pause ends, in order. */
@@ -122,6 +124,16 @@ export class Machine {
     this.#resumeEvents();
   }
 
+  /** Lets no sync complete until the returned function is called. */
+  hangDisk(): () => void {
+    this.#hungSyncs ??= [];
+    return () => {
+      const waiting = this.#hungSyncs ?? [];
+      this.#hungSyncs = undefined;
+      for (const complete of waiting) complete();
+    };
+  }
+
   /** Resolves during the next sync, when the written data is not durable yet. */
   nextSync(): Promise<void> {
     return new Promise((resolve) => this.#syncListeners.push(resolve));
@@ -139,8 +151,9 @@ export class Machine {
     let isCancelled = false;
     const fire = () => {
       if (isCancelled || process !== this.#process) return this.#world.pass();
-      if (this.#isPaused) this.#held.push({ run: fire, isTimer });
-      else run();
+      if (this.isPaused) return void this.#held.push({ run: fire, isTimer });
+      this.#world.running = this;
+      run();
     };
     this.#world.after(delayUs, fire);
     return () => {
@@ -148,13 +161,14 @@ export class Machine {
     };
   }
 
-  get #isPaused(): boolean {
+  /** Whether the process is paused. */
+  get isPaused(): boolean {
     return this.#pausedUntilUs > this.#world.nowUs;
   }
 
   /** Schedules the delayed events, unless the process was paused again. */
   #resumeEvents(): void {
-    if (this.#isPaused) return;
+    if (this.isPaused) return;
     const held = this.#held;
     this.#held = [];
     for (const { run, isTimer } of held) this.#world.after(isTimer ? this.#lateUs() : 0, run);
@@ -166,6 +180,9 @@ export class Machine {
 
   #runDisk(operation: DriveOperation, done: () => void): void {
     const isSync = operation === 'dataSync' || operation === 'syncDirectory';
+    const process = this.#process;
+    if (isSync && this.#hungSyncs !== undefined)
+      return void this.#hungSyncs.push(() => process === this.#process && this.later(0, done));
     const meanUs = isSync ? this.#pace.syncUs : this.#pace.callUs;
     if (meanUs === 0) return void Promise.resolve().then(done);
     const durationUs = exponential(this.random, meanUs * this.diskFactor);

@@ -61,7 +61,21 @@ export type RuntimeRule =
   /** When one node of a healthy cluster ends, another leads at once, and no call at the others fails. */
   | 'smooth failover'
   /** Every `close()` resolves. */
-  | 'closes end';
+  | 'closes end'
+  /** Holders of a lock overlap only if the earlier one was told first or was paused, and not at all while it can renew. */
+  | 'one holder'
+  /** Fencing tokens grow, and a guarded write is applied only while its lock is held. */
+  | 'fencing'
+  /** A write applies at most once, and never after it failed without effect. Commands apply exactly once, in order. */
+  | 'writes'
+  /** Reads are current, and watches complete. A mirror equals a revision, and is fresh or says that it is not. */
+  | 'freshness'
+  /** An application that reaches a working majority is served. Any other gets an error or a warning. */
+  | 'progress'
+  /** What is documented to continue does so, what is documented to be reported is, and calls keep their time limits. */
+  | 'documented behaviour'
+  /** A node that cannot serve is not ready, and the diagnosis is not `healthy` while calls fail. */
+  | 'readiness';
 
 /** Receives one line of the log of a run. */
 export type LogListener = (line: string) => void;
@@ -72,8 +86,12 @@ export class World {
   readonly coverage = new Coverage();
   /** Number of injected faults, by kind. */
   readonly faults = new Coverage();
+  /** The machine whose process runs the current event and its promises; `undefined` for an event of the simulation itself. */
+  running: object | undefined;
   readonly #queue = new EventQueue();
-  readonly #settle = promiseSettler();
+  readonly #settle = promiseSettler(() => {
+    this.running = undefined;
+  });
   readonly #log: LogListener | undefined;
   #finding: RuntimeFinding | undefined;
   #isPassed = false;
@@ -213,19 +231,24 @@ type Settle = (callback: () => void) => void;
  * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
  * all microtasks, otherwise `setImmediate` or `setTimeout`.
  *
+ * @param onSettled - Called before anything else runs after the promises, such as the real event loop.
  * @throws InvalidArgumentError when the platform has none of them.
  */
-function promiseSettler(): Settle {
+function promiseSettler(onSettled: () => void): Settle {
   const turn = platformTurn();
   const nextTick = platformNextTick();
   if (nextTick === undefined) return turn;
   const settledAlready = Promise.resolve();
   let settled = 0;
   return (callback) => {
+    const afterPromises = () => {
+      onSettled();
+      if (++settled % settlesPerTurn === 0) turn(callback);
+      else callback();
+    };
     // Call `nextTick` from a microtask, so that its callback runs after all microtasks. If `nextTick` were called
     // directly, the callback would run before them.
-    if (++settled % settlesPerTurn === 0) turn(callback);
-    else void settledAlready.then(() => nextTick(callback));
+    void settledAlready.then(() => nextTick(afterPromises));
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Tools for testing a state machine: synchronously in memory, on a whole cluster in this process, and in a simulation
- * with faults.
+ * with faults. {@link simulateApplication} runs jobs that use locks and leaders under faults.
  *
  * @example A cluster of three that loses its leader.
  * ```ts
@@ -22,4 +22,10 @@ export {
   SimulatorMissingError,
   simulate,
 } from './machine/simulate.js';
+export {
+  type ApplicationSimulation,
+  type SimulateApplicationOptions,
+  type SimulatedProcess,
+  simulateApplication,
+} from './simulate-application.js';
 export { type ClusterOptions, openCluster, type TestCluster } from './node/test-cluster.js';

@@ -1,6 +1,7 @@
 /** `npm run sim`: batches of seeds, replay of a script, and the search for planted bugs, for all simulations. */
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
+import { applicationFaultKinds } from '@synod/simulator/internal/applications';
 import { faultKinds } from '@synod/testing/simulation';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { oneOf, parseCount, parseSeeds } from '../flags.js';
@@ -36,7 +37,8 @@ export async function run(argv: readonly string[]): Promise<number> {
 
 function readFlags(argv: readonly string[]): Flags {
   const isRuntime = argv.includes('--runtime') || argv.includes('--node');
-  const kinds: readonly string[] = isRuntime ? allRuntimeFaults : faultKinds;
+  const isApps = argv.includes('--apps');
+  const kinds: readonly string[] = isApps ? applicationFaultKinds : isRuntime ? allRuntimeFaults : faultKinds;
   const program = new Command('npm run sim --')
     .description('runs simulated clusters under random faults and checks all rules')
     .option(
@@ -44,6 +46,7 @@ function readFlags(argv: readonly string[]): Flags {
       'simulates real nodes with the log and the store instead of the engine alone; has its own --help',
     )
     .option('--node', "like --runtime, with etcd's keys and leases and the node's defaults")
+    .option('--apps', 'simulates whole applications that use embed, connect and open; has its own --help')
     .option('--explore', 'explores all states of single-decree Paxos instead; has its own --help')
     .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
     .addOption(
@@ -69,7 +72,12 @@ function readFlags(argv: readonly string[]): Flags {
     .option('--bug <name>', 'plants a bug; use it with --seeds or --script')
     .option('--bugs [names]', 'searches for all planted bugs, or those named, and prints the time for each')
     .option('--markdown <file>', 'writes the table of --bugs to a Markdown file');
-  if (isRuntime)
+  if (isApps)
+    program
+      .option('--product <name>', 'store or machine; default: drawn from the seed', oneOf(['store', 'machine']))
+      .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
+      .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
+  else if (isRuntime)
     program
       .option('--misconfigured', 'also starts nodes with wrong members, disks and engines')
       .option('--transport', 'also runs the real WebSocket transport, on simulated sockets')

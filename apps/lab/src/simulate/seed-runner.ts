@@ -10,6 +10,7 @@ import { Worker } from 'node:worker_threads';
 import { historyTooLong } from '@synod/simulator';
 import { type BatchTotals, Tally } from '@synod/testing/simulation';
 import { cpuSeconds } from '../measuring.js';
+import { applicationSimulation } from './applications/application-simulation.js';
 import { bugBank } from './bugs/bug-bank.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
 import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
@@ -57,11 +58,11 @@ export async function runBatch(options: BatchOptions): Promise<number> {
     console.log(failureLines(explanation, verbose).join('\n'));
     console.log('repeat the reduced script, or the complete seed:');
     console.log(
-      `  ${commandFor(options, {})}${options.runtime || options.node ? ' --log run.log' : ''} --script ${file}`,
+      `  ${commandFor(options, {})}${options.runtime || options.node || options.apps ? ' --log run.log' : ''} --script ${file}`,
     );
-    const { ticks, duration, nodes, faults, misconfigured } = options;
+    const { ticks, duration, nodes, faults, misconfigured, product } = options;
     console.log(
-      `  ${commandFor(options, { seeds: failedSeed, ticks, duration, nodes, faults, misconfigured })}`,
+      `  ${commandFor(options, { seeds: failedSeed, ticks, duration, nodes, faults, misconfigured, product })}`,
     );
     failure = { failure: { ...result, script }, explanation };
   }
@@ -74,6 +75,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
 
 /** Returns the simulation that the options select. */
 export function simulationFor(options: RunOptions): Simulation {
+  if (options.apps) return applicationSimulation(options);
   return options.runtime || options.node ? runtimeSimulation(options) : engineSimulation(options);
 }
 
@@ -123,10 +125,11 @@ async function runOnWorkers(
 }
 
 /** Returns the command for the same system under test, with further flags. */
-function commandFor({ runtime, node, engine, transport, bug }: BatchOptions, further: object): string {
+function commandFor({ runtime, node, apps, engine, transport, bug }: BatchOptions, further: object): string {
   const flags = Object.entries({
     runtime,
     node,
+    apps,
     engine: engine === 'raft' ? undefined : engine,
     transport,
     bug,

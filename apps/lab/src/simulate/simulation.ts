@@ -1,4 +1,4 @@
-/** What the seed runner and the search for planted bugs need from a simulation: of the engine, the runtime or nodes. */
+/** What the seed runner and the search for planted bugs need from a simulation: of the engine, nodes or applications. */
 import type { EtcdServer, KvStateMachine } from '@synod/etcd-server/internal';
 import type { openNode } from '@synod/node';
 import type { createMultiPaxosEngine } from '@synod/paxos';
@@ -6,6 +6,7 @@ import type { createRaftEngine } from '@synod/raft';
 import type { openWal } from '@synod/storage-wal/portable';
 import type { RegisterMachine, RunCounts } from '@synod/testing/simulation';
 import type { createSocketTransport } from '@synod/transport-ws/portable';
+import type * as synod from 'synod';
 import type { HistoryResult } from './history-checker.js';
 
 /** Engines that can be simulated. */
@@ -18,6 +19,8 @@ export type EngineName = (typeof engineNames)[number];
 export interface RunOptions {
   readonly runtime?: boolean;
   readonly node?: boolean;
+  readonly apps?: boolean;
+  readonly product?: 'store' | 'machine';
   readonly engine: EngineName;
   readonly nodes?: number;
   readonly faults?: readonly string[];
@@ -38,6 +41,7 @@ export interface Parts {
   readonly EtcdServer?: typeof EtcdServer;
   readonly openWal?: typeof openWal;
   readonly createStore?: () => KvStateMachine;
+  readonly synod?: typeof synod;
   readonly createTransport?: typeof createSocketTransport;
 }
 

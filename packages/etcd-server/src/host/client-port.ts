@@ -5,7 +5,7 @@ import type { NodeId } from '@synod/core';
 import { deferred, describeThrown } from '@synod/core/toolkit';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import type { StoreSettings } from '@synod/node';
-import { anonymousScheduler } from '@synod/node/internal';
+import { anonymousScheduler, simulated } from '@synod/node/internal';
 import type { OpenStore } from '../etcd-server.js';
 import { ClientAccess, type ClientPortSecurity } from '../http/client-access.js';
 import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-limits.js';
@@ -16,7 +16,7 @@ import { type HttpHandler, type HttpRoute, route } from '../http/routes.js';
 import { type CallInterceptor, deferredServices } from '../services/call-gate.js';
 import { probeRoutes } from '../services/probes.js';
 import { sizeLimits } from '../settings.js';
-import { ClientProtocols } from '../wire/client-protocols.js';
+import { ClientProtocols, type ClientProtocolsOptions } from '../wire/client-protocols.js';
 import type { Callers } from '../wire/server-call.js';
 import { callersOf } from './callers.js';
 import { callOf, RootLogin, throwAsRestError } from './root-login.js';
@@ -40,6 +40,13 @@ export interface ClientPortOptions {
   /** Number of other nodes, for which file descriptors are reserved. */
   readonly peers?: number;
 }
+
+/** Creates what takes the place of the sockets in a simulation. */
+export type SimulatePort = (protocols: ClientProtocolsOptions) => {
+  readonly url: string;
+  drain(): Promise<void>;
+  close(): void;
+};
 
 /** Minimum number of other nodes for which descriptors are reserved, because members can be added while the node runs. */
 const peersMin = 4;
@@ -68,6 +75,7 @@ export class ClientPort {
   readonly #callers: Callers;
   readonly #id: NodeId;
   readonly #options: ClientPortOptions;
+  readonly #simulated: ReturnType<SimulatePort> | undefined;
   #store: OpenStore | undefined;
   /** Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not. */
   readonly #started = deferred();
@@ -112,7 +120,7 @@ export class ClientPort {
         throw new RpcError(status.unauthenticated, describeThrown(error));
       }
     };
-    this.protocols = new ClientProtocols({
+    const protocols: ClientProtocolsOptions = {
       services: deferredServices(() => this.#store?.server, observer && wrapCalls(observer.calls.intercept)),
       started: this.#started.promise,
       isServing: () => this.#store !== undefined,
@@ -124,7 +132,9 @@ export class ClientPort {
       onActivity: this.#grpc.markBusy,
       onCall: observer?.calls.onCall,
       onStreamed: observer?.calls.onStreamed,
-    });
+    };
+    this.protocols = new ClientProtocols(protocols);
+    this.#simulated = simulated<SimulatePort>('openClientPort')?.(protocols);
     for (const server of this.#grpc.servers) this.protocols.attach(server);
     for (const server of isSplit ? this.web.servers : []) this.protocols.keepStreamsOpen(server);
   }
@@ -136,6 +146,7 @@ export class ClientPort {
    */
   async listen(): Promise<void> {
     if (this.urls.length > 0) return;
+    if (this.#simulated !== undefined) return void this.urls.push(this.#simulated.url);
     const { addresses, http = [], metrics = [] } = this.#options;
     for (const address of addresses) {
       const { host, path, schemes = [this.web.scheme] } = address;
@@ -180,6 +191,7 @@ export class ClientPort {
   /** Asks clients to disconnect, and completes the requests in flight. */
   async drain(): Promise<void> {
     this.protocols.drain();
+    await this.#simulated?.drain();
     await Promise.all([...new Set([this.web, this.#grpc])].map((server) => server.drain()));
   }
 
@@ -187,6 +199,7 @@ export class ClientPort {
   async close(): Promise<void> {
     this.#started.resolve();
     this.protocols.close();
+    this.#simulated?.close();
     await Promise.all(this.#servers.map((server) => server.close()));
   }
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import { type ClusterNode, type NodeOptions, openNode, type StoreSettings } from '@synod/node';
-import { closePlatform, pickSettings, warn } from '@synod/node/internal';
+import { closePlatform, pickSettings, simulated, warn } from '@synod/node/internal';
 import type { TransportLimits } from '@synod/transport-ws';
 import { EtcdServer, type OpenStore } from '../etcd-server.js';
 import { startingError } from '../http/rest-errors.js';
@@ -67,6 +67,7 @@ export class StoreHost {
     try {
       this.#blocks = given.store === 'lmdb' ? await this.#openStoreFile(options) : undefined;
       const machine = new KvStateMachine({ blocks: this.#blocks });
+      simulated<(machine: KvStateMachine) => void>('watchStore')?.(machine);
       const warnOfQuota = (message: string) => this.#warn('quotaTooLarge', message);
       // A store in a file may be larger than the memory.
       const settings = this.#blocks

@@ -100,7 +100,8 @@ export function recoverNode<Result>(
     // A node that joined later may list any nodes that it knows. A damaged log may lack the current members.
     if (options.founders !== undefined && founders.includes(id) && recovered.damage === undefined)
       checkPeers(options.founders, founders, created.status().membership);
-    const engine = options.wrapEngine?.(created, choice, start, { timing, peers }) ?? created;
+    const watched = options.platform.watchEngine?.(created, choice.codec) ?? created;
+    const engine = options.wrapEngine?.(watched, choice, start, { timing, peers }) ?? watched;
     return { engine, codec: tuning?.codec ?? choice.codec };
   });
   const logIdentity = logIdentityOf(engine.status(), tickMs, options.machine);

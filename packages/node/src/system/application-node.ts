@@ -9,6 +9,7 @@ import { type NodeSettings, pickSettings, type SettingOptions } from '../setting
 import type { PeerCredentials } from './join-route.js';
 import { readMemberFile } from './member-file.js';
 import { eventWarnings } from './node-warnings.js';
+import { simulated } from './simulated-parts.js';
 import { openSystemPlatform, type SystemPlatformOptions } from './system-platform.js';
 
 /** Options of a node that runs inside an application. */
@@ -95,7 +96,8 @@ export async function prepareApplicationNode(
   const address = await ownAddress(options);
   const listen = listenOf(options, address);
   const ownUrls = parseMonitoring(options, listen, address);
-  const platform = await openSystemPlatform({
+  const openPlatform = simulated<typeof openSystemPlatform>('openPlatform') ?? openSystemPlatform;
+  const platform = await openPlatform({
     id,
     directory,
     ...product,

@@ -50,12 +50,12 @@ export interface SimulateResult {
   readonly answered: number;
 }
 
-/** {@link simulate} was called, but `@synod/simulator` is not installed. Code `SIMULATOR_MISSING`. */
+/** A simulation was started, but `@synod/simulator` is not installed. Code `SIMULATOR_MISSING`. */
 export class SimulatorMissingError extends SynodError {
   /** @param cause - The error of the import. */
   constructor(cause: unknown) {
     const message =
-      'simulate() needs the package @synod/simulator: run npm install --save-dev @synod/simulator';
+      'a simulation needs the package @synod/simulator: run npm install --save-dev @synod/simulator';
     super({ code: 'SIMULATOR_MISSING', message, cause });
   }
 }
@@ -139,7 +139,7 @@ export async function simulate<State, Commands>(
       );
     },
   };
-  const { simulate: runSimulation } = await importSimulator();
+  const { simulate: runSimulation } = await importSimulator(() => import('@synod/simulator'));
   const run = { workload, seconds, seeds };
   const engine = parseEngine(options.engine);
   const release = holdWrappers();
@@ -154,7 +154,8 @@ export async function simulate<State, Commands>(
   return { runs: report.seeds, answered: report.answered };
 }
 
-function parseSeeds(seeds: readonly [number, number?]): readonly [number, number] {
+/** Checks the option `seeds`, and returns the first and the last. */
+export function parseSeeds(seeds: readonly [number, number?]): readonly [number, number] {
   if (parseArray(seeds, 'seeds').length <= 2) return [seeds[0], seeds[1] ?? seeds[0]];
   throw new InvalidArgumentError(`seeds is [${seeds.join(', ')}]: it must be a range, [first, last]`);
 }
@@ -188,9 +189,10 @@ function checkValues(states: unknown): void {
   );
 }
 
-async function importSimulator(): Promise<typeof import('@synod/simulator')> {
+/** Loads an entry point of `@synod/simulator`, or throws {@link SimulatorMissingError}. */
+export async function importSimulator<Module>(load: () => Promise<Module>): Promise<Module> {
   try {
-    return await import('@synod/simulator');
+    return await load();
   } catch (error) {
     const isMissing = error instanceof Error && 'code' in error && error.code === 'ERR_MODULE_NOT_FOUND';
     throw isMissing ? new SimulatorMissingError(error) : error;

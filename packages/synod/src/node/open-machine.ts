@@ -5,6 +5,7 @@ import {
   checkEffects,
   parseSettings,
   prepareApplicationNode,
+  simulated,
   warn,
   warnOfLowMemory,
 } from '@synod/node/internal';
@@ -46,7 +47,8 @@ export async function openMachine<State, Commands, Views>(
   const isChecked = process.env.NODE_ENV !== 'production';
   await completeRecovery(directory, machine, settings, isChecked);
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
-  const replay = new ReplayGuard(setup, openReplayFile(directory), isChecked);
+  const openFile = simulated<typeof openReplayFile>('openReplayFile') ?? openReplayFile;
+  const replay = new ReplayGuard(setup, openFile(directory), isChecked);
   const node = new MachineNode({
     machine,
     replay,

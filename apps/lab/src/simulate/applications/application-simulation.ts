@@ -1,0 +1,71 @@
+/** The simulation of whole applications for the seed runner: real `embed`, `connect` and `open` as simulated processes. */
+import { writeFile } from 'node:fs/promises';
+import {
+  type ApplicationReport,
+  type ApplicationRunOptions,
+  type ApplicationScript,
+  applicationFaultKinds,
+  drawApplicationScript,
+  explainApplications,
+  parseApplicationScript,
+  runApplications,
+  shrinkApplications,
+} from '@synod/simulator/internal/applications';
+import type * as synod from 'synod';
+import type { Parts, Run, RunnableScript, RunOptions, Simulation } from '../simulation.js';
+import { machineApplication } from './machine-application.js';
+import { storeApplication } from './store-application.js';
+
+/** Returns the simulation of applications. */
+export function applicationSimulation(options: RunOptions): Simulation {
+  const { engine, nodes, product, log, record } = options;
+  const faults = applicationFaultKinds.filter((kind) => options.faults?.includes(kind) ?? true);
+  const run = async (script: ApplicationScript, parts: Parts, kept?: Partial<ApplicationRunOptions>) => {
+    const library = await loadLibrary(parts.synod);
+    const create = script.product === 'store' ? storeApplication : machineApplication;
+    return await runApplications(script, { engine, createApplication: (stage) => create(stage, library), ...kept });
+  };
+  const runOf = (report: ApplicationReport, parts: Parts): Run => {
+    const { script, finding, virtualMs, ...counts } = report;
+    return {
+      result: { ...counts, seed: script.seed, rule: finding?.rule, virtualUs: virtualMs * 1000 },
+      script,
+      explanation: explainApplications(report),
+      size: { node: script.nodes, fault: script.faults.length, request: report.answered },
+      shrink: async (isQuick) =>
+        runOf(await shrinkApplications(report, (smaller) => run(smaller, parts), isQuick ? 8 : 40), parts),
+    };
+  };
+  const runnable = (script: ApplicationScript): RunnableScript => ({
+    faults: script.faults.length,
+    run: async (parts = {}) => {
+      const [lines, blocks]: [string[], Uint8Array[]] = [[], []];
+      const report = await run(script, parts, {
+        log: log === undefined ? undefined : (line) => lines.push(`${line}\n`),
+        record: record === undefined ? undefined : (block) => blocks.push(block),
+      });
+      if (log !== undefined) await writeFile(log, lines.join(''));
+      if (record !== undefined) await writeFile(record, blocks);
+      return runOf(report, parts);
+    },
+  });
+  return {
+    situations: [],
+    draw: (seed) => runnable(drawApplicationScript(seed, { product, nodes, faults })),
+    parse: (json) => runnable(parseApplicationScript(json)),
+  };
+}
+
+const loaded = new WeakSet<object>();
+
+/**
+ * Returns `synod` with all the code that it loads at the first use. Reading a module takes real time, which a run cannot
+ * wait for.
+ */
+export async function loadLibrary(planted: typeof synod | undefined): Promise<typeof synod> {
+  const library = planted ?? (await import('synod'));
+  if (loaded.has(library)) return library;
+  await Promise.allSettled([library.embed(undefined as never), library.open(undefined as never), import('@synod/telemetry')]);
+  loaded.add(library);
+  return library;
+}

@@ -1,0 +1,103 @@
+/** Runs whole applications in virtual time: the built-in ones, the programs of the README, and a user's job. */
+import { readFileSync } from 'node:fs';
+import * as timers from 'node:timers/promises';
+import { type ApplicationScript, runApplications } from '@synod/simulator/internal/applications';
+import * as synod from 'synod';
+import { simulateApplication } from 'synod/testing';
+import { expect, it } from 'vitest';
+import { applicationSimulation, loadLibrary } from './application-simulation.js';
+
+type Faults = ApplicationScript['faults'];
+
+function scriptOf(product: ApplicationScript['product'], faults: Faults, more = {}): ApplicationScript {
+  return { seed: 1, product, nodes: 3, clients: 0, ttlMs: 2000, faults, ...more };
+}
+
+const shortFaults: Faults = [
+  { kind: 'hungDisk', atMs: 1500, durationMs: 3000, target: 'leader', seed: 1 },
+  { kind: 'powerLoss', atMs: 5000, durationMs: 500, target: 'holder', seed: 1 },
+];
+
+it.each([
+  ['store', 'raft'],
+  ['machine', 'paxos'],
+] as const)('applications with a %s violate no rule with %s, reproducibly', async (product, engine) => {
+  const json = JSON.stringify(scriptOf(product, shortFaults, { clients: product === 'store' ? 1 : 0 }));
+  const script = applicationSimulation({ engine }).parse(json);
+  const realTimers = [setTimeout, Date, timers.setTimeout];
+  const { result, explanation } = await script.run();
+  expect(result.rule, explanation).toBeUndefined();
+  expect(result.answered).toBeGreaterThan(0);
+  expect((await script.run()).result).toEqual(result);
+  expect([setTimeout, Date, timers.setTimeout]).toEqual(realTimers);
+});
+
+/** Runs a program of the README with only its imports redirected, and returns what it prints, with the times in seconds. */
+async function runReadme(position: number, script: ApplicationScript, calmMs: number) {
+  const readme = readFileSync(new URL('../../../../../README.md', import.meta.url), 'utf8');
+  const source = [...readme.matchAll(/```js\n([^`]*(?:`[^`]+)*?)```/g)][position]?.[1] ?? '';
+  const body = source.replace(/^import (\{.*\}) from ('.*');$/gm, 'const $1 = modules[$2];');
+  const program = new Function('modules', 'process', `return (async () => { ${body} })();`);
+  const modules = { synod: await loadLibrary(synod), 'node:timers/promises': timers };
+  const lines: string[] = [];
+  const { finding } = await runApplications(script, {
+    engine: 'raft',
+    calmMs,
+    log: (line) => lines.push(line),
+    // The programs do not handle signals, so a shutdown ends them at once.
+    createApplication: () => (process) =>
+      Promise.race([
+        program(modules, { argv: ['node', 'program.mjs', process.host.id] }).then(() => process.stopping),
+        process.stopping,
+      ]),
+  });
+  expect(finding).toBeUndefined();
+  return lines.flatMap((line) => {
+    const [, seconds, id, number] = /(\S+) \S+ +(n\d) (?:runs the job, token|has ticket) (\d+)$/.exec(line) ?? [];
+    return id === undefined ? [] : [{ seconds: Number(seconds), id, number: Number(number) }];
+  });
+}
+
+it("one process runs the README's job, and another takes over when it is killed", async () => {
+  const [first] = await runReadme(0, scriptOf('store', []), 3000);
+  const target = Number(first?.id.slice(1)) - 1;
+  const kill = { kind: 'kill', atMs: 3000, durationMs: 17_000, target, seed: 1 } as const;
+  const steps = await runReadme(0, scriptOf('store', [kill]), 0);
+  const successor = steps.find(({ id }) => id !== first?.id);
+  expect(successor?.number).toBeGreaterThan(first?.number ?? Number.NaN);
+  expect(successor?.seconds).toBeGreaterThan(kill.atMs / 1000);
+  expect(new Set(steps.map(({ number }) => number)).size).toBe(2);
+});
+
+it("each start of the README's ticket program gets the next ticket", async () => {
+  const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
+  const tickets = await runReadme(1, scriptOf('machine', [kill]), 3000);
+  expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
+});
+
+it("a user's job that ignores its token fails when its process is paused", async () => {
+  const pause = { kind: 'pause', atMs: 2500, durationMs: 5000, target: 'holder', seed: 1 } as const;
+  const simulation = simulateApplication(
+    (client, { shared }) =>
+      client.lead(
+        'numbers',
+        async ({ signal }) => {
+          while (!signal.aborted) shared.push(await timers.setTimeout(200, shared.length));
+        },
+        { ttlMs: 2000 },
+      ),
+    {
+      shared: (): number[] => [],
+      check: (numbers) => expect(new Set(numbers).size, 'a number is used twice').toBe(numbers.length),
+      script: JSON.stringify(scriptOf('store', [pause])),
+    },
+  );
+  await expect(simulation).rejects.toThrow(/user check: a number is used twice[\s\S]*pause[\s\S]*option script/);
+});
+
+it.each([
+  ['a file', () => readFileSync(import.meta.filename)],
+  ['a request', () => fetch('http://127.0.0.1:1')],
+])('%s is refused as real I/O, and the script is reduced to no faults', async (_, io) => {
+  await expect(simulateApplication(io, { seeds: [1] })).rejects.toThrow(/is real I\/O[\s\S]*"faults":\[\]/);
+});

@@ -1,0 +1,177 @@
+/** An application that replicates a machine with `open`: a list to which every process appends its own numbers. */
+import { type Application, freshMs, type Stage } from '@synod/simulator/internal/applications';
+import type * as synod from 'synod';
+import { Tasks } from './tasks.js';
+import { Writes } from './writes.js';
+
+interface State {
+  readonly list: number[];
+  /** The positions whose timer has not fired yet. */
+  readonly waiting: Set<number>;
+  hasRungTwice: boolean;
+}
+
+type ListNode = synod.Node<State, { append: (state: State, write: number) => number }>;
+
+/** One in this many commands sets a timer. */
+const timerEvery = 5;
+
+/** Returns the application of one run. */
+export function machineApplication(stage: Stage, { machine, open }: typeof synod): Application {
+  const { deployment, progress } = stage;
+  const list = new TrueList(stage);
+  const probesNodes = stage.random.chance(0.5);
+  return async (process) => {
+    // Defined at each start, as by a program that is loaded again.
+    const definition = machine({
+      initial: { list: [], waiting: new Set(), hasRungTwice: false } as State,
+      timers: {
+        ring(state, position: number) {
+          if (!state.waiting.delete(position)) state.hasRungTwice = true;
+        },
+      },
+      commands: {
+        append(state, write: number, { after }) {
+          if (write % timerEvery === 0) {
+            state.waiting.add(state.list.length);
+            after(30, 'ring', state.list.length);
+          }
+          return state.list.push(write);
+        },
+      },
+    });
+    const node: ListNode = await open({ ...deployment.nodeOptions(process.host), machine: definition });
+    deployment.opened(process, node);
+    const tasks = new Tasks(stage, process);
+    append(tasks, node, list);
+    follow(tasks, node, list);
+    checkTimers(tasks, node, list);
+    lead(tasks, node, list);
+    if (probesNodes) {
+      const limits = { timeoutMs: 1500 };
+      const read = () => node.read(() => 0, limits);
+      void progress.watchNode(process, node, { read, write: () => node.commands.append(list.next(process), limits) });
+    }
+    await tasks.closeAtShutdown(() => node.close());
+  };
+}
+
+/** The list, as far as any node has shown it. All nodes must show the same. */
+class TrueList {
+  readonly writes: Writes;
+  /** The items, each with the virtual time at which it was first seen. */
+  readonly items: ({ readonly write: number; readonly atMs: number } | undefined)[] = [];
+  /** All items before this position have been checked for their order. */
+  checked = 0;
+  /** The highest fencing token so far. */
+  token = 0;
+  readonly #world: Stage['deployment']['world'];
+  readonly #callers = new Map<number, { last: number }>();
+  readonly #ofProcess = new WeakMap<object, { last: number }>();
+
+  constructor(stage: Stage) {
+    this.writes = new Writes(stage);
+    this.#world = stage.deployment.world;
+  }
+
+  /** Returns the number for the next call of a process. */
+  next(process: object): number {
+    const [write, caller] = [this.writes.next(), this.#ofProcess.get(process) ?? { last: 0 }];
+    this.#ofProcess.set(process, caller);
+    this.#callers.set(write, caller);
+    return write;
+  }
+
+  /** Records an item that a node has shown. */
+  saw(position: number, write: number): void {
+    const known = this.items[position] ?? { write, atMs: this.#world.nowMs };
+    if (known.write !== write)
+      this.#world.fail('writes', `nodes show the writes ${known.write} and ${write} at position ${position}`);
+    this.items[position] = known;
+    this.writes.applied(write, position + 1);
+    for (let item = this.items[this.checked]; item !== undefined; item = this.items[++this.checked]) {
+      const caller = this.#callers.get(item.write) ?? { last: 0 };
+      if (item.write < caller.last)
+        this.#world.fail('writes', `write ${item.write} was applied after ${caller.last}, a later call of its node`);
+      caller.last = item.write;
+    }
+  }
+}
+
+/** Calls the command from several tasks, and reads what all nodes have appended. */
+function append(tasks: Tasks, node: ListNode, list: TrueList): void {
+  const isServed = tasks.duty('a command succeeds');
+  const call = async () => {
+    const write = list.next(tasks.process);
+    const outcome = await tasks.call('append', (limits) => node.commands.append(write, limits));
+    if (outcome.error === undefined) {
+      list.saw(outcome.value - 1, write);
+      isServed();
+    }
+    list.writes.answered(write, outcome);
+  };
+  tasks.repeat(700, call);
+  tasks.repeat(1500, () => Promise.all([call(), call(), tasks.pause(2).then(call)]));
+  tasks.repeat(1000, async () => {
+    const [from, { length }] = [Math.max(0, list.checked - 3), list.items];
+    const { value } = await tasks.call('read', (limits) => node.read((state) => state.list.slice(from), limits));
+    if (value !== undefined && from + value.length < length)
+      tasks.fail('freshness', `a read misses item ${length}, which a node has shown before`);
+    for (const [at, write] of value?.entries() ?? []) list.saw(from + at, write);
+  });
+}
+
+/** Every timer must fire, and only once. */
+function checkTimers(tasks: Tasks, node: ListNode, list: TrueList): void {
+  const haveFired = tasks.duty('its timers fire');
+  tasks.repeat(1000, async () => {
+    const select = ({ waiting, hasRungTwice }: State) => ({ oldest: Math.min(...waiting), hasRungTwice });
+    const { value } = await tasks.call('read', (limits) => node.read(select, limits));
+    if (value?.hasRungTwice) tasks.fail('writes', 'a timer has fired twice');
+    if (value && tasks.nowMs - (list.items[value.oldest]?.atMs ?? tasks.nowMs) < 1000) haveFired();
+  });
+}
+
+/** Watches the length of the list. The watch must keep up, or throw. */
+function follow(tasks: Tasks, node: ListNode, list: TrueList): void {
+  const isCurrent = tasks.duty('its watch is up to date');
+  let length: number | undefined;
+  tasks.repeat(200, async () => {
+    try {
+      for await (const now of node.watch((state) => state.list.length)) {
+        if (now < (length ?? 0)) tasks.fail('freshness', `a watch goes back from ${length} to ${now}`);
+        length = now;
+      }
+      if (!tasks.signal.aborted) tasks.fail('documented behaviour', 'a watch ends without an error');
+    } catch {
+      tasks.process.toldMs = tasks.nowMs;
+    }
+    length = undefined;
+  });
+  tasks.repeat(500, () => {
+    if (length === undefined) return;
+    const ageMs = tasks.nowMs - (list.items[length]?.atMs ?? tasks.nowMs);
+    if (ageMs < 1000) isCurrent();
+    else if (Math.min(ageMs, tasks.nowMs - tasks.process.host.pausedUntilMs) > freshMs)
+      tasks.fail('freshness', `a watch is ${Math.round(ageMs)} ms out of date, and does not say so`);
+  });
+}
+
+/** Runs a task on the leader. It throws during an outage. */
+function lead(tasks: Tasks, node: ListNode, list: TrueList): void {
+  const { deployment } = tasks.stage;
+  const hasWorked = tasks.duty("the leader's task runs", true);
+  let own: number | undefined;
+  node.whileLeading(async ({ signal, token }) => {
+    // A task that has thrown starts again with its token, also on a leader that does not know that it was replaced.
+    if (token !== own && token <= list.token && tasks.nowMs > tasks.process.host.pausedUntilMs + 100)
+      tasks.fail('fencing', `a leader gets the token ${token}, after the token ${list.token}`);
+    own = token;
+    list.token = Math.max(list.token, token);
+    deployment.lastHolder = tasks.process;
+    for (; !signal.aborted; await tasks.pause(300)) {
+      if (deployment.outages > 0) throw new Error('the database is down');
+      hasWorked();
+    }
+  });
+}

@@ -1,0 +1,192 @@
+/** The server's end of simulated gRPC connections. Calls reach the real services, through the real codec. */
+import type { Socket } from 'node:net';
+import { sleep } from '@synod/core/toolkit';
+import {
+  type Call,
+  decode,
+  encodeFrame,
+  type Method,
+  methods,
+  prefixBytes,
+  RpcError,
+  type Sink,
+  type Streaming,
+  type StreamListener,
+  status,
+  type Unary,
+} from '@synod/etcd-client/wire';
+import type { SimulatePort } from '@synod/etcd-server/internal';
+import type { Process } from './host.js';
+
+type Protocols = Parameters<SimulatePort>[0];
+
+/** What a server can send on a connection. */
+export interface ClientEnd {
+  /** The client's host. */
+  readonly address: string;
+  /** The calls in progress, by the id of their stream. */
+  readonly calls: Map<number, PortCall>;
+  goAway(): void;
+  reset(): void;
+}
+
+/** What a server can send on a stream. */
+export interface StreamEnd {
+  data(frame: Buffer): void;
+  end(code: number, message: string): void;
+}
+
+/** Number of the port. */
+export const clientPort = 2379;
+const methodsByPath = new Map(methods.map((each) => [`/${each.service}/${each.method}`, each]));
+const stopped = new RpcError(status.unavailable, 'etcdserver: server stopped');
+const canceled = new RpcError(status.canceled, 'context canceled');
+/** Time that a port gives to its clients before it closes, in milliseconds. */
+const drainMs = 2000;
+
+/** The client port of one process. */
+export class SimulatedPort {
+  readonly url: string;
+  readonly protocols: Protocols;
+  readonly connections = new Set<ClientEnd>();
+  state: 'open' | 'draining' | 'closed' = 'open';
+  readonly #process: Process;
+
+  constructor(process: Process, protocols: Protocols) {
+    this.url = `http://${process.host.id}:${clientPort}`;
+    this.protocols = protocols;
+    this.#process = process;
+    process.atExit.add(() => this.#reset());
+  }
+
+  /** Starts a call. Its requests follow with {@link PortCall.receive}. */
+  start(connection: ClientEnd, id: number, headers: Record<string, string>, stream: StreamEnd): void {
+    const method = methodsByPath.get(headers[':path'] ?? '');
+    if (method === undefined || method.service.startsWith('grpc.')) return stream.end(status.ok, '');
+    const socket = { remoteAddress: connection.address } as Socket;
+    this.protocols.authorize?.({ authorization: headers.authorization }, socket);
+    const call = new PortCall(this.protocols, method, headers, connection.address, {
+      data: stream.data,
+      end: (code, message) => {
+        connection.calls.delete(id);
+        stream.end(code, message);
+      },
+    });
+    connection.calls.set(id, call);
+  }
+
+  /** Sends GOAWAY, ends the streaming calls, and waits for the others. */
+  async drain(): Promise<void> {
+    const { clock } = this.#process.host;
+    this.state = 'draining';
+    for (const connection of this.connections) {
+      connection.goAway();
+      for (const call of connection.calls.values()) if (call.method.kind !== 'unary') call.end(stopped);
+    }
+    const endMs = clock.now() + drainMs;
+    while (clock.now() < endMs && [...this.connections].some(({ calls }) => calls.size > 0))
+      await sleep(clock, 10);
+  }
+
+  close(): void {
+    for (const { calls } of this.connections) for (const call of calls.values()) call.end(stopped);
+    this.#reset();
+  }
+
+  #reset(): void {
+    this.state = 'closed';
+    for (const connection of this.connections) connection.reset();
+    this.connections.clear();
+  }
+}
+
+/** One call on the port. */
+export class PortCall implements Call, Sink<object> {
+  readonly method: Method;
+  readonly address: string;
+  readonly commonName = undefined;
+  readonly timeoutMs = undefined;
+  readonly startMs = performance.now();
+  requestBytes = 0;
+  responseBytes = 0;
+  readonly #controller = new AbortController();
+  readonly #protocols: Protocols;
+  readonly #headers: Record<string, string>;
+  readonly #stream: StreamEnd;
+  #listener: StreamListener<object> | undefined;
+  /** Resolves when all requests so far have been handled. */
+  #handled = Promise.resolve();
+  #isEnded = false;
+
+  constructor(
+    protocols: Protocols,
+    method: Method,
+    headers: Record<string, string>,
+    address: string,
+    stream: StreamEnd,
+  ) {
+    this.method = method;
+    this.address = address;
+    this.#protocols = protocols;
+    this.#headers = headers;
+    this.#stream = stream;
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#headers[name];
+  }
+
+  /** Handles a request after the earlier ones. */
+  receive(frame: Buffer | undefined, isLast: boolean): void {
+    this.#handled = this.#handled
+      .then(async () => {
+        if (frame !== undefined && !this.#isEnded) await this.#handle(frame);
+        if (isLast && !this.#isEnded) this.#listener?.onHalfClose?.();
+      })
+      // Not `instanceof`, because a server with a planted bug has its own copy of the class.
+      .catch((error: RpcError) =>
+        this.end(error.name === 'RpcError' ? error : new RpcError(status.unknown, error.message)),
+      );
+  }
+
+  write(response: object): boolean {
+    if (this.#isEnded) return false;
+    const frame = encodeFrame(this.method.response, response);
+    this.responseBytes = frame.length;
+    if (this.method.kind !== 'unary') this.#protocols.onStreamed?.(this.method, this);
+    this.#stream.data(frame);
+    return true;
+  }
+
+  end(error?: RpcError): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#stream.end(error?.code ?? status.ok, error?.message ?? '');
+    this.#protocols.onCall?.(this.method, error?.code ?? status.ok, error?.message, this);
+    if (error !== undefined) this.#controller.abort(error);
+    // Deferred, because the handler may not have returned its listener yet.
+    queueMicrotask(() => this.#listener?.onClose?.());
+  }
+
+  /** The client has reset the stream, or has disconnected. */
+  cancel(): void {
+    this.end(canceled);
+  }
+
+  async #handle(frame: Buffer): Promise<void> {
+    const { group, method, kind, request } = this.method;
+    const handler = Reflect.get(Reflect.get(this.#protocols.services, group), method);
+    const message = decode(request.name, frame, prefixBytes);
+    this.requestBytes = frame.length - prefixBytes;
+    if (kind === 'unary') {
+      this.write(await (handler as Unary<object, object>)(message, this));
+      return this.end();
+    }
+    this.#listener ??= (handler as Streaming<object, object>)(this, this);
+    await this.#listener.onMessage(message);
+  }
+}

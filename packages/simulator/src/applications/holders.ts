@@ -1,0 +1,142 @@
+/** The rules of locks and leaderships. They wrap a client, so they hold for whatever an application does with it. */
+import type { Client, Lock, LockOptions } from '@synod/etcd-client';
+import type { Deployment } from './deployment.js';
+import type { Process } from './host.js';
+
+/** The time during which a process works under a lock. */
+interface Hold {
+  readonly process: Process;
+  readonly lock: Lock;
+  readonly ttlMs: number;
+  /** Whether it was lost for a reason that the rules accept. */
+  isLost: boolean;
+}
+
+/** Time after a fault for which it can still keep a renewal from succeeding, in milliseconds. */
+const recoveryMs = 8000;
+/** Time within which a lost leadership must be reported, and in which a resumed process runs its timers, in milliseconds. */
+const reportMs = 100;
+
+/** The holders of all locks of a run. */
+export class Holders {
+  readonly #deployment: Deployment;
+  readonly #holds = new Map<string, Set<Hold>>();
+  /** The highest token under which work has begun, by name. */
+  readonly #tokens = new Map<string, number>();
+
+  constructor(deployment: Deployment) {
+    this.#deployment = deployment;
+  }
+
+  /** Returns a client whose locks and leaderships are checked. */
+  watch(process: Process, client: Client): Client {
+    const begin = (name: string, lock: Lock, options?: LockOptions) => this.#begin(process, name, lock, options);
+    return {
+      ...client,
+      lock: async (name, options) => begin(name, await client.lock(name, options), options).lock,
+      tryLock: async (name, options) => {
+        const lock = await client.tryLock(name, options);
+        return lock && begin(name, lock, options).lock;
+      },
+      lead: (name, work, options) =>
+        client.lead(
+          name,
+          async (given) => {
+            const { lock, end } = begin(name, given, options);
+            this.#expectReport(process, name, lock);
+            try {
+              return await work(lock);
+            } finally {
+              end();
+            }
+          },
+          options,
+        ),
+    };
+  }
+
+  /** Checks a new holder. Returns the lock for the application, and a function to call when its work has ended. */
+  #begin(process: Process, name: string, lock: Lock, { limit = 1, ttlMs = 10_000 }: LockOptions = {}) {
+    const { world } = this.#deployment;
+    const { id } = process.host;
+    const hold: Hold = { process, lock, ttlMs: Math.max(ttlMs, 2000), isLost: false };
+    const holds = this.#holds.get(name) ?? new Set();
+    world.log(id, () => `holds ${name} with token ${lock.token}`);
+    this.#deployment.lastHolder = process;
+    this.#holds.set(name, holds);
+    // A revocation can overtake the answer that grants the lock.
+    if (!this.#isRevoked(hold)) this.#checkPredecessors(hold, name, limit);
+    holds.add(hold);
+    lock.signal.addEventListener('abort', () => holds.has(hold) && this.#checkLoss(hold, name));
+    const end = () => {
+      if (holds.delete(hold)) world.log(id, () => `ends its work under ${name}`);
+    };
+    const release = () => {
+      end();
+      return lock.release();
+    };
+    const isHeld = () => {
+      const isReplaced = limit === 1 && (this.#tokens.get(name) ?? 0) > lock.token;
+      if (lock.isHeld && isReplaced && !this.#isRevoked(hold))
+        world.fail('one holder', `isHeld of ${name} is true at ${id}, although a later holder has begun`);
+      return lock.isHeld;
+    };
+    const checked: Lock = Object.create(lock, {
+      isHeld: { get: isHeld },
+      release: { value: release },
+      [Symbol.asyncDispose]: { value: release },
+    });
+    return { lock: checked, end };
+  }
+
+  #checkPredecessors({ process, lock }: Hold, name: string, limit: number): void {
+    const { world } = this.#deployment;
+    const { id } = process.host;
+    const highest = this.#tokens.get(name) ?? 0;
+    if (limit === 1 && lock.token <= highest)
+      world.fail('fencing', `${id} gets ${name} with the token ${lock.token}, after the token ${highest}`);
+    this.#tokens.set(name, lock.token);
+    const complaints = [...(this.#holds.get(name) ?? [])].flatMap((earlier) => this.#whyItCounts(earlier) ?? []);
+    if (complaints.length >= limit) world.fail('one holder', `${id} gets ${name}, but ${complaints.join(', and ')}`);
+  }
+
+  /** Returns why a holder that still works must not have a successor; `undefined` if it may. */
+  #whyItCounts(hold: Hold): string | undefined {
+    const { process, lock, ttlMs, isLost } = hold;
+    const { host, isAlive, disturbedMs } = process;
+    const { nowMs } = this.#deployment.world;
+    if (!isAlive || isLost || this.#isRevoked(hold) || nowMs < host.pausedUntilMs + reportMs) return undefined;
+    if (!lock.signal.aborted) return `${host.id} holds it and has not been told`;
+    const couldRenew = nowMs - disturbedMs > 2 * ttlMs + recoveryMs;
+    return couldRenew ? `${host.id} still works under it, and could have renewed it` : undefined;
+  }
+
+  #checkLoss(hold: Hold, name: string): void {
+    const { world } = this.#deployment;
+    const { process, lock, ttlMs } = hold;
+    const { code, message } = Object(lock.signal.reason);
+    world.log(process.host.id, () => `is told to stop under ${name}: ${message}`);
+    if (code !== 'SESSION_LOST') return;
+    hold.isLost = true;
+    world.reach('lock lost');
+    if (world.nowMs - process.disturbedMs > ttlMs + recoveryMs && !this.#isRevoked(hold))
+      world.fail('one holder', `${process.host.id} loses ${name}, although it could renew it: ${message}`);
+  }
+
+  #expectReport(process: Process, name: string, { signal }: Lock): void {
+    const { world } = this.#deployment;
+    signal.addEventListener('abort', () => {
+      if (signal.reason?.code !== 'SESSION_LOST') return;
+      const sinceMs = world.nowMs - 60_000;
+      process.host.clock.after(reportMs, () => {
+        if (!process.warnings.some(({ atMs, message }) => atMs >= sinceMs && message.includes(`"${name}"`)))
+          world.fail('documented behaviour', `${process.host.id} has lost the leadership ${name} without a warning`);
+      });
+    });
+  }
+
+  #isRevoked({ lock }: Hold): boolean {
+    const { history } = this.#deployment;
+    return history.revoked.has(history.lockOf(lock.token)?.lease ?? 0n);
+  }
+}

@@ -1,0 +1,122 @@
+/** A machine that runs an application, and the process of that application from its start to its end. */
+import type { NodeId, Random } from '@synod/core';
+import { pick } from '@synod/testing/simulation';
+import { Machine } from '../machine.js';
+import type { World } from '../world.js';
+import type { SimulatedPort } from './client-port.js';
+
+/** Something that must happen again and again while an application is served, such as a successful call. */
+export interface Duty {
+  /** Completes the sentence "for a long time, it has not happened that". */
+  readonly what: string;
+  /** Virtual time at which it last happened, in milliseconds. */
+  doneMs: number;
+}
+
+/** The part of an embedded store, or of a machine's node, that the simulation uses. */
+export interface OpenedNode {
+  readonly leader: NodeId | undefined;
+  readonly isReady: boolean;
+  readonly failed: Promise<never>;
+  transferLeadership(): Promise<unknown>;
+  explain(): Promise<{ readonly verdict: string; readonly findings: readonly { readonly code: string }[] }>;
+}
+
+/** One process. All times are virtual milliseconds. */
+export class Process {
+  readonly host: Host;
+  readonly random: Random;
+  readonly startedMs: number;
+  /** Aborted to shut the process down, as by SIGTERM. */
+  readonly shutdown = new AbortController();
+  /** Resolves when the process is told to shut down. */
+  readonly stopping = new Promise((resolve) => this.shutdown.signal.addEventListener('abort', resolve));
+  /** What the kernel does when the process ends, such as closing its sockets. */
+  readonly atExit = new Set<() => void>();
+  readonly duties = new Set<Duty>();
+  node: OpenedNode | undefined;
+  port: SimulatedPort | undefined;
+  /** Its address for peers. */
+  peerAddress: string | undefined;
+  /** When it last got an error or a warning. */
+  toldMs = Number.NEGATIVE_INFINITY;
+  /** The warnings that it got, oldest first. */
+  readonly warnings: { readonly atMs: number; readonly message: string }[] = [];
+  /** When it last reached a working majority, and when it last did not. */
+  reachedMs: number;
+  unreachedMs: number;
+  /** When a fault last could have kept it from renewing a lease. */
+  disturbedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: Host, number: number) {
+    this.host = host;
+    this.random = host.random.fork(`process ${number}`);
+    this.startedMs = this.reachedMs = this.unreachedMs = host.world.nowMs;
+  }
+
+  get isAlive(): boolean {
+    return this.host.current === this;
+  }
+
+  /** Receives a warning. */
+  warn(message: string): void {
+    const { world, id } = this.host;
+    this.toldMs = world.nowMs;
+    this.warnings.push({ atMs: world.nowMs, message });
+    world.log(id, () => `warning: ${message}`);
+  }
+}
+
+/** A machine with at most one process. */
+export class Host extends Machine {
+  readonly world: World;
+  /** Whether its application contains a node of the cluster. Otherwise it connects to the nodes. */
+  readonly isNode: boolean;
+  current: Process | undefined;
+  /** Number of faults that keep the process from being started again. */
+  keptDown = 0;
+  /** Set while the disk hangs, is full, or was exchanged for an empty one. */
+  diskFault: 'hung' | 'full' | 'empty' | undefined;
+  /** Virtual time at which the last pause ends, in milliseconds. */
+  pausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The content of the file in which a machine records its last entry. */
+  replayText = '';
+
+  constructor(id: NodeId, isNode: boolean, world: World, random: Random) {
+    super(id, world, random, {
+      syncUs: pick(random, [50, 500, 3000]),
+      callUs: 0,
+      turnUs: pick(random, [10, 50, 200]),
+      clockRate: 1 + 0.01 * (2 * random.float() - 1),
+    });
+    this.world = world;
+    this.isNode = isNode;
+  }
+
+  /** Creates a process. */
+  spawn(): Process {
+    this.current = new Process(this, this.begin());
+    return this.current;
+  }
+
+  /** Ends the process without running any more of its code, not even a `finally`. Must not be called by that process. */
+  kill(how: 'process' | 'power' = 'process'): void {
+    const { current } = this;
+    if (current === undefined) return;
+    this.world.log(this.id, () => (how === 'power' ? 'loses power' : 'ends'));
+    this.current = undefined;
+    this.end(how);
+    this.resume();
+    for (const close of current.atExit) close();
+  }
+
+  /** Drops the events that arrive while no process runs. */
+  override later(delayUs: number, run: () => void, isTimer = false): () => void {
+    return this.current === undefined ? () => undefined : super.later(delayUs, run, isTimer);
+  }
+}
+
+/** Returns the process whose code is running; `undefined` for code of the simulation itself. */
+export function runningProcess({ running }: World): Process | undefined {
+  return (running as Host | undefined)?.current;
+}

@@ -1,0 +1,169 @@
+/** The rules of progress: who must be served by when, that calls keep their time limits, and what a node says about itself. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isSynodError, type SynodError } from '@synod/core';
+import { describeError } from '../world.js';
+import type { Deployment } from './deployment.js';
+import type { Duty, OpenedNode, Process } from './host.js';
+import { progressMsOf } from './script.js';
+
+/** How a call has ended. */
+export type Outcome<Value> =
+  | { readonly value: Value; readonly error?: undefined }
+  | { readonly value?: undefined; readonly error: SynodError };
+
+/** What the rules expect of a call. */
+export interface CallTerms {
+  /** Its time limit in milliseconds. */
+  readonly limitMs: number;
+  /** Whether it may fail although its process is served, because its limit is short or it is cancelled. */
+  readonly mayFail?: boolean;
+}
+
+/** Time within which a duty must be done again while its process is served, in milliseconds. */
+const dutyMs = 10_000;
+/** Time by which a call may exceed its limit, in milliseconds: a failed wait for a lock first removes its key. */
+const limitSlackMs = 1500;
+/** Time for which an equal warning is not repeated, in milliseconds. */
+const warningMs = 60_000;
+/** Time after which whatever is out of date or cannot serve must say so, in milliseconds. */
+export const freshMs = 15_000;
+
+/** Checks the progress of all processes of a run. */
+export class Progress {
+  /** Number of calls that have succeeded. */
+  answered = 0;
+  readonly #deployment: Deployment;
+  readonly #shared = new Map<string, Duty>();
+  readonly #calls = new Set<{ readonly process: Process; readonly what: string; readonly endMs: number }>();
+  /** The nodes at which every write has failed for a long time. */
+  readonly #failing = new Set<Process>();
+
+  constructor(deployment: Deployment) {
+    this.#deployment = deployment;
+  }
+
+  /**
+   * Gives a process a duty, and returns the function that records that it was done.
+   *
+   * @param isShared - Whether any process may do it, as with leading.
+   */
+  duty(process: Process, what: string, isShared = false): () => void {
+    const duty = (isShared ? this.#shared.get(what) : undefined) ?? { what, doneMs: Number.NEGATIVE_INFINITY };
+    if (isShared) this.#shared.set(what, duty);
+    process.duties.add(duty);
+    return () => {
+      duty.doneMs = this.#deployment.world.nowMs;
+    };
+  }
+
+  /** Returns whether a process has reached a working majority for so long, without a change of faults, that it must be served. */
+  isDue(process: Process): boolean {
+    return this.#hasLasted(process.unreachedMs) && !process.shutdown.signal.aborted;
+  }
+
+  /** Makes a call of an application. It must keep its limit, fail only with a typed error, and succeed if that is due. */
+  async call<Value>(
+    process: Process,
+    what: string,
+    { limitMs, mayFail = false }: CallTerms,
+    run: () => Promise<Value>,
+  ): Promise<Outcome<Value>> {
+    const { world } = this.#deployment;
+    const { id } = process.host;
+    const wasDue = this.isDue(process);
+    const call = { process, what, endMs: world.nowMs + 1.02 * limitMs };
+    this.#calls.add(call);
+    try {
+      const value = await run();
+      this.answered++;
+      return { value };
+    } catch (error) {
+      world.log(id, () => `${what} fails: ${String(error)}`);
+      process.toldMs = world.nowMs;
+      if (!isSynodError(error)) world.fail('documented behaviour', `${what} at ${id}: ${describeError(error)}`);
+      else if (wasDue && this.isDue(process) && !mayFail)
+        world.fail('progress', `${id} reaches a working majority, but ${what} fails: ${error.message}`);
+      return { error: error as SynodError };
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  /** Checks all processes. Call it a few times a second. */
+  check(): void {
+    const { world, processes } = this.#deployment;
+    for (const process of processes) {
+      if (this.#deployment.reachesMajority(process)) process.reachedMs = world.nowMs;
+      else process.disturbedMs = process.unreachedMs = world.nowMs;
+      const { id, pausedUntilMs } = process.host;
+      const unmet = unmetDuty(process, world.nowMs - dutyMs);
+      if (unmet === undefined) continue;
+      if (this.isDue(process))
+        world.fail('progress', `${id} reaches a working majority, but it does not happen that ${unmet.what}`);
+      else if (this.#hasLasted(process.reachedMs, pausedUntilMs) && process.toldMs < process.reachedMs - warningMs)
+        world.fail('progress', `${id} gets no error and no warning, but it does not happen that ${unmet.what}`);
+    }
+    for (const call of this.#calls) {
+      const { host, isAlive } = call.process;
+      if (!isAlive) this.#calls.delete(call);
+      else if (world.nowMs > Math.max(call.endMs, host.pausedUntilMs) + limitSlackMs)
+        world.fail('documented behaviour', `${call.what} at ${host.id} has not ended within its time limit`);
+    }
+  }
+
+  /** Returns whether every process runs, and has done all its duties after a time. */
+  areAllServed(sinceMs: number): boolean {
+    return this.#deployment.hosts.every(({ current }) => current && !unmetDuty(current, sinceMs));
+  }
+
+  /**
+   * Compares what a node says about itself with what it can do, until its process shuts down.
+   *
+   * @param probes - A linearizable read and a write, each with a time limit of a second or two.
+   */
+  async watchNode(
+    process: Process,
+    node: OpenedNode,
+    probes: { read(): Promise<unknown>; write(): Promise<unknown> },
+  ): Promise<void> {
+    const { world } = this.#deployment;
+    const { host, shutdown } = process;
+    const isReady = this.duty(process, 'its node is ready');
+    const workedMs = { read: world.nowMs, write: world.nowMs };
+    const fails = (probe: keyof typeof probes) =>
+      world.nowMs - Math.max(workedMs[probe], host.pausedUntilMs) > freshMs;
+    for (let round = 1; !shutdown.signal.aborted; round++) {
+      const probe = async (name: keyof typeof probes) => {
+        await probes[name]();
+        workedMs[name] = world.nowMs;
+      };
+      await Promise.allSettled([probe('read'), probe('write'), sleep(1500)]);
+      if (node.isReady) isReady();
+      if (node.isReady && fails('read'))
+        world.fail('readiness', `${host.id} is ready, although its reads have failed for ${freshMs} ms`);
+      if (fails('write')) this.#failing.add(process);
+      else this.#failing.delete(process);
+      if (round % 4 === 0 && !shutdown.signal.aborted) await this.#checkDiagnosis(process, node);
+    }
+  }
+
+  async #checkDiagnosis({ host }: Process, node: OpenedNode): Promise<void> {
+    const { world } = this.#deployment;
+    const startMs = world.nowMs;
+    const failing = [...this.#failing].find(({ isAlive }) => isAlive);
+    if (failing === undefined || startMs - this.#deployment.changedMs < freshMs) return;
+    const { verdict, findings } = await node.explain();
+    for (const { code } of findings) world.reach(`finding ${code}`);
+    if (verdict === 'healthy' && this.#deployment.changedMs < startMs)
+      world.fail('readiness', `the diagnosis at ${host.id} is healthy, although writes at ${failing.host.id} fail`);
+  }
+
+  #hasLasted(...sinceMs: readonly number[]): boolean {
+    const { world, script, changedMs } = this.#deployment;
+    return world.nowMs - Math.max(changedMs, ...sinceMs) >= progressMsOf(script);
+  }
+}
+
+function unmetDuty({ duties }: Process, sinceMs: number): Duty | undefined {
+  return [...duties].find(({ doneMs }) => doneMs < sinceMs);
+}

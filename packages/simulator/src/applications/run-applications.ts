@@ -1,0 +1,177 @@
+/** Runs one simulation of applications: faults under load, then recovery, then a shutdown of every process. */
+import { type EngineKind, InvalidArgumentError, Random } from '@synod/core';
+import { describeError, type LogListener, type RuntimeFinding, World } from '../world.js';
+import { type Application, Deployment } from './deployment.js';
+import { injectFault, shutDown } from './faults.js';
+import { Globals } from './globals.js';
+import { Holders } from './holders.js';
+import { Progress } from './progress.js';
+import { type ApplicationScript, describeApplicationScript, progressMsOf } from './script.js';
+import { replaceSockets } from './sockets.js';
+import { Recording, replaceSystem } from './system.js';
+
+/** What the applications of one run share. */
+export interface Stage {
+  readonly deployment: Deployment;
+  readonly progress: Progress;
+  readonly holders: Holders;
+  /** For choices that all processes must make alike. */
+  readonly random: Random;
+}
+
+/** What to run, and what to keep of it. */
+export interface ApplicationRunOptions {
+  readonly engine: EngineKind;
+  /** Called once for each run. Returns the application of all processes. */
+  readonly createApplication: (stage: Stage) => Application;
+  /** Least time from the end of the last fault to the shutdown, in milliseconds. Default: until all duties are done. */
+  readonly calmMs?: number;
+  /** Receives the log of the run, line by line. */
+  readonly log?: LogListener | undefined;
+  /** Receives the recording of all engines, block by block. */
+  readonly record?: ((block: Uint8Array) => void) | undefined;
+}
+
+/** Result of a run. */
+export interface ApplicationReport {
+  readonly script: ApplicationScript;
+  /** The first violated rule, if any. */
+  readonly finding: RuntimeFinding | undefined;
+  /** Hash of all events. Equal scripts give equal hashes. */
+  readonly traceHash: string;
+  readonly virtualMs: number;
+  readonly events: number;
+  /** Number of calls that have succeeded. */
+  readonly answered: number;
+  /** Virtual milliseconds from the end of the last fault until every application was served. */
+  readonly recoveryMs: number;
+  /** Numbers of injected faults by kind, and of the times that each situation was reached. */
+  readonly faults: Readonly<Record<string, number>>;
+  readonly coverage: Readonly<Record<string, number>>;
+}
+
+/** Time between two checks of the progress, in milliseconds. */
+const checkMs = 250;
+let isRunning = false;
+
+/**
+ * Runs a script in virtual time. Violated rules are reported in the result, not thrown.
+ *
+ * @throws InvalidArgumentError while another run is in progress in this thread, because a run replaces global functions.
+ */
+export async function runApplications(
+  script: ApplicationScript,
+  { engine, createApplication, calmMs = 0, log, record }: ApplicationRunOptions,
+): Promise<ApplicationReport> {
+  if (isRunning)
+    throw new InvalidArgumentError('another simulation of applications is running: await it before the next');
+  // Created first, because it keeps the real `nextTick` and `setImmediate`.
+  const world = new World(log);
+  const random = new Random(script.seed);
+  const deployment = new Deployment(world, script, engine, random.fork('deployment'));
+  const progress = new Progress(deployment);
+  const holders = new Holders(deployment);
+  deployment.application = createApplication({ deployment, progress, holders, random: random.fork('stage') });
+  const recording = record && new Recording(record);
+  const globals = new Globals(world);
+  const onError = (error: unknown) => world.fail('no uncaught exception', describeError(error));
+  let recoveryMs = 0;
+  const run = async () => {
+    recoveryMs = await injectFaults(deployment, progress);
+    await world.pause(Math.max(0, calmMs - recoveryMs));
+    await shutDownAll(deployment);
+  };
+  isRunning = true;
+  process.on('unhandledRejection', onError);
+  try {
+    replaceSystem(globals, deployment, recording);
+    replaceSockets(globals, deployment);
+    globals.install();
+    await world.runUntil(run());
+    // Node.js reports the last rejections only in a turn of the event loop.
+    await new Promise((resolve) => setTimeout(resolve));
+  } finally {
+    globals.restore();
+    process.off('unhandledRejection', onError);
+    isRunning = false;
+  }
+  recording?.end();
+  return {
+    script,
+    finding: world.finding,
+    traceHash: world.traceHash(),
+    virtualMs: world.nowMs,
+    events: world.events,
+    answered: progress.answered,
+    recoveryMs,
+    faults: world.faults.counts(),
+    coverage: world.coverage.counts(),
+  };
+}
+
+/** Starts the applications, injects the faults, and waits until all are served. Returns the time of that last step. */
+async function injectFaults(deployment: Deployment, progress: Progress): Promise<number> {
+  const { world, script, hosts } = deployment;
+  const check = () => {
+    progress.check();
+    world.after(checkMs * 1000, check);
+  };
+  for (const host of hosts) deployment.start(host);
+  check();
+  await Promise.all(
+    script.faults.map((fault) => world.pause(fault.atMs).then(() => injectFault(deployment, fault))),
+  );
+  const endedMs = world.nowMs;
+  // Calls that were on their way say nothing about the recovery.
+  await world.pause(1000);
+  // The checks name what is missing before this limit passes.
+  const whyNot = () => !progress.areAllServed(endedMs + 1000) && 'not every application is served';
+  await world.until('progress', whyNot, 2 * progressMsOf(script));
+  return world.nowMs - endedMs;
+}
+
+/** Shuts the clients down, and then all nodes at once. */
+async function shutDownAll(deployment: Deployment): Promise<void> {
+  const { world, hosts, nodes } = deployment;
+  world.log('', () => 'all processes shut down');
+  for (const host of hosts) host.keptDown++;
+  for (const group of [hosts.slice(nodes.length), nodes]) {
+    deployment.changed(group === nodes ? nodes : []);
+    await Promise.all(group.map((host) => shutDown(deployment, host)));
+  }
+}
+
+/** Removes faults from a failing run as long as the same rule is violated, and returns the smallest run. */
+export async function shrinkApplications(
+  failing: ApplicationReport,
+  run: (script: ApplicationScript) => Promise<ApplicationReport>,
+  runsMax = 40,
+): Promise<ApplicationReport> {
+  let [smallest, runs] = [failing, 0];
+  const attempt = async (change: Partial<ApplicationScript>): Promise<boolean> => {
+    const report = runs++ < runsMax ? await run({ ...smallest.script, ...change }) : undefined;
+    const fails = report !== undefined && report.finding?.rule === failing.finding?.rule;
+    if (fails) smallest = report;
+    return fails;
+  };
+  const early = failing.script.faults.filter(({ atMs }) => atMs <= (failing.finding?.atMs ?? 0));
+  if (early.length < failing.script.faults.length) await attempt({ faults: early });
+  for (let size = smallest.script.faults.length; size >= 1; size = Math.floor(size / 2)) {
+    for (let from = 0; from < smallest.script.faults.length; ) {
+      const faults = smallest.script.faults.filter((_, at) => at < from || at >= from + size);
+      if (!(await attempt({ faults }))) from += size;
+    }
+  }
+  while (smallest.script.clients > 0 && (await attempt({ clients: smallest.script.clients - 1 })));
+  return smallest;
+}
+
+/** Describes a run: the violated rule with its time, and the script with one line for each fault. */
+export function explainApplications({ script, finding }: ApplicationReport): string {
+  if (finding === undefined) return `seed ${script.seed}: no violation`;
+  return [
+    `seed ${script.seed} violates a rule after ${(finding.atMs / 1000).toFixed(3)} s of virtual time:`,
+    `  ${finding.rule}: ${finding.message}`,
+    ...describeApplicationScript(script).map((line) => `  ${line}`),
+  ].join('\n');
+}

@@ -1,0 +1,162 @@
+/** The script of a simulated run of applications: drawn from a seed, printed as JSON, replayed and reduced. */
+import { InvalidArgumentError, Random } from '@synod/core';
+import { pick } from '@synod/testing/simulation';
+
+/** Faults that can last. */
+const lastingKinds = [
+  /** The process is killed, and started again when the fault ends. */
+  'kill',
+  /** The machine loses power: writes that were not synced may be lost, and its connections fall silent. */
+  'powerLoss',
+  /** The process is told to end, and started again when it has and the fault ends. */
+  'shutdown',
+  /** The process is paused, while its clocks advance. */
+  'pause',
+  /** The machine is cut off from all others. */
+  'isolate',
+  /** A node is cut off from the other nodes, but clients reach it. */
+  'cutFromPeers',
+  /** One link is cut. */
+  'cutLink',
+  /** All packets from a machine, or all packets to it, are lost. */
+  'cutOneWay',
+  /** Syncs take much longer. */
+  'slowDisk',
+  /** No sync completes. */
+  'hungDisk',
+  /** A disk is full. */
+  'fullDisk',
+  /** All disks are full. */
+  'fullDisks',
+  /** A node is started with an empty disk, and later with its own again. */
+  'emptyDisk',
+] as const;
+
+/** Kinds of faults, and of actions of operators. */
+export const applicationFaultKinds = [
+  ...lastingKinds,
+  /** The applications' own database is down, so that their jobs throw. */
+  'outage',
+  /** The leadership of the cluster is transferred. */
+  'transfer',
+  /** The history of the store is compacted. */
+  'compact',
+  /** An operator revokes a lease. */
+  'revoke',
+] as const;
+
+/** Name of a fault. */
+export type ApplicationFaultKind = (typeof applicationFaultKinds)[number];
+
+/** A fault of a script. */
+export interface ApplicationFault {
+  readonly kind: ApplicationFaultKind;
+  /** Start and duration, in virtual milliseconds. */
+  readonly atMs: number;
+  readonly durationMs: number;
+  /** A position among the machines, or whichever leads the cluster or has last got a lock at that time. */
+  readonly target: number | 'leader' | 'holder';
+  /** Seed of the remaining random choices. */
+  readonly seed: number;
+}
+
+/** Script of a run. */
+export interface ApplicationScript {
+  /** Seed of the machines, the network and the applications. */
+  readonly seed: number;
+  /** Whether the nodes embed the store, or replicate a machine. */
+  readonly product: 'store' | 'machine';
+  /** Numbers of applications that contain a node, and that connect to the nodes. */
+  readonly nodes: number;
+  readonly clients: number;
+  /** Time to live of the applications' leases, in milliseconds. */
+  readonly ttlMs: number;
+  /** The faults, in order of time. */
+  readonly faults: readonly ApplicationFault[];
+}
+
+/** What is fixed instead of drawn from the seed. */
+export interface ApplicationScriptOptions {
+  readonly product?: ApplicationScript['product'] | undefined;
+  readonly nodes?: number | undefined;
+  readonly clients?: number | undefined;
+  readonly ttlMs?: number | undefined;
+  /** Faults that may be drawn. Default: all. */
+  readonly faults?: readonly ApplicationFaultKind[] | undefined;
+}
+
+/** Returns the time without a change of faults after which an application must be served, in milliseconds. */
+export function progressMsOf({ ttlMs }: Pick<ApplicationScript, 'ttlMs'>): number {
+  return ttlMs + 20_000;
+}
+
+/** Draws a script: either several short faults of a few kinds, or one fault that outlasts every time limit. */
+export function drawApplicationScript(seed: number, options: ApplicationScriptOptions = {}): ApplicationScript {
+  const random = new Random(seed).fork('applications');
+  const drawn = {
+    product: pick(random, ['store', 'store', 'store', 'store', 'machine'] as const),
+    nodes: pick(random, [3, 3, 3, 3, 3, 3, 3, 3, 1, 5]),
+    clients: pick(random, [0, 1, 2, 2]),
+    ttlMs: pick(random, [2000, 3000, 3000, 5000, 10_000]),
+  };
+  const { product = drawn.product, nodes = drawn.nodes, ttlMs = drawn.ttlMs } = options;
+  const { clients = product === 'store' ? drawn.clients : 0, faults: allowed = applicationFaultKinds } = options;
+  const faults: ApplicationFault[] = [];
+  const add = (kinds: readonly ApplicationFaultKind[], atMs: number, durationMs: number) => {
+    const usable = kinds.filter((kind) => allowed.includes(kind));
+    const target = pick(random, ['leader', 'holder', random.integer(0, 60), random.integer(0, 60)] as const);
+    if (usable.length > 0)
+      faults.push({ kind: pick(random, usable), atMs, durationMs, target, seed: random.uint32() });
+  };
+  const startMs = random.integer(random.chance(0.1) ? 0 : 2000, 4000);
+  if (random.chance(0.4)) {
+    const durationMs = progressMsOf({ ttlMs }) + 4000;
+    // Once the applications have come to terms with the fault, a holder may end or lose its lease.
+    const endsHolder = random.chance(0.4);
+    add(lastingKinds, startMs, durationMs + (endsHolder ? 8000 : 0));
+    if (endsHolder) add(['shutdown', 'shutdown', 'revoke'], startMs + durationMs, 100);
+  } else {
+    const kinds = [pick(random, applicationFaultKinds), ...allowed.filter(() => random.chance(0.2))];
+    const [endMs, meanMs] = [startMs + random.integer(5000, 15_000), pick(random, [700, 1500, 3000])];
+    for (let atMs = startMs; atMs < endMs; atMs += random.integer(0, 2 * meanMs))
+      add(kinds, atMs, pick(random, [50, 300, 1500, 4000, 1.5 * ttlMs]) + random.integer(0, 500));
+  }
+  return { seed, product, nodes, clients, ttlMs, faults };
+}
+
+/** Describes a script with a line for the deployment, and one for each fault. */
+export function describeApplicationScript(script: ApplicationScript): readonly string[] {
+  const { seed, product, nodes, clients, ttlMs, faults } = script;
+  return [
+    `seed ${seed}: ${nodes} nodes with a ${product}, ${clients} clients, a TTL of ${ttlMs} ms, ${faults.length} faults`,
+    ...faults.map(({ kind, atMs, durationMs, target }) => {
+      const where = typeof target === 'string' ? `the ${target}` : hostNameOf(script, kind, target);
+      return `${(atMs / 1000).toFixed(3).padStart(10)} s  ${kind}  ${where}  for ${durationMs} ms`;
+    }),
+  ];
+}
+
+/** Returns the name of the machine at a position. Only nodes have disks and peers. */
+export function hostNameOf({ nodes, clients }: ApplicationScript, kind: ApplicationFaultKind, at: number): string {
+  const position = at % (nodes + (needsNode(kind) ? 0 : clients));
+  return position < nodes ? `n${position + 1}` : `c${position - nodes + 1}`;
+}
+
+/** Returns whether a fault applies only to a machine with a node. */
+export function needsNode(kind: ApplicationFaultKind): boolean {
+  return /Disk|Peers|transfer|compact|revoke/.test(kind);
+}
+
+/**
+ * Parses a script that was printed as JSON.
+ *
+ * @throws InvalidArgumentError when it is not a script.
+ */
+export function parseApplicationScript(text: string): ApplicationScript {
+  const script: ApplicationScript = Object(JSON.parse(text));
+  const { seed, nodes, clients, ttlMs, faults } = script;
+  if ([seed, nodes, clients, ttlMs].every(Number.isSafeInteger) && Array.isArray(faults)) return script;
+  throw new InvalidArgumentError(
+    'this JSON is not a script of applications: it needs seed, product, nodes, clients, ttlMs and faults',
+  );
+}

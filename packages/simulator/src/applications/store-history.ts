@@ -1,0 +1,102 @@
+/** The true history of the store. It is taken from the replica that applies each revision first, not from any client. */
+import type { KvStateMachine } from '@synod/etcd-server/internal';
+import type { World } from '../world.js';
+
+/** A write or a deletion of a key. */
+export interface Version {
+  readonly key: string;
+  /** `undefined` for a deletion. */
+  readonly value: string | undefined;
+  readonly revision: number;
+  /** The revision that created the key; 0 for a deletion. */
+  readonly createRevision: number;
+  readonly lease: bigint;
+  /** Virtual time at which it was first applied, in milliseconds. */
+  readonly atMs: number;
+}
+
+/** All versions of all keys. */
+export class StoreHistory {
+  /** The newest revision that any replica has applied. */
+  revision = 1;
+  /** The leases that an operator has tried to revoke. */
+  readonly revoked = new Set<bigint>();
+  /** The keys that exist. */
+  readonly current = new Map<string, Version>();
+  /** Called with each new version, before it becomes current. */
+  onVersion: ((version: Version, previous: Version | undefined) => void) | undefined;
+  readonly #world: World;
+  readonly #replicas: KvStateMachine[] = [];
+  readonly #byRevision: (readonly Version[] | undefined)[] = [];
+  readonly #byKey = new Map<string, Version[]>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** The highest revision up to which a replica has discarded its history: for an operator, or on a full disk. */
+  get compactedRevision(): number {
+    return Math.max(0, ...this.#replicas.map(({ compactRevision }) => compactRevision));
+  }
+
+  /** Follows a replica. */
+  watch(machine: KvStateMachine): void {
+    this.#replicas.push(machine);
+    machine.subscribe({
+      onChange: (revision, changes) => {
+        if (revision <= this.revision) return;
+        const atMs = this.#world.nowMs;
+        const versions = changes.map((change): Version => {
+          if (change.type === 'delete')
+            return { key: textOf(change.key), value: undefined, revision, createRevision: 0, lease: 0n, atMs };
+          const { key, value, createRevision, lease } = change.kv;
+          return { key: textOf(key), value: textOf(value), revision, createRevision, lease, atMs };
+        });
+        this.revision = revision;
+        this.#byRevision[revision] = versions;
+        for (const version of versions) this.#add(version);
+      },
+    });
+  }
+
+  /** Returns the changes of a revision. */
+  changesAt(revision: number): readonly Version[] {
+    return this.#byRevision[revision] ?? [];
+  }
+
+  /** Returns the changes under a prefix in the first revision after `revision` that has any. */
+  nextChanges(prefix: string, revision: number): readonly Version[] {
+    for (let next = revision + 1; next <= this.revision; next++) {
+      const changes = this.changesAt(next).filter(({ key }) => key.startsWith(prefix));
+      if (changes.length > 0) return changes;
+    }
+    return [];
+  }
+
+  /** Returns the last change of a key up to a revision. */
+  versionAt(key: string, revision: number): Version | undefined {
+    const versions = this.#byKey.get(key) ?? [];
+    let position = versions.length - 1;
+    while ((versions[position]?.revision ?? 0) > revision) position--;
+    return versions[position];
+  }
+
+  /** Returns the key of the lock that has a fencing token, as it was created. */
+  lockOf(token: number): Version | undefined {
+    return this.changesAt(token).find(({ createRevision }) => createRevision === token);
+  }
+
+  #add(version: Version): void {
+    const { key, value, revision } = version;
+    this.#world.log('', () => `revision ${revision}: ${key} ${value === undefined ? 'deleted' : `= ${value}`}`);
+    this.onVersion?.(version, this.current.get(key));
+    if (value === undefined) this.current.delete(key);
+    else this.current.set(key, version);
+    if (!this.#byKey.has(key)) this.#byKey.set(key, []);
+    this.#byKey.get(key)?.push(version);
+  }
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString();
+}

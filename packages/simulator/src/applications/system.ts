@@ -1,0 +1,96 @@
+/** What `embed` and `open` get in place of the operating system: their platform, their client port and their files. */
+import type { NodeId } from '@synod/core';
+import { EngineRecorder } from '@synod/core/recording';
+import type { KvStateMachine, SimulatePort } from '@synod/etcd-server/internal';
+import { type Platform, Scheduler } from '@synod/node';
+import { simulatedParts } from '@synod/node/internal';
+import type { SystemPlatformOptions } from '@synod/node/system';
+import { openWal } from '@synod/storage-wal/portable';
+import { SimulatedPort } from './client-port.js';
+import type { Deployment } from './deployment.js';
+import type { Globals } from './globals.js';
+import { type Process, runningProcess } from './host.js';
+
+/** Records the engines of all nodes, in the format that `synod replay` and the playground's viewer read. */
+export class Recording {
+  readonly #write: (block: Uint8Array) => void;
+  readonly #running = new Map<NodeId, { readonly run: number; end(reason: string): void }>();
+
+  constructor(write: (block: Uint8Array) => void) {
+    this.#write = write;
+  }
+
+  /** Returns the function that records the engine of a process. */
+  of({ host: { id, world } }: Process): NonNullable<Platform['watchEngine']> {
+    return (engine, codec) => {
+      const earlier = this.#running.get(id);
+      earlier?.end('the node was restarted');
+      const run = (earlier?.run ?? 0) + 1;
+      const recorder = new EngineRecorder(engine, { codec, run, nowUs: () => world.nowUs, write: this.#write });
+      this.#running.set(id, { run, end: (reason) => recorder.end(reason) });
+      return recorder.engine;
+    };
+  }
+
+  end(): void {
+    for (const recorder of this.#running.values()) recorder.end('the simulation finished');
+  }
+}
+
+/** Offers the parts that the products ask for with `simulated` of `@synod/node/internal`. */
+export function replaceSystem(globals: Globals, deployment: Deployment, recording?: Recording): void {
+  const partsOf = (process: Process) => ({
+    openPlatform: (options: SystemPlatformOptions) => openPlatform(deployment, process, options, recording),
+    openClientPort: (protocols: Parameters<SimulatePort>[0]) => {
+      process.port = new SimulatedPort(process, protocols);
+      return process.port;
+    },
+    watchStore: (machine: KvStateMachine) => deployment.history.watch(machine),
+    openReplayFile: () => ({
+      path: 'replay.json',
+      text: process.host.replayText,
+      write: (text: string) => {
+        process.host.replayText = text;
+      },
+      close: () => undefined,
+    }),
+  });
+  const get = () => {
+    const process = runningProcess(deployment.world);
+    return process && partsOf(process);
+  };
+  globals.define(globalThis, simulatedParts, { get });
+}
+
+async function openPlatform(
+  { network, addresses }: Deployment,
+  process: Process,
+  { address = 'ws://127.0.0.1:0' }: SystemPlatformOptions,
+  recording: Recording | undefined,
+): Promise<Platform> {
+  const { host, random } = process;
+  const { clock, defer } = host;
+  let listener: Parameters<NonNullable<Platform['onEvent']>>[0] | undefined;
+  const storage = await openWal({
+    fileSystem: host.drive.boot(),
+    incarnation: Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join(''),
+    segmentBytesMax: 65_536,
+    preallocateBytes: 4096,
+    reserveBytes: 8192,
+    onEvent: (event) => listener?.(event),
+  });
+  process.peerAddress = address;
+  return {
+    storage,
+    clock,
+    defer,
+    transport: network.transport(host),
+    network: addresses.listen(host, address),
+    scheduler: new Scheduler(clock, defer),
+    random: random.fork('node'),
+    ...(recording && { watchEngine: recording.of(process) }),
+    onEvent: (given) => {
+      listener = given;
+    },
+  };
+}

@@ -1,0 +1,131 @@
+/** Runs a user's jobs as simulated processes, on the real store and client, under faults. */
+import { type EngineKind, InvalidArgumentError } from '@synod/core';
+import { describeThrown, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { type Client, connect } from '@synod/etcd-client';
+import type { Application, ApplicationScript, Stage } from '@synod/simulator/internal/applications';
+import { importSimulator, parseSeeds } from './machine/simulate.js';
+import { parseEngine } from './options.js';
+
+/** What a simulated process knows about itself. */
+export interface SimulatedProcess<Shared> {
+  /** Name of its machine, which is the same after a restart: `n1` to `n3` embed the store, and `c1` connects to it. */
+  readonly id: string;
+  /** Aborted when the process is told to shut down, as by SIGTERM. Its client is closed at the same time. */
+  readonly signal: AbortSignal;
+  /** What `shared` has returned for this run. */
+  readonly shared: Shared;
+}
+
+/** Options of {@link simulateApplication}. */
+export interface SimulateApplicationOptions<Shared> {
+  /**
+   * Creates what outlives the processes of one run, such as a fake of your database. Its methods may be asynchronous, but
+   * must not let one process wait for a promise or run a callback of another.
+   */
+  readonly shared?: () => Shared;
+  /** Throws if something is wrong at the end of a run, when all processes have worked without faults for a while. */
+  readonly check?: (shared: Shared) => unknown;
+  /** The longest time to live that the application uses, in milliseconds. Faults are drawn to outlast it. Default 10,000. */
+  readonly ttlMs?: number;
+  /** Consensus protocol. Default `raft`. */
+  readonly engine?: EngineKind;
+  /** A range of seeds: `[1, 3]` is three runs with different faults, and `[3]` is the last of them. Default 1 to 10. */
+  readonly seeds?: readonly [first: number, last?: number];
+  /** Runs the script from the error of an earlier simulation, instead of seeds. */
+  readonly script?: string;
+  /** Receives the log of each run, line by line: faults, holders, writes, warnings, and what the processes print. */
+  readonly log?: (line: string) => void;
+}
+
+/** Result of a simulation without a failure. */
+export interface ApplicationSimulation {
+  /** Number of runs. */
+  readonly runs: number;
+  /** Number of injected faults. */
+  readonly faults: number;
+  /** Simulated time of all runs, in seconds. */
+  readonly virtualSeconds: number;
+}
+
+/**
+ * Runs an application as four processes on a real store, in virtual time. The processes are killed, paused, cut off and
+ * shut down, their disks hang or fill up, and an operator revokes their leases. The same seed gives the same run.
+ *
+ * While a run lasts, timers, clocks and random numbers are simulated for these processes. Real I/O throws, so fake your
+ * database in `shared`, and import all modules before. Needs `npm install --save-dev @synod/simulator`.
+ *
+ * @experimental
+ * @param application - Called anew at each start of a process, so keep the state of a process inside it. A killed process
+ * runs no more code, not even a `finally`. The run fails if it throws before the shutdown, or does not end after it.
+ * @throws {@link SimulatorMissingError} when `@synod/simulator` is not installed.
+ * @throws an Error with the smallest series of faults that shows a problem, and the `script` that repeats it.
+ *
+ * @example A job that must send every invoice once.
+ * ```ts
+ * await simulateApplication((client, { shared }) => client.lead('invoices', (lock) => sendInvoices(shared, lock)), {
+ *   shared: () => new FakeDatabase(),
+ *   check: (database) => assert.deepEqual(database.sentTwice, []),
+ * });
+ * ```
+ */
+export async function simulateApplication<Shared = undefined>(
+  application: (client: Client, process: SimulatedProcess<Shared>) => unknown,
+  options: SimulateApplicationOptions<Shared> = {},
+): Promise<ApplicationSimulation> {
+  parseFunction(application, 'application');
+  parseKnown(options, 'options', ['shared', 'check', 'ttlMs', 'engine', 'seeds', 'script', 'log']);
+  for (const name of ['shared', 'check', 'log'] as const) parseFunction(options[name] ?? ignore, name);
+  const ttlMs = parseInteger(options.ttlMs ?? 10_000, 'ttlMs', 1000);
+  const engine = parseEngine(options.engine);
+  const [first, last] = parseSeeds(options.seeds ?? [1, 10]);
+  parseInteger(last, 'the last seed', parseInteger(first, 'the first seed', 0));
+  if (options.script !== undefined && options.seeds !== undefined)
+    throw new InvalidArgumentError('options has both script and seeds: give only one of them');
+  const simulator = await importSimulator(() => import('@synod/simulator/internal/applications'));
+  // Loaded before the run, which cannot wait for real files.
+  const { openEmbeddedStore } = await import('@synod/etcd-server/internal/embed');
+
+  const run = async (script: ApplicationScript, log?: (line: string) => void) => {
+    const shared = options.shared?.() as Shared;
+    const createApplication =
+      ({ deployment, holders }: Stage): Application =>
+      async (process) => {
+        const { host, shutdown } = process;
+        const store = host.isNode ? await openEmbeddedStore(deployment.storeOptions(host)) : undefined;
+        if (store !== undefined) deployment.opened(process, store);
+        const client = store?.client ?? connect(deployment.endpointsOf(host));
+        const { signal } = shutdown;
+        const work = async () => await application(holders.watch(process, client), { id: host.id, signal, shared });
+        const unlessClosed = (error: unknown) => signal.aborted || Promise.reject(error);
+        await Promise.all([work().catch(unlessClosed), process.stopping.then(() => (store ?? client).close())]);
+      };
+    const calmMs = simulator.progressMsOf(script);
+    const report = await simulator.runApplications(script, { engine, createApplication, calmMs, log });
+    try {
+      if (report.finding === undefined) await options.check?.(shared);
+      return report;
+    } catch (error) {
+      const finding = { rule: 'user check', message: describeThrown(error), atMs: report.virtualMs } as const;
+      return { ...report, finding };
+    }
+  };
+
+  const total = { runs: 0, faults: 0, virtualSeconds: 0 };
+  const given = options.script === undefined ? undefined : simulator.parseApplicationScript(options.script);
+  const faults = simulator.applicationFaultKinds.filter((kind) => kind !== 'outage');
+  for (let seed = first; seed <= (given === undefined ? last : first); seed++) {
+    const drawn = simulator.drawApplicationScript(seed, { product: 'store', nodes: 3, clients: 1, ttlMs, faults });
+    const report = await run(given ?? drawn, options.log);
+    if (report.finding !== undefined) {
+      const smallest = given === undefined ? await simulator.shrinkApplications(report, run) : report;
+      const repeat = `To repeat this run, pass the option script: '${JSON.stringify(smallest.script)}'`;
+      throw new Error(`${simulator.explainApplications(smallest)}\n${repeat}`);
+    }
+    total.runs++;
+    total.faults += report.script.faults.length;
+    total.virtualSeconds += report.virtualMs / 1000;
+  }
+  return total;
+}
+
+function ignore(): void {}
