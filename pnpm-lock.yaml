@@ -224,6 +224,9 @@ importers:
       '@synod/storage-wal':
         specifier: workspace:*
         version: link:../../packages/storage-wal
+      '@synod/telemetry':
+        specifier: workspace:*
+        version: link:../../packages/telemetry
       '@synod/testing':
         specifier: workspace:*
         version: link:../../packages/testing

@@ -95,9 +95,13 @@ export async function simulateApplication<Shared = undefined>(
         if (store !== undefined) deployment.opened(process, store);
         const client = store?.client ?? connect(deployment.endpointsOf(host));
         const { signal } = shutdown;
-        const work = async () => await application(holders.watch(process, client), { id: host.id, signal, shared });
+        const work = async () =>
+          await application(holders.watch(process, client), { id: host.id, signal, shared });
         const unlessClosed = (error: unknown) => signal.aborted || Promise.reject(error);
-        await Promise.all([work().catch(unlessClosed), process.stopping.then(() => (store ?? client).close())]);
+        await Promise.all([
+          work().catch(unlessClosed),
+          process.stopping.then(() => (store ?? client).close()),
+        ]);
       };
     const calmMs = simulator.progressMsOf(script);
     const report = await simulator.runApplications(script, { engine, createApplication, calmMs, log });
@@ -114,7 +118,13 @@ export async function simulateApplication<Shared = undefined>(
   const given = options.script === undefined ? undefined : simulator.parseApplicationScript(options.script);
   const faults = simulator.applicationFaultKinds.filter((kind) => kind !== 'outage');
   for (let seed = first; seed <= (given === undefined ? last : first); seed++) {
-    const drawn = simulator.drawApplicationScript(seed, { product: 'store', nodes: 3, clients: 1, ttlMs, faults });
+    const drawn = simulator.drawApplicationScript(seed, {
+      product: 'store',
+      nodes: 3,
+      clients: 1,
+      ttlMs,
+      faults,
+    });
     const report = await run(given ?? drawn, options.log);
     if (report.finding !== undefined) {
       const smallest = given === undefined ? await simulator.shrinkApplications(report, run) : report;

@@ -22,10 +22,10 @@ export {
   SimulatorMissingError,
   simulate,
 } from './machine/simulate.js';
+export { type ClusterOptions, openCluster, type TestCluster } from './node/test-cluster.js';
 export {
   type ApplicationSimulation,
   type SimulateApplicationOptions,
   type SimulatedProcess,
   simulateApplication,
 } from './simulate-application.js';
-export { type ClusterOptions, openCluster, type TestCluster } from './node/test-cluster.js';

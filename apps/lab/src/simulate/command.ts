@@ -74,7 +74,11 @@ function readFlags(argv: readonly string[]): Flags {
     .option('--markdown <file>', 'writes the table of --bugs to a Markdown file');
   if (isApps)
     program
-      .option('--product <name>', 'store or machine; default: drawn from the seed', oneOf(['store', 'machine']))
+      .option(
+        '--product <name>',
+        'store or machine; default: drawn from the seed',
+        oneOf(['store', 'machine']),
+      )
       .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
       .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
   else if (isRuntime)

@@ -10,6 +10,7 @@ import { Worker } from 'node:worker_threads';
 import { historyTooLong } from '@synod/simulator';
 import { type BatchTotals, Tally } from '@synod/testing/simulation';
 import { cpuSeconds } from '../measuring.js';
+import { applicationBugs } from './applications/application-bugs.js';
 import { applicationSimulation } from './applications/application-simulation.js';
 import { bugBank } from './bugs/bug-bank.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
@@ -80,7 +81,8 @@ export function simulationFor(options: RunOptions): Simulation {
 }
 
 /** Returns the planted bugs of the simulation that the options select. */
-export function bugsFor({ runtime, node, engine }: RunOptions): readonly PlantedBug[] {
+export function bugsFor({ runtime, node, apps, engine }: RunOptions): readonly PlantedBug[] {
+  if (apps) return applicationBugs;
   if (node) return nodeBugs;
   if (runtime) return runtimeBugs;
   return engine === 'paxos' ? paxosBugs : bugBank;

@@ -92,7 +92,10 @@ export class Deployment {
 
   /** Returns the options of `embed`, with a port for the clients. */
   storeOptions(host: Host) {
-    return { ...this.nodeOptions(host), serve: { host: host.id, port: clientPort, insecureAllowAnyClient: true } };
+    return {
+      ...this.nodeOptions(host),
+      serve: { host: host.id, port: clientPort, insecureAllowAnyClient: true },
+    };
   }
 
   /** Returns the endpoints with which a client is configured: all nodes, one node, or a load balancer. */
@@ -155,7 +158,8 @@ export class Deployment {
 
   /** Returns whether a node is one of a majority of working nodes that all reach each other. */
   #isInMajority(node: Host): boolean {
-    const works = (host: Host) => host.current !== undefined && !host.isPaused && host.diskFault === undefined;
+    const works = (host: Host) =>
+      host.current !== undefined && !host.isPaused && host.diskFault === undefined;
     const grows = (group: readonly Host[], rest: readonly Host[]): boolean =>
       2 * group.length > this.nodes.length ||
       rest.some(
@@ -179,7 +183,8 @@ export class Deployment {
     const code = isSynodError(error) ? error.code : undefined;
     const isExplained = diskFault === 'empty' || code === 'STORAGE_FULL';
     if (isExplained) this.world.log(id, () => `stops: ${String(error)}`);
-    else this.world.fail('no uncaught exception', `the application of ${id} crashes: ${describeError(error)}`);
+    else
+      this.world.fail('no uncaught exception', `the application of ${id} crashes: ${describeError(error)}`);
     this.#exit(process);
   }
 

@@ -127,7 +127,10 @@ function isolate(fault: Fault, others: readonly Host[]): Promise<void> {
   );
 }
 
-async function cut({ deployment: { world, network }, durationMs }: Fault, all: readonly Link[]): Promise<void> {
+async function cut(
+  { deployment: { world, network }, durationMs }: Fault,
+  all: readonly Link[],
+): Promise<void> {
   const links = all.filter(([from, to]) => from !== to);
   for (const [from, to] of links) network.cut(from.id, to.id);
   await world.pause(durationMs);
@@ -164,7 +167,8 @@ function fillDisk(fault: Fault): Promise<void> {
 async function emptyDisk(fault: Fault): Promise<void> {
   const { deployment, host } = fault;
   // The peers can refuse an empty disk only if they know the old one.
-  if (deployment.nodes.length === 1 || !deployment.nodes.every(({ current }) => current?.node?.isReady)) return;
+  if (deployment.nodes.length === 1 || !deployment.nodes.every(({ current }) => current?.node?.isReady))
+    return;
   const restartWith = (disk: Host['disk']) => {
     host.kill();
     host.insert(disk);

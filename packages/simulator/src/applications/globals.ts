@@ -210,7 +210,9 @@ function replaceOutput(globals: Globals, world: World): void {
     running.warn(typeof warning === 'string' ? warning : warning.message),
   );
   for (const name of ['log', 'info', 'warn', 'error', 'debug'])
-    globals.replace(console, name, ({ host }, ...args: unknown[]) => world.log(host.id, () => format(...args)));
+    globals.replace(console, name, ({ host }, ...args: unknown[]) =>
+      world.log(host.id, () => format(...args)),
+    );
 }
 
 function forbidIo(globals: Globals): void {

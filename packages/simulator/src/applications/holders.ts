@@ -14,8 +14,11 @@ interface Hold {
 
 /** Time after a fault for which it can still keep a renewal from succeeding, in milliseconds. */
 const recoveryMs = 8000;
-/** Time within which a lost leadership must be reported, and in which a resumed process runs its timers, in milliseconds. */
+/** Time within which a lost lock must be reported, and in which a resumed process runs its timers, in milliseconds. */
 const reportMs = 100;
+
+/** Time in which a node that can serve again revokes the leases of its earlier process, in milliseconds. */
+const restartMs = 5000;
 
 /** The holders of all locks of a run. */
 export class Holders {
@@ -30,7 +33,18 @@ export class Holders {
 
   /** Returns a client whose locks and leaderships are checked. */
   watch(process: Process, client: Client): Client {
-    const begin = (name: string, lock: Lock, options?: LockOptions) => this.#begin(process, name, lock, options);
+    const begin = (name: string, lock: Lock, options?: LockOptions) =>
+      this.#begin(process, name, lock, options);
+    const holding =
+      <Value>(name: string, work: (lock: Lock) => Value, options?: LockOptions) =>
+      async (given: Lock): Promise<Awaited<Value>> => {
+        const { lock, end } = begin(name, given, options);
+        try {
+          return await work(lock);
+        } finally {
+          end();
+        }
+      };
     return {
       ...client,
       lock: async (name, options) => begin(name, await client.lock(name, options), options).lock,
@@ -38,21 +52,22 @@ export class Holders {
         const lock = await client.tryLock(name, options);
         return lock && begin(name, lock, options).lock;
       },
-      lead: (name, work, options) =>
-        client.lead(
-          name,
-          async (given) => {
-            const { lock, end } = begin(name, given, options);
-            this.#expectReport(process, name, lock);
-            try {
-              return await work(lock);
-            } finally {
-              end();
-            }
-          },
-          options,
-        ),
+      withLock: (name, work, options) => client.withLock(name, holding(name, work, options), options),
+      lead: (name, work, options) => client.lead(name, holding(name, work, options), options),
     };
+  }
+
+  /** Checks that nobody waits for a process whose node has been started again. Call it a few times a second. */
+  check(): void {
+    const { world, history } = this.#deployment;
+    for (const [name, holds] of this.#holds)
+      for (const hold of holds) {
+        if (hold.process.isAlive) continue;
+        const { id, current } = hold.process.host;
+        if (!history.holds(hold.lock.token)) holds.delete(hold);
+        else if (current?.node !== undefined && world.nowMs - current.disturbedMs > restartMs)
+          world.fail('progress', `${id} has been started again, but its earlier process still has ${name}`);
+      }
   }
 
   /** Checks a new holder. Returns the lock for the application, and a function to call when its work has ended. */
@@ -96,8 +111,11 @@ export class Holders {
     if (limit === 1 && lock.token <= highest)
       world.fail('fencing', `${id} gets ${name} with the token ${lock.token}, after the token ${highest}`);
     this.#tokens.set(name, lock.token);
-    const complaints = [...(this.#holds.get(name) ?? [])].flatMap((earlier) => this.#whyItCounts(earlier) ?? []);
-    if (complaints.length >= limit) world.fail('one holder', `${id} gets ${name}, but ${complaints.join(', and ')}`);
+    const complaints = [...(this.#holds.get(name) ?? [])].flatMap(
+      (earlier) => this.#whyItCounts(earlier) ?? [],
+    );
+    if (complaints.length >= limit)
+      world.fail('one holder', `${id} gets ${name}, but ${complaints.join(', and ')}`);
   }
 
   /** Returns why a holder that still works must not have a successor; `undefined` if it may. */
@@ -105,7 +123,8 @@ export class Holders {
     const { process, lock, ttlMs, isLost } = hold;
     const { host, isAlive, disturbedMs } = process;
     const { nowMs } = this.#deployment.world;
-    if (!isAlive || isLost || this.#isRevoked(hold) || nowMs < host.pausedUntilMs + reportMs) return undefined;
+    if (!isAlive || isLost || this.#isRevoked(hold) || nowMs < host.pausedUntilMs + reportMs)
+      return undefined;
     if (!lock.signal.aborted) return `${host.id} holds it and has not been told`;
     const couldRenew = nowMs - disturbedMs > 2 * ttlMs + recoveryMs;
     return couldRenew ? `${host.id} still works under it, and could have renewed it` : undefined;
@@ -121,17 +140,10 @@ export class Holders {
     world.reach('lock lost');
     if (world.nowMs - process.disturbedMs > ttlMs + recoveryMs && !this.#isRevoked(hold))
       world.fail('one holder', `${process.host.id} loses ${name}, although it could renew it: ${message}`);
-  }
-
-  #expectReport(process: Process, name: string, { signal }: Lock): void {
-    const { world } = this.#deployment;
-    signal.addEventListener('abort', () => {
-      if (signal.reason?.code !== 'SESSION_LOST') return;
-      const sinceMs = world.nowMs - 60_000;
-      process.host.clock.after(reportMs, () => {
-        if (!process.warnings.some(({ atMs, message }) => atMs >= sinceMs && message.includes(`"${name}"`)))
-          world.fail('documented behaviour', `${process.host.id} has lost the leadership ${name} without a warning`);
-      });
+    const sinceMs = world.nowMs;
+    process.host.clock.after(reportMs, () => {
+      if (!process.warnings.some((each) => each.atMs >= sinceMs && each.message.includes(`"${name}"`)))
+        world.fail('documented behaviour', `${process.host.id} has lost ${name} without a warning`);
     });
   }
 

@@ -48,7 +48,10 @@ export class Progress {
    * @param isShared - Whether any process may do it, as with leading.
    */
   duty(process: Process, what: string, isShared = false): () => void {
-    const duty = (isShared ? this.#shared.get(what) : undefined) ?? { what, doneMs: Number.NEGATIVE_INFINITY };
+    const duty = (isShared ? this.#shared.get(what) : undefined) ?? {
+      what,
+      doneMs: Number.NEGATIVE_INFINITY,
+    };
     if (isShared) this.#shared.set(what, duty);
     process.duties.add(duty);
     return () => {
@@ -80,7 +83,8 @@ export class Progress {
     } catch (error) {
       world.log(id, () => `${what} fails: ${String(error)}`);
       process.toldMs = world.nowMs;
-      if (!isSynodError(error)) world.fail('documented behaviour', `${what} at ${id}: ${describeError(error)}`);
+      if (!isSynodError(error))
+        world.fail('documented behaviour', `${what} at ${id}: ${describeError(error)}`);
       else if (wasDue && this.isDue(process) && !mayFail)
         world.fail('progress', `${id} reaches a working majority, but ${what} fails: ${error.message}`);
       return { error: error as SynodError };
@@ -100,8 +104,14 @@ export class Progress {
       if (unmet === undefined) continue;
       if (this.isDue(process))
         world.fail('progress', `${id} reaches a working majority, but it does not happen that ${unmet.what}`);
-      else if (this.#hasLasted(process.reachedMs, pausedUntilMs) && process.toldMs < process.reachedMs - warningMs)
-        world.fail('progress', `${id} gets no error and no warning, but it does not happen that ${unmet.what}`);
+      else if (
+        this.#hasLasted(process.reachedMs, pausedUntilMs) &&
+        process.toldMs < process.reachedMs - warningMs
+      )
+        world.fail(
+          'progress',
+          `${id} gets no error and no warning, but it does not happen that ${unmet.what}`,
+        );
     }
     for (const call of this.#calls) {
       const { host, isAlive } = call.process;
@@ -155,7 +165,10 @@ export class Progress {
     const { verdict, findings } = await node.explain();
     for (const { code } of findings) world.reach(`finding ${code}`);
     if (verdict === 'healthy' && this.#deployment.changedMs < startMs)
-      world.fail('readiness', `the diagnosis at ${host.id} is healthy, although writes at ${failing.host.id} fail`);
+      world.fail(
+        'readiness',
+        `the diagnosis at ${host.id} is healthy, although writes at ${failing.host.id} fail`,
+      );
   }
 
   #hasLasted(...sinceMs: readonly number[]): boolean {

@@ -71,13 +71,14 @@ export async function runApplications(
   const deployment = new Deployment(world, script, engine, random.fork('deployment'));
   const progress = new Progress(deployment);
   const holders = new Holders(deployment);
-  deployment.application = createApplication({ deployment, progress, holders, random: random.fork('stage') });
+  const stage = { deployment, progress, holders, random: random.fork('stage') };
+  deployment.application = createApplication(stage);
   const recording = record && new Recording(record);
   const globals = new Globals(world);
   const onError = (error: unknown) => world.fail('no uncaught exception', describeError(error));
   let recoveryMs = 0;
   const run = async () => {
-    recoveryMs = await injectFaults(deployment, progress);
+    recoveryMs = await injectFaults(stage);
     await world.pause(Math.max(0, calmMs - recoveryMs));
     await shutDownAll(deployment);
   };
@@ -110,10 +111,11 @@ export async function runApplications(
 }
 
 /** Starts the applications, injects the faults, and waits until all are served. Returns the time of that last step. */
-async function injectFaults(deployment: Deployment, progress: Progress): Promise<number> {
+async function injectFaults({ deployment, progress, holders }: Stage): Promise<number> {
   const { world, script, hosts } = deployment;
   const check = () => {
     progress.check();
+    holders.check();
     world.after(checkMs * 1000, check);
   };
   for (const host of hosts) deployment.start(host);

@@ -91,7 +91,10 @@ export function progressMsOf({ ttlMs }: Pick<ApplicationScript, 'ttlMs'>): numbe
 }
 
 /** Draws a script: either several short faults of a few kinds, or one fault that outlasts every time limit. */
-export function drawApplicationScript(seed: number, options: ApplicationScriptOptions = {}): ApplicationScript {
+export function drawApplicationScript(
+  seed: number,
+  options: ApplicationScriptOptions = {},
+): ApplicationScript {
   const random = new Random(seed).fork('applications');
   const drawn = {
     product: pick(random, ['store', 'store', 'store', 'store', 'machine'] as const),
@@ -100,7 +103,8 @@ export function drawApplicationScript(seed: number, options: ApplicationScriptOp
     ttlMs: pick(random, [2000, 3000, 3000, 5000, 10_000]),
   };
   const { product = drawn.product, nodes = drawn.nodes, ttlMs = drawn.ttlMs } = options;
-  const { clients = product === 'store' ? drawn.clients : 0, faults: allowed = applicationFaultKinds } = options;
+  const { clients = product === 'store' ? drawn.clients : 0, faults: allowed = applicationFaultKinds } =
+    options;
   const faults: ApplicationFault[] = [];
   const add = (kinds: readonly ApplicationFaultKind[], atMs: number, durationMs: number) => {
     const usable = kinds.filter((kind) => allowed.includes(kind));
@@ -137,7 +141,11 @@ export function describeApplicationScript(script: ApplicationScript): readonly s
 }
 
 /** Returns the name of the machine at a position. Only nodes have disks and peers. */
-export function hostNameOf({ nodes, clients }: ApplicationScript, kind: ApplicationFaultKind, at: number): string {
+export function hostNameOf(
+  { nodes, clients }: ApplicationScript,
+  kind: ApplicationFaultKind,
+  at: number,
+): string {
   const position = at % (nodes + (needsNode(kind) ? 0 : clients));
   return position < nodes ? `n${position + 1}` : `c${position - nodes + 1}`;
 }

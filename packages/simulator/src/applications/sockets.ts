@@ -26,7 +26,8 @@ export function replaceSockets(globals: Globals, deployment: Deployment): void {
   globals.replace(
     http2,
     'connect',
-    (client, origin: string) => new Session(deployment, client, resolve(new URL(origin).hostname, clientPort)),
+    (client, origin: string) =>
+      new Session(deployment, client, resolve(new URL(origin).hostname, clientPort)),
   );
   globals.replace(net, 'connect', (client, { host, port }: { host: string; port: number }) =>
     probe(deployment, client, resolve(host, port), port),
@@ -157,6 +158,7 @@ class Session extends EventEmitter {
 class Stream extends EventEmitter {
   readonly id: number;
   rstCode: number | undefined;
+  writableEnded = false;
   readonly #session: Session;
   #hasResponse = false;
   #isClosed = false;
@@ -182,6 +184,7 @@ class Stream extends EventEmitter {
   }
 
   end(frame?: Buffer): void {
+    this.writableEnded = true;
     this.write(frame, true);
   }
 
@@ -224,7 +227,8 @@ function probe(deployment: Deployment, client: Process, server: Host, port: numb
   const write = () => up(() => server.later(0, () => emit('data')));
   up(() => {
     const { current } = server;
-    const listens = port === clientPort ? current?.port?.state === 'open' : current?.peerAddress !== undefined;
+    const listens =
+      port === clientPort ? current?.port?.state === 'open' : current?.peerAddress !== undefined;
     if (listens) emit('connect');
     else emit('error', socketError('ECONNREFUSED'));
   });

@@ -48,7 +48,14 @@ export class StoreHistory {
         const atMs = this.#world.nowMs;
         const versions = changes.map((change): Version => {
           if (change.type === 'delete')
-            return { key: textOf(change.key), value: undefined, revision, createRevision: 0, lease: 0n, atMs };
+            return {
+              key: textOf(change.key),
+              value: undefined,
+              revision,
+              createRevision: 0,
+              lease: 0n,
+              atMs,
+            };
           const { key, value, createRevision, lease } = change.kv;
           return { key: textOf(key), value: textOf(value), revision, createRevision, lease, atMs };
         });
@@ -86,9 +93,17 @@ export class StoreHistory {
     return this.changesAt(token).find(({ createRevision }) => createRevision === token);
   }
 
+  /** Returns whether the key of the lock with a fencing token still exists. */
+  holds(token: number): boolean {
+    return this.current.get(this.lockOf(token)?.key ?? '')?.createRevision === token;
+  }
+
   #add(version: Version): void {
     const { key, value, revision } = version;
-    this.#world.log('', () => `revision ${revision}: ${key} ${value === undefined ? 'deleted' : `= ${value}`}`);
+    this.#world.log(
+      '',
+      () => `revision ${revision}: ${key} ${value === undefined ? 'deleted' : `= ${value}`}`,
+    );
     this.onVersion?.(version, this.current.get(key));
     if (value === undefined) this.current.delete(key);
     else this.current.set(key, version);

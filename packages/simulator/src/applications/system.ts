@@ -26,7 +26,12 @@ export class Recording {
       const earlier = this.#running.get(id);
       earlier?.end('the node was restarted');
       const run = (earlier?.run ?? 0) + 1;
-      const recorder = new EngineRecorder(engine, { codec, run, nowUs: () => world.nowUs, write: this.#write });
+      const recorder = new EngineRecorder(engine, {
+        codec,
+        run,
+        nowUs: () => world.nowUs,
+        write: this.#write,
+      });
       this.#running.set(id, { run, end: (reason) => recorder.end(reason) });
       return recorder.engine;
     };

@@ -23,7 +23,11 @@ export function applicationSimulation(options: RunOptions): Simulation {
   const run = async (script: ApplicationScript, parts: Parts, kept?: Partial<ApplicationRunOptions>) => {
     const library = await loadLibrary(parts.synod);
     const create = script.product === 'store' ? storeApplication : machineApplication;
-    return await runApplications(script, { engine, createApplication: (stage) => create(stage, library), ...kept });
+    return await runApplications(script, {
+      engine,
+      createApplication: (stage) => create(stage, library),
+      ...kept,
+    });
   };
   const runOf = (report: ApplicationReport, parts: Parts): Run => {
     const { script, finding, virtualMs, ...counts } = report;
@@ -65,7 +69,11 @@ const loaded = new WeakSet<object>();
 export async function loadLibrary(planted: typeof synod | undefined): Promise<typeof synod> {
   const library = planted ?? (await import('synod'));
   if (loaded.has(library)) return library;
-  await Promise.allSettled([library.embed(undefined as never), library.open(undefined as never), import('@synod/telemetry')]);
+  await Promise.allSettled([
+    library.embed(undefined as never),
+    library.open(undefined as never),
+    import('@synod/telemetry'),
+  ]);
   loaded.add(library);
   return library;
 }

@@ -53,7 +53,8 @@ async function runReadme(position: number, script: ApplicationScript, calmMs: nu
   });
   expect(finding).toBeUndefined();
   return lines.flatMap((line) => {
-    const [, seconds, id, number] = /(\S+) \S+ +(n\d) (?:runs the job, token|has ticket) (\d+)$/.exec(line) ?? [];
+    const [, seconds, id, number] =
+      /(\S+) \S+ +(n\d) (?:runs the job, token|has ticket) (\d+)$/.exec(line) ?? [];
     return id === undefined ? [] : [{ seconds: Number(seconds), id, number: Number(number) }];
   });
 }
@@ -92,7 +93,9 @@ it("a user's job that ignores its token fails when its process is paused", async
       script: JSON.stringify(scriptOf('store', [pause])),
     },
   );
-  await expect(simulation).rejects.toThrow(/user check: a number is used twice[\s\S]*pause[\s\S]*option script/);
+  await expect(simulation).rejects.toThrow(
+    /user check: a number is used twice[\s\S]*pause[\s\S]*option script/,
+  );
 });
 
 it.each([

@@ -28,7 +28,7 @@ export function checkWrites({ deployment: { history, world } }: Stage, writes: W
     writes.applied(write, revision);
     if (count !== undefined && count !== (JSON.parse(previous?.value ?? '{}').count ?? 0) + 1)
       world.fail('writes', `an update of ${key} replaces ${previous?.value} by ${value}`);
-    if (token !== undefined && history.current.get(history.lockOf(token)?.key ?? '')?.createRevision !== token)
+    if (token !== undefined && !history.holds(token))
       world.fail('fencing', `${key} is written under the token ${token}, whose lock is gone`);
   };
 }
@@ -45,7 +45,10 @@ export function useKeys(tasks: Tasks, client: Client, writes: Writes): void {
       ? entry.modRevision >= (earliest?.revision ?? 0)
       : earliest?.value === undefined || history.versionAt(prefix + name, history.revision) !== earliest;
     if (error === undefined && !isCurrent)
-      tasks.fail('freshness', `get of ${name} misses revision ${earliest?.revision}, which was applied before`);
+      tasks.fail(
+        'freshness',
+        `get of ${name} misses revision ${earliest?.revision}, which was applied before`,
+      );
   };
   tasks.repeat(500, async () => {
     const [name, write] = [pick(tasks.random, names), writes.next()];
@@ -55,8 +58,10 @@ export function useKeys(tasks: Tasks, client: Client, writes: Writes): void {
     const outcome = await tasks.call(kind, async (limits) => {
       if (kind === 'put') return await keys.put(name, { write }, limits);
       if (kind === 'update')
-        return (await keys.update('count', (old) => ({ write, count: (old?.count ?? 0) + 1 }), limits)).modRevision;
-      return (await client.txn({ write: names.map((each) => keys.putting(each, { write })) }, limits)).revision;
+        return (await keys.update('count', (old) => ({ write, count: (old?.count ?? 0) + 1 }), limits))
+          .modRevision;
+      return (await client.txn({ write: names.map((each) => keys.putting(each, { write })) }, limits))
+        .revision;
     });
     writes.answered(write, outcome);
     if (outcome.error === undefined) isServed();
@@ -71,9 +76,16 @@ export function watchKeys(tasks: Tasks, client: Client): void {
   let position: number | undefined;
   const check = ({ revision, changes }: Changes<Written>) => {
     const expected = history.nextChanges(prefix, position ?? 0);
-    const seen = changes.map((change) => [revision, prefix + change.key, change.type === 'put' && JSON.stringify(change.value)]);
+    const seen = changes.map((change) => [
+      revision,
+      prefix + change.key,
+      change.type === 'put' && JSON.stringify(change.value),
+    ]);
     if (String(seen) !== String(expected.map((each) => [each.revision, each.key, each.value ?? false])))
-      tasks.fail('freshness', `after revision ${position}, a watch reports ${revision} instead of ${expected[0]?.revision}`);
+      tasks.fail(
+        'freshness',
+        `after revision ${position}, a watch reports ${revision} instead of ${expected[0]?.revision}`,
+      );
     position = revision;
   };
   tasks.repeat(200, async () => {
@@ -87,7 +99,13 @@ export function watchKeys(tasks: Tasks, client: Client): void {
         tasks.fail('documented behaviour', `a watch at revision ${position} gives up: ${String(error)}`);
     }
   });
-  tasks.repeat(500, () => position !== undefined && ageOf(tasks, history.nextChanges(prefix, position)) < deliveryMs && isCurrent());
+  tasks.repeat(
+    500,
+    () =>
+      position !== undefined &&
+      ageOf(tasks, history.nextChanges(prefix, position)) < deliveryMs &&
+      isCurrent(),
+  );
 }
 
 /** Mirrors the keys. The mirror must equal its revision, and be fresh or say that it is not. */
@@ -112,7 +130,10 @@ export function mirrorKeys(tasks: Tasks, client: Client): void {
     if (!mirror.isConnected) tasks.process.toldMs = tasks.nowMs;
     else if (ageMs < deliveryMs) isCurrent();
     else if (Math.min(ageMs, runningMs) > freshMs)
-      tasks.fail('freshness', `a mirror is ${Math.round(ageMs)} ms out of date, and says that it is connected`);
+      tasks.fail(
+        'freshness',
+        `a mirror is ${Math.round(ageMs)} ms out of date, and says that it is connected`,
+      );
   });
 }
 

@@ -50,7 +50,10 @@ export function machineApplication(stage: Stage, { machine, open }: typeof synod
     if (probesNodes) {
       const limits = { timeoutMs: 1500 };
       const read = () => node.read(() => 0, limits);
-      void progress.watchNode(process, node, { read, write: () => node.commands.append(list.next(process), limits) });
+      void progress.watchNode(process, node, {
+        read,
+        write: () => node.commands.append(list.next(process), limits),
+      });
     }
     await tasks.closeAtShutdown(() => node.close());
   };
@@ -92,7 +95,10 @@ class TrueList {
     for (let item = this.items[this.checked]; item !== undefined; item = this.items[++this.checked]) {
       const caller = this.#callers.get(item.write) ?? { last: 0 };
       if (item.write < caller.last)
-        this.#world.fail('writes', `write ${item.write} was applied after ${caller.last}, a later call of its node`);
+        this.#world.fail(
+          'writes',
+          `write ${item.write} was applied after ${caller.last}, a later call of its node`,
+        );
       caller.last = item.write;
     }
   }
@@ -114,7 +120,9 @@ function append(tasks: Tasks, node: ListNode, list: TrueList): void {
   tasks.repeat(1500, () => Promise.all([call(), call(), tasks.pause(2).then(call)]));
   tasks.repeat(1000, async () => {
     const [from, { length }] = [Math.max(0, list.checked - 3), list.items];
-    const { value } = await tasks.call('read', (limits) => node.read((state) => state.list.slice(from), limits));
+    const { value } = await tasks.call('read', (limits) =>
+      node.read((state) => state.list.slice(from), limits),
+    );
     if (value !== undefined && from + value.length < length)
       tasks.fail('freshness', `a read misses item ${length}, which a node has shown before`);
     for (const [at, write] of value?.entries() ?? []) list.saw(from + at, write);

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Process } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
-import type { Client, Lock } from 'synod';
+import type { Client, Lock, Registration } from 'synod';
 import type { Written } from './key-tasks.js';
-import type { Tasks } from './tasks.js';
+import type { Limits, Tasks } from './tasks.js';
 import type { Writes } from './writes.js';
 
 /** How the applications of one run use the recipes. */
@@ -55,35 +55,63 @@ export function observeLeader(tasks: Tasks, client: Client, { election }: Habits
     if (!tasks.signal.aborted) tasks.fail('documented behaviour', 'leader() ends without an error');
   });
   tasks.repeat(500, () => {
-    const candidates = [...history.current.values()].filter(({ key, lease }) => key === `${election}/${lease.toString(16)}`);
+    const candidates = [...history.current.values()].filter(
+      ({ key, lease }) => key === `${election}/${lease.toString(16)}`,
+    );
     if (token === (candidates[0]?.createRevision ?? 0)) isCurrent();
   });
 }
 
 /** Lets several tasks take turns at one lock or semaphore. */
-export function takeLocks(tasks: Tasks, client: Client, writes: Writes, { ttlMs, waiters, limit }: Habits): void {
+export function takeLocks(
+  tasks: Tasks,
+  client: Client,
+  writes: Writes,
+  { ttlMs, stopMs, waiters, limit }: Habits,
+): void {
   const { stage, process, random } = tasks;
   const isGranted = tasks.duty('the lock is granted', true);
-  const step = async () => {
-    const kind = pick(random, ['lock', 'lock', 'tryLock'] as const);
-    const limitMs = pick(random, [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 5, 50, 2000]);
-    const options = { ttlMs, limit, ...(Number.isFinite(limitMs) && { timeoutMs: limitMs }) };
-    const terms = { limitMs, mayFail: Number.isFinite(limitMs) };
-    const { value: lock } = await stage.progress.call(process, kind, terms, () => client[kind]('lock', options));
-    if (lock === undefined) return;
+  const work = async (lock: Lock) => {
     isGranted();
     await tasks.pause(pick(random, [5, 100, 600]));
     if (lock.isHeld) await writeUnder(tasks, client, writes, lock, 'guarded/');
+    else await sleep(random.integer(0, stopMs + 1));
+  };
+  const step = async () => {
+    const kind = pick(random, ['withLock', 'lock', 'tryLock'] as const);
+    const timeoutMs = pick(random, [undefined, undefined, 5, 50, 2000]);
+    const options = { ttlMs, limit, timeoutMs };
+    // The time limit ends when the lock is granted.
+    const limitMs = kind === 'withLock' ? Infinity : (timeoutMs ?? Infinity);
+    const { value: lock } = await stage.progress.call(
+      process,
+      kind,
+      { limitMs, mayFail: timeoutMs !== undefined },
+      () =>
+        kind === 'withLock'
+          ? client.withLock('lock', work, options).then(() => undefined)
+          : client[kind]('lock', options),
+    );
+    if (lock === undefined) return;
+    await work(lock);
     await lock.release();
   };
   for (let waiter = 0; waiter < waiters; waiter++) tasks.repeat(300 * (waiters + 2), step);
 }
 
 /** Writes with the guard of a lock, and returns whether that succeeded. */
-async function writeUnder(tasks: Tasks, client: Client, writes: Writes, lock: Lock, prefix: string): Promise<boolean> {
+async function writeUnder(
+  tasks: Tasks,
+  client: Client,
+  writes: Writes,
+  lock: Lock,
+  prefix: string,
+): Promise<boolean> {
   const write = writes.next();
   const outcome = await tasks.call('a guarded put', (limits) =>
-    client.keys<Written>(prefix).put('cursor', { write, token: lock.token }, { when: [lock.guard], ...limits }),
+    client
+      .keys<Written>(prefix)
+      .put('cursor', { write, token: lock.token }, { when: [lock.guard], ...limits }),
   );
   writes.answered(write, outcome);
   return outcome.error === undefined;
@@ -97,13 +125,15 @@ export function keepSession(tasks: Tasks, client: Client, { ttlMs }: Habits): vo
     const { value: session } = await tasks.call('session', (limits) => client.session({ ttlMs, ...limits }));
     if (session === undefined) return;
     const key = `${tasks.id}-${session.id}`;
-    const put = await tasks.call('put', (limits) => client.keys('sessions/').put(key, 0, { session, ...limits }));
+    const put = await tasks.call('put', (limits) =>
+      client.keys('sessions/').put(key, 0, { session, ...limits }),
+    );
     for (; put.error === undefined && session.isAlive; await tasks.pause(100)) {
       isAlive();
       if (!history.current.has(`sessions/${key}`) && !history.revoked.has(session.id) && session.isAlive)
         tasks.fail('leases', 'a session has expired, but its process has not been told');
     }
-    // A lost session is left to expire, which the check of the registry relies on too.
+    // A lost session is left to expire.
     if (session.isAlive) await session.close();
   });
 }
@@ -111,16 +141,20 @@ export function keepSession(tasks: Tasks, client: Client, { ttlMs }: Habits): vo
 /** Registers the process, and discovers the others. The list must have all that are served, and none that has ended. */
 export function useRegistry(tasks: Tasks, client: Client, { service, ttlMs }: Habits): void {
   const { deployment } = tasks.stage;
-  const addressOf = ({ host, startedMs }: Process) => `${host.id}:${1000 + (Math.round(startedMs / 10) % 60_000)}`;
+  const addressOf = ({ host, startedMs }: Process) =>
+    `${host.id}:${1000 + (Math.round(startedMs / 10) % 60_000)}`;
   const isRight = tasks.duty('it discovers the right instances');
-  let [isRegistered, listed]: [boolean, readonly string[] | undefined] = [false, undefined];
+  const instance = { address: addressOf(tasks.process) };
+  const register = (limits: Limits) => client.register(service, instance, { ttlMs, ...limits });
+  let registration: Registration | undefined;
+  let listed: readonly string[] | undefined;
   tasks.repeat(300, async () => {
-    const instance = { address: addressOf(tasks.process) };
-    isRegistered ||= !(await tasks.call('register', (limits) => client.register(service, instance, { ttlMs, ...limits }))).error;
+    if (registration === undefined) registration = (await tasks.call('register', register)).value;
     const { processes } = deployment;
     const served = processes.filter((each) => deployment.reachesMajority(each));
     const hasAll = served.every((each) => listed?.includes(addressOf(each)));
-    if (hasAll && listed?.every((address) => processes.some((each) => addressOf(each) === address))) isRight();
+    if (hasAll && listed?.every((address) => processes.some((each) => addressOf(each) === address)))
+      isRight();
   });
   tasks.repeat(200, async () => {
     for await (const instances of client.discover(service)) listed = instances.map(({ address }) => address);

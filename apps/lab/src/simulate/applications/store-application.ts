@@ -9,6 +9,9 @@ import { Writes } from './writes.js';
 
 type Task = (tasks: Tasks, client: synod.Client) => void;
 
+/** Time that `close` takes at most after the work has ended, in milliseconds: three seconds for the client, four for the node. */
+const closingMsMax = 7000;
+
 /** Returns the application of one run. */
 export function storeApplication(stage: Stage, { embed, connect }: typeof synod): Application {
   const { deployment, progress, holders } = stage;
@@ -26,8 +29,18 @@ export function storeApplication(stage: Stage, { embed, connect }: typeof synod)
       const probes = { read: () => keys.get(host.id, limits), write: () => keys.put(host.id, 0, limits) };
       void progress.watchNode(process, store, probes);
     }
-    await tasks.closeAtShutdown(() => (store ?? client).close());
+    await tasks.closeAtShutdown(() => close(tasks, store ?? client));
   };
+}
+
+/** Closes a store or a client. Mostly it waits for all work, and sometimes only for a second. */
+async function close({ stage, process, random }: Tasks, opened: Pick<synod.Client, 'close'>): Promise<void> {
+  if (random.chance(0.8)) return await opened.close();
+  // Once the limit has passed, the process no longer renews its locks.
+  setTimeout(() => stage.deployment.changed([process.host]), 1000);
+  await stage.progress.call(process, 'close', { limitMs: 1000 + closingMsMax }, () =>
+    opened.close({ timeoutMs: 1000 }),
+  );
 }
 
 function drawTasks(stage: Stage): readonly Task[] {

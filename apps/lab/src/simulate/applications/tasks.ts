@@ -62,7 +62,11 @@ export class Tasks {
   call<Value>(what: string, run: (limits: Limits) => Promise<Value>): Promise<Outcome<Value>> {
     const limitMs = this.random.chance(0.8) ? undefined : pick(this.random, [1, 3, 10, 300, 2000]);
     const limits =
-      limitMs === undefined ? {} : this.random.chance(0.5) ? { timeoutMs: limitMs } : { signal: AbortSignal.timeout(limitMs) };
+      limitMs === undefined
+        ? {}
+        : this.random.chance(0.5)
+          ? { timeoutMs: limitMs }
+          : { signal: AbortSignal.timeout(limitMs) };
     const terms = { limitMs: limitMs ?? defaultLimitMs, mayFail: limitMs !== undefined };
     return this.stage.progress.call(this.process, what, terms, () => run(limits));
   }

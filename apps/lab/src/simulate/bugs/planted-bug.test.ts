@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { applicationBugs } from '../applications/application-bugs.js';
 import { nodeBugs } from '../runtime/node-bugs.js';
 import { runtimeBugs } from '../runtime/runtime-bugs.js';
 import { bugBank } from './bug-bank.js';
@@ -16,6 +17,7 @@ it.each([
   ['Multi-Paxos', paxosBugs],
   ['the runtime', runtimeBugs],
   ['whole nodes', nodeBugs],
+  ['applications', applicationBugs],
 ])('all planted bugs of %s apply to the current source, and have unique names', async (_, bugs) => {
   expect(new Set(bugs.map(({ name }) => name)).size).toBe(bugs.length);
   // Bugs in different files of a package share a build, because a build for each would take several times as long.

@@ -126,8 +126,8 @@ export async function loadChanged<Module>(
     platform: 'node',
     target: 'node20',
     conditions: ['@synod/source'],
-    // A native module cannot be bundled.
-    external: ['@node-rs/bcrypt'],
+    // Native modules cannot be bundled.
+    external: ['@node-rs/bcrypt', 'lmdb', 'msgpackr-extract'],
     logLevel: 'silent',
     plugins: [changing(changes, applied)],
   });
