@@ -6,7 +6,12 @@ import { bugsIn, type PlantedBug, type SourceChange } from '../bugs/planted-bug.
 function bugsOf(product: 'store' | 'machine') {
   return (name: string, about: string, change: SourceChange, ...faults: readonly string[]): PlantedBug => {
     const options = { product, ...(faults.length > 0 && { faults }) };
-    return bugsIn<typeof synod>('synod', 'index.ts', (changed) => ({ synod: changed }), options)(name, about, change);
+    return bugsIn<typeof synod>(
+      'synod',
+      'index.ts',
+      (changed) => ({ synod: changed }),
+      options,
+    )(name, about, change);
   };
 }
 
@@ -19,11 +24,16 @@ export const applicationBugs: readonly PlantedBug[] = [
     from: 'const giveUpAt = 0.9;',
     to: 'const giveUpAt = 1.5;',
   }),
-  inStore('close-stops-renewing', 'stops renewing a lock whose work still runs (once in Synod)', {
-    file: 'etcd-client/recipes/session.ts',
-    from: 'this.#renewal = new Scope(ended);',
-    to: 'this.#renewal = new Scope(begun);',
-  }, 'shutdown'),
+  inStore(
+    'close-stops-renewing',
+    'stops renewing a lock whose work still runs (once in Synod)',
+    {
+      file: 'etcd-client/recipes/session.ts',
+      from: 'this.#renewal = new Scope(ended);',
+      to: 'this.#renewal = new Scope(begun);',
+    },
+    'shutdown',
+  ),
   inStore('loss-not-reported', 'loses a lock without a warning (once in Synod)', {
     file: 'etcd-client/recipes/session.ts',
     from: 'this.#connection.settings.warn(subject, reason);',
@@ -34,51 +44,87 @@ export const applicationBugs: readonly PlantedBug[] = [
     from: 'if (ticket.keys > claim.limit) await',
     to: 'if (ticket.keys > claim.limit + 1) await',
   }),
-  inStore('guard-always-holds', 'guards a write with a condition that is always true', {
-    file: 'etcd-client/recipes/lock.ts',
-    from: "guard: revisionIs(key, 'createRevision', token),",
-    to: "guard: revisionIs(Buffer.from('none'), 'createRevision', 0),",
-  }, 'revoke', 'isolate', 'pause'),
+  inStore(
+    'guard-always-holds',
+    'guards a write with a condition that is always true',
+    {
+      file: 'etcd-client/recipes/lock.ts',
+      from: "guard: revisionIs(key, 'createRevision', token),",
+      to: "guard: revisionIs(Buffer.from('none'), 'createRevision', 0),",
+    },
+    'revoke',
+    'isolate',
+    'pause',
+  ),
   inStore('data-blocks-election', 'takes any key under the name for a contender (once in Synod)', {
     file: 'etcd-client/recipes/lock.ts',
     from: 'return lease !== 0n && prefix.nameOf(key) === lease.toString(16);',
     to: 'return true;',
   }),
-  inStore('failed-job-gives-up', 'ends the candidacy when the job throws (once in Synod)', {
-    file: 'etcd-client/recipes/election.ts',
-    from: "return 'failed';",
-    to: "return 'finished';",
-  }, 'outage'),
+  inStore(
+    'failed-job-gives-up',
+    'ends the candidacy when the job throws (once in Synod)',
+    {
+      file: 'etcd-client/recipes/election.ts',
+      from: "return 'failed';",
+      to: "return 'finished';",
+    },
+    'outage',
+  ),
   inStore('registered-only-once', 'does not list an instance again after its lease was lost', {
     file: 'etcd-client/recipes/registry.ts',
     from: "'SESSION_LOST')) await waitAtMost(backoffMs(5), signal);",
     to: "'SESSION_LOST')) return;",
   }),
-  inStore('unknown-write-repeated', 'repeats a write that may have been applied', {
-    file: 'etcd-client/connection/connection.ts',
-    from: "if (!canRetry || effect === 'unknown' ||",
-    to: 'if (!canRetry ||',
-  }, 'kill', 'hungDisk', 'cutFromPeers', 'isolate'),
-  inStore('aborted-write-called-definite', 'reports a write that was cancelled on its way as having no effect', {
-    file: 'etcd-client/connection/connection.ts',
-    from: 'this.#throwIfEnded(signal, effect);',
-    to: "this.#throwIfEnded(signal, 'none');",
-  }),
-  inStore('one-address-kept', 'keeps its connection to a useless member behind a load balancer (once in Synod)', {
-    file: 'etcd-client/connection/connection.ts',
-    from: 'if (!keepsConnection) server.channel =',
-    to: 'if (false) server.channel =',
-  }, 'cutFromPeers', 'hungDisk'),
+  inStore(
+    'unknown-write-repeated',
+    'repeats a write that may have been applied',
+    {
+      file: 'etcd-client/connection/connection.ts',
+      from: "if (!canRetry || effect === 'unknown' ||",
+      to: 'if (!canRetry ||',
+    },
+    'kill',
+    'hungDisk',
+    'cutFromPeers',
+    'isolate',
+  ),
+  inStore(
+    'aborted-write-called-definite',
+    'reports a write that was cancelled on its way as having no effect',
+    {
+      file: 'etcd-client/connection/connection.ts',
+      from: 'this.#throwIfEnded(signal, effect);',
+      to: "this.#throwIfEnded(signal, 'none');",
+    },
+  ),
+  inStore(
+    'one-address-kept',
+    'keeps its connection to a useless member behind a load balancer (once in Synod)',
+    {
+      file: 'etcd-client/connection/connection.ts',
+      from: 'if (!keepsConnection) server.channel =',
+      to: 'if (false) server.channel =',
+    },
+    'cutFromPeers',
+    'hungDisk',
+  ),
   inStore('watch-skips-revision', 'skips the revision after each one that it has reported', {
     file: 'etcd-client/keys/watch.ts',
     from: 'next = batch.revision + 1;',
     to: 'next = batch.revision + 2;',
   }),
-  inStore('mirror-always-connected', 'says that a mirror is connected until it is closed', {
-    file: 'etcd-client/keys/mirror.ts',
-    from: 'return this.#isFollowing &&',
-    to: 'return !this.#scope.signal.aborted ||',
-  }, 'isolate', 'hungDisk'),
+  inStore(
+    'mirror-always-connected',
+    'says that a mirror is connected until it is closed',
+    {
+      file: 'etcd-client/keys/mirror.ts',
+      from: 'return this.#isFollowing &&',
+      to: 'return !this.#scope.signal.aborted ||',
+    },
+    'isolate',
+    'hungDisk',
+  ),
   inStore('update-overwrites', 'updates a key without comparing its revision', {
     file: 'etcd-client/keys/keys.ts',
     from: "[revisionIs(key, 'modRevision', old?.modRevision ?? 0).compare, ...conditions]",
@@ -94,16 +140,26 @@ export const applicationBugs: readonly PlantedBug[] = [
     from: '      this.#start(id);\n      return { ms',
     to: '      return { ms',
   }),
-  inStore('earlier-leases-kept', 'lets the leases of its earlier process expire by themselves (once in Synod)', {
-    file: 'etcd-server/host/process-leases.ts',
-    from: 'id >> bits.counter === this.#prefix',
-    to: 'false',
-  }, 'kill'),
-  inStore('ready-without-progress', 'stays ready while its disk hangs (once in Synod)', {
-    file: 'node/node-status.ts',
-    from: 'loop.isRunning ? loop.progress.describe() : undefined',
-    to: 'undefined',
-  }, 'hungDisk'),
+  inStore(
+    'earlier-leases-kept',
+    'lets the leases of its earlier process expire by themselves (once in Synod)',
+    {
+      file: 'etcd-server/host/process-leases.ts',
+      from: 'id >> bits.counter === this.#prefix',
+      to: 'false',
+    },
+    'kill',
+  ),
+  inStore(
+    'ready-without-progress',
+    'stays ready while its disk hangs (once in Synod)',
+    {
+      file: 'node/node-status.ts',
+      from: 'loop.isRunning ? loop.progress.describe() : undefined',
+      to: 'undefined',
+    },
+    'hungDisk',
+  ),
   inMachine('command-executed-twice', 'executes a command again that its node has sent again', {
     file: 'synod/machine/sessions.ts',
     from: 'if (command.number <= last) continue;',
@@ -114,14 +170,24 @@ export const applicationBugs: readonly PlantedBug[] = [
     from: 'if (after > session.last) return',
     to: 'if (false) return',
   }),
-  inMachine('aborted-call-called-definite', 'reports a call that was cancelled on its way as having no effect', {
-    file: 'synod/node/open-calls.ts',
-    from: "const effect = call.attempts === 0 ? 'none' : 'unknown';",
-    to: "const effect = 'none';",
-  }),
-  inMachine('stale-watch-silent', 'lets a watch fall behind without an error', {
-    file: 'synod/node/reads.ts',
-    from: 'if (isLimited) throw new StaleError',
-    to: 'if (false) throw new StaleError',
-  }, 'isolate', 'hungDisk'),
+  inMachine(
+    'aborted-call-called-definite',
+    'reports a call that was cancelled on its way as having no effect',
+    {
+      file: 'synod/node/open-calls.ts',
+      from: "const effect = call.attempts === 0 ? 'none' : 'unknown';",
+      to: "const effect = 'none';",
+    },
+  ),
+  inMachine(
+    'stale-watch-silent',
+    'lets a watch fall behind without an error',
+    {
+      file: 'synod/node/reads.ts',
+      from: 'if (isLimited) throw new StaleError',
+      to: 'if (false) throw new StaleError',
+    },
+    'isolate',
+    'hungDisk',
+  ),
 ];

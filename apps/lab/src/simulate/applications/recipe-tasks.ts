@@ -79,7 +79,7 @@ export function takeLocks(
   };
   const step = async () => {
     const kind = pick(random, ['withLock', 'lock', 'tryLock'] as const);
-    const timeoutMs = pick(random, [undefined, undefined, 5, 50, 2000]);
+    const timeoutMs = random.chance(0.4) ? undefined : pick(random, [5, 50, 2000]);
     const options = { ttlMs, limit, timeoutMs };
     // The time limit ends when the lock is granted.
     const limitMs = kind === 'withLock' ? Infinity : (timeoutMs ?? Infinity);
