@@ -220,7 +220,7 @@ function forbidIo(globals: Globals): void {
   const noCounters = Object.assign(new Error('no such file'), { code: 'ENOENT' });
   const errorOf = (name: string, path: unknown) =>
     /^\/(proc|sys)\//.test(String(path)) ? noCounters : realIoError(`${name}()`);
-  const files = /^(read|write|append|open|mk|rm|rename|unlink|stat|access|copy|create)/;
+  const files = /^(read|write|append|open|mk|rm|rename|unlink|l?stat|access|copy|create)/;
   for (const [owner, names] of [
     [fs, files],
     [childProcess, /^(exec|spawn|fork)/],

@@ -9,6 +9,7 @@ import {
   explainApplications,
   parseApplicationScript,
   runApplications,
+  type Stage,
   shrinkApplications,
 } from '@synod/simulator/internal/applications';
 import type * as synod from 'synod';
@@ -23,11 +24,16 @@ export function applicationSimulation(options: RunOptions): Simulation {
   const run = async (script: ApplicationScript, parts: Parts, kept?: Partial<ApplicationRunOptions>) => {
     const library = await loadLibrary(parts.synod);
     const create = script.product === 'store' ? storeApplication : machineApplication;
-    return await runApplications(script, {
-      engine,
-      createApplication: (stage) => create(stage, library),
-      ...kept,
-    });
+    const createApplication = (stage: Stage) => create(stage, library);
+    const { NODE_ENV } = process.env;
+    // In development, a node checks its handlers and takes many snapshots, which is slow.
+    process.env.NODE_ENV = script.seed % 10 === 0 ? 'development' : 'production';
+    try {
+      return await runApplications(script, { engine, createApplication, ...kept });
+    } finally {
+      if (NODE_ENV === undefined) delete process.env.NODE_ENV;
+      else process.env.NODE_ENV = NODE_ENV;
+    }
   };
   const runOf = (report: ApplicationReport, parts: Parts): Run => {
     const { script, finding, virtualMs, ...counts } = report;
