@@ -25,6 +25,8 @@ const dutyMs = 10_000;
 const limitSlackMs = 1500;
 /** Time for which an equal warning is not repeated, in milliseconds. */
 const warningMs = 60_000;
+/** Time for which a node may be ready without a successful probe, because a moment of progress can fall between two, in milliseconds. */
+const readyMs = 6000;
 /** Time after which whatever is out of date or cannot serve must say so, in milliseconds. */
 export const freshMs = 15_000;
 
@@ -140,6 +142,7 @@ export class Progress {
     const { host, shutdown } = process;
     const isReady = this.duty(process, 'its node is ready');
     const workedMs = { read: world.nowMs, write: world.nowMs };
+    let unreadyMs = world.nowMs;
     const fails = (probe: keyof typeof probes) =>
       world.nowMs - Math.max(workedMs[probe], host.pausedUntilMs) > freshMs;
     for (let round = 1; !shutdown.signal.aborted; round++) {
@@ -149,7 +152,8 @@ export class Progress {
       };
       await Promise.allSettled([probe('read'), probe('write'), sleep(1500)]);
       if (node.isReady) isReady();
-      if (node.isReady && fails('read'))
+      else unreadyMs = world.nowMs;
+      if (fails('read') && world.nowMs - unreadyMs > readyMs)
         world.fail('readiness', `${host.id} is ready, although its reads have failed for ${freshMs} ms`);
       if (fails('write')) this.#failing.add(process);
       else this.#failing.delete(process);

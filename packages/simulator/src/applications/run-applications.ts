@@ -1,4 +1,5 @@
 /** Runs one simulation of applications: faults under load, then recovery, then a shutdown of every process. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type EngineKind, InvalidArgumentError, Random } from '@synod/core';
 import { describeError, type LogListener, type RuntimeFinding, World } from '../world.js';
 import { type Application, Deployment } from './deployment.js';
@@ -85,12 +86,14 @@ export async function runApplications(
   isRunning = true;
   process.on('unhandledRejection', onError);
   try {
+    // Callbacks that are pending, such as those of a test runner, would otherwise run as part of a simulated process.
+    await nextTurn();
     replaceSystem(globals, deployment, recording);
     replaceSockets(globals, deployment);
     globals.install();
     await world.runUntil(run());
     // Node.js reports the last rejections only in a turn of the event loop.
-    await new Promise((resolve) => setTimeout(resolve));
+    await nextTurn();
   } finally {
     globals.restore();
     process.off('unhandledRejection', onError);

@@ -96,7 +96,7 @@ export function takeLocks(
     await work(lock);
     await lock.release();
   };
-  for (let waiter = 0; waiter < waiters; waiter++) tasks.repeat(300 * (waiters + 2), step);
+  for (let waiter = 0; waiter < waiters; waiter++) tasks.repeat(700 * (waiters + 1), step);
 }
 
 /** Writes with the guard of a lock, and returns whether that succeeded. */
