@@ -48,6 +48,7 @@ function changeTo(
     isLeader: node.isLeader,
     engine: { status: () => node.status().engine },
     changeMembership: node.changeMembership.bind(node),
+    read: node.read.bind(node),
   };
   return changeMembershipWhenCaughtUp(loop as unknown as NodeLoop, target, timeoutMs, ifMembershipIndex);
 }
@@ -130,6 +131,15 @@ describe('changeMembershipWhenCaughtUp', () => {
       expect(error).toBeInstanceOf(NotLeaderError);
     }
     expect(membersOf(leader).length).toBe(3);
+  });
+
+  it('does not confirm unchanged members on a leader that may have been replaced', async () => {
+    const leader = await startThree();
+    cluster.network.partition(
+      [leader.id],
+      cluster.ids.filter((id) => id !== leader.id),
+    );
+    expect(await stopped(changeTo(leader.node, voters(...cluster.ids)))).toMatchObject({ effect: 'none' });
   });
 
   it('rejects an invalid target before it changes anything', async () => {

@@ -44,8 +44,13 @@ export async function changeMembershipWhenCaughtUp(
     // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
     // membership matches the target, and the engine then refuses the change.
     const isKnown = loop.isLeader && membershipIndex === expected && !isMembershipPending;
-    if (isKnown && matches(membership, target)) return expected;
     const leftMs = endMs - clock.now();
+    if (isKnown && matches(membership, target)) {
+      // A leader may have been replaced without knowing it. The barrier then fails, or brings the later members.
+      await loop.read(() => undefined, { timeoutMs: Math.max(1, Math.ceil(leftMs)) });
+      if ((loop.engine.status().membershipIndex ?? 0) === expected) return expected;
+      continue;
+    }
     if (leftMs <= 0) throw new TimedOutError(`the members did not change in ${timeoutMs} ms${waitsFor}`);
     const learners = target.members
       .filter(({ id }) => !membership.members.some((member) => member.id === id))
