@@ -30,7 +30,8 @@ describe('synod demo --bare', () => {
     process.kill(-cluster.up.pid, 'SIGINT');
     expect((await cluster.up.ended).code).toBe(0);
     for (const id of ['n1', 'n2', 'n3']) {
-      expect(await fs.readdir(path.join(cluster.data, id, 'wal'))).toContain('closed');
+      const { stdout } = await runSynod(['wal', 'verify', path.join(cluster.data, id)]);
+      expect(stdout).toMatch(/^closed cleanly$/m);
     }
   });
 
