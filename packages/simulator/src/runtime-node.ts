@@ -314,7 +314,12 @@ export class RuntimeNode {
       node: id,
       fileSystem: machine.drive.boot(),
       settings: random.fork('storage'),
-      reach: (situation) => world.reach(situation),
+      reach: (situation) => {
+        world.reach(situation);
+        // The repair would otherwise hide the bugs of a storage.
+        if (situation === 'log damageFound' && !this.#cluster.damaged.has(this))
+          world.fail('nodes start', `${id} finds damage that was not injected`);
+      },
     });
     const network = this.#cluster.network.transport(machine);
     const transport = subject.transport?.({

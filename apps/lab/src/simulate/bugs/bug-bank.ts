@@ -172,13 +172,13 @@ export const bugBank: readonly PlantedBug[] = [
   }),
   inRaft('vote-forgotten', 'forgets its vote at a restart and votes twice (Raft figure 2)', {
     file: 'raft/state.ts',
-    from: 'votedFor: hardState.term >= log.lastTerm ? hardState.votedFor : undefined',
+    from: 'votedFor: hardState.term === term ? hardState.votedFor : undefined',
     to: 'votedFor: undefined',
   }),
   inRaft('term-forgotten', 'takes its term from the log at a restart', {
     file: 'raft/state.ts',
-    from: 'term: Math.max(hardState.term, log.lastTerm)',
-    to: 'term: log.lastTerm',
+    from: 'knownTerm = Math.max(hardState.term, log.lastTerm)',
+    to: 'knownTerm = log.lastTerm',
   }),
   inRaft('two-votes', 'votes for every candidate in a term', {
     file: 'raft/election.ts',

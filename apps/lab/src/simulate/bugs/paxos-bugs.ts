@@ -38,13 +38,13 @@ const promises: readonly PlantedBug[] = [
   inPaxos(
     'ballot-reused',
     'after a restart, derives its next ballot only from its stored votes, and so may reuse a ballot',
-    change('start.ts', 'promised: hardState.promised,', 'promised: 0,'),
-    change('start.ts', 'Math.max(hardState.promised, snapshot?.term ?? 0)', 'snapshot?.term ?? 0'),
+    change('start.ts', '    promised,\n', '    promised: 0,\n'),
+    change('start.ts', 'Math.max(promised, snapshot?.term ?? 0)', 'snapshot?.term ?? 0'),
   ),
   inPaxos(
     'promise-forgotten',
     'forgets its promise at a restart (Paxos Made Live: a disk that lost its state)',
-    change('start.ts', 'promised: hardState.promised,', 'promised: 0,'),
+    change('start.ts', '    promised,\n', '    promised: 0,\n'),
   ),
   inPaxos(
     'promise-unsaved',

@@ -111,7 +111,7 @@ export const storageBugs: readonly PlantedBug[] = [
   }),
   inWal('unsynced-recovered', 'relies on recovered data without syncing it', {
     file: 'storage-wal/open-wal.ts',
-    from: 'else await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);',
+    from: 'if (log.end?.isClosed !== true) await resyncLastBatch(fileSystem, log, last?.sequence ?? 1);',
     to: '',
   }),
   inWal('held-write-overtaken', 'lets later writes overtake a write that is waiting for disk space', {
