@@ -45,9 +45,13 @@ export class Scope {
   readonly signal: AbortSignal = this.#controller.signal;
 
   constructor(...parents: readonly (AbortSignal | undefined)[]) {
-    for (const parent of parents) this.#cleanUps.push(onAbort(parent, () => this.end(parent?.reason)));
-    const aborted = parents.find((parent) => parent?.aborted);
-    if (aborted !== undefined) this.end(aborted.reason);
+    for (const parent of parents) if (parent !== undefined) this.follow(parent);
+  }
+
+  /** Ends the scope when a signal is aborted. */
+  follow(parent: AbortSignal): void {
+    if (parent.aborted) this.end(parent.reason);
+    if (!this.signal.aborted) this.#cleanUps.push(onAbort(parent, () => this.end(parent.reason)));
   }
 
   /** Ends the scope with `TIMED_OUT` after a time, if one is given. `problem` says what has not happened by then. */

@@ -1,7 +1,15 @@
 /** Members that answer without working, outages and shutdowns, on a scripted store in virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Lock } from '../src/index.js';
-import { type Channel, createClient, encodeFrame, RpcError, status } from '../src/wire/index.js';
+import {
+  type Channel,
+  createClient,
+  decode,
+  encodeFrame,
+  prefixBytes,
+  RpcError,
+  status,
+} from '../src/wire/index.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
 afterEach(() => void vi.useRealTimers());
@@ -95,6 +103,54 @@ test('a mirror whose only member is stuck says so until it works again', async (
   expect(mirror.isConnected).toBe(true);
 });
 
+test('a mirror reads the keys again if its watch is stuck on another member than its proofs', async () => {
+  const one = member('one');
+  let [count, loads] = [0, 0];
+  const start: Channel['start'] = (request, receiver) => {
+    const { method, frame } = request;
+    if (method.method === 'Watch') return one.channel.start(request, receiver);
+    if (method.method === 'Range' && !decode('RangeRequest', frame, prefixBytes).countOnly) loads++;
+    const responses = [{ responseRange: { count } }, { responseRange: { count: 0 } }];
+    const response = { header: { revision: 5, memberId: 2n }, responses };
+    queueMicrotask(() => [receiver.onFrame(encodeFrame(method.response, response)), receiver.onEnd()]);
+    return { resume() {}, cancel() {} };
+  };
+  await clientOf({ ...one.channel, start })
+    .client.keys('flags/')
+    .mirror();
+  await pass(30_000);
+  expect(loads).toBe(1);
+  count = 1;
+  await pass(5100);
+  expect(loads).toBe(2);
+});
+
+test('a burst of locks on a slow server is neither repeated nor timed out', async () => {
+  const one = member('one');
+  // The server takes 20 ms for each call, one after the other.
+  let freeAtMs = 0;
+  const start: Channel['start'] = (request, receiver) => {
+    freeAtMs = Math.max(freeAtMs, performance.now()) + 20;
+    setTimeout(() => one.channel.start(request, receiver), freeAtMs - performance.now());
+    return { resume() {}, cancel() {} };
+  };
+  const { client, warnings } = clientOf({ ...one.channel, start });
+  const held = await Promise.all([client.lock('held'), pass(100)]);
+  const burst = Array.from({ length: 300 }, (_, at) => client.withLock(`${at}`, () => {}));
+  await Promise.all([...burst, pass(40_000)]);
+  expect([held[0].isHeld, one.count('LeaseGrant'), warnings]).toEqual([true, 301, []]);
+});
+
+test('withLock reports a loss that follows the start of close', async () => {
+  const one = member('one');
+  const { client } = clientOf(one.channel);
+  const outcome = expect(client.withLock('job', stoppingWithin(20_000))).rejects.toMatchObject({
+    code: 'SESSION_LOST',
+  });
+  await pass(0);
+  await Promise.all([outcome, client.close({ timeoutMs: 100 }), pass(20_000)]);
+});
+
 test('a lock that was released during an outage is revoked when the store is back', async () => {
   const one = member('one');
   const lock = await clientOf(one.channel).client.lock('job');
@@ -156,13 +212,13 @@ test('renewals overtake calls that wait for earlier ones', async () => {
       : one.channel.start(request, receiver);
   const { client } = clientOf({ ...one.channel, start });
   const lock = await client.lock('job');
-  for (let count = 0; count < 1100; count++)
+  for (let count = 0; count < 300; count++)
     client
       .keys('')
       .put('a', 1, { timeoutMs: 60_000 })
       .catch(() => {});
   await pass(30_000);
-  expect([lock.isHeld, puts]).toEqual([true, 1024]);
+  expect([lock.isHeld, puts]).toEqual([true, 256]);
 });
 
 test('close renews a lock and its sessions for as long as the work takes', async () => {

@@ -66,7 +66,7 @@ export interface EmbeddedStore extends ApplicationNode {
    * most 30 seconds, for other nodes that are doing the same and need a majority. Then it transfers the leadership if
    * this node leads, completes the requests in flight, and closes the node.
    *
-   * @param options - Limits the wait for the holders. When the directory is opened again, the locks that were left are revoked.
+   * @param options - Limits the wait for the holders.
    */
   close(options?: CloseOptions): Promise<void>;
   /** Closes the node at the end of an `await using` block. */

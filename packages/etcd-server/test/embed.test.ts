@@ -1,7 +1,8 @@
 /** The embedded store, with all nodes in this process. */
 import { once } from 'node:events';
+import { cpSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/backup';
@@ -39,18 +40,28 @@ describe('a single node', () => {
     expect(await second.client.withLock('job', ({ token }) => token)).toBeGreaterThan(held.token);
   });
 
-  it('revokes the locks that its earlier client has left, and no others', async () => {
+  it('revokes the locks of a process that has died, but not those of others or of work that may still run', async () => {
     const quiet = { onWarning() {} };
     const options = { ...(await single()), serve: { port: 0 }, client: quiet };
     const first = await embed(options);
     const remote = connect(first.endpoint ?? '', quiet);
     await first.client.lock('own', { ttlMs: 600_000 });
     await remote.lock('other', { ttlMs: 600_000 });
+    const crashed = join(await temporaryDirectory('embed'), 'crashed');
+    cpSync(options.directory, crashed, {
+      recursive: true,
+      filter: (path) => !/lock[^/]*$/i.test(basename(path)),
+    });
     await Promise.all([first.close({ timeoutMs: 0 }), remote.close({ timeoutMs: 0 })]);
 
-    await using second = await embed(options);
-    await using own = await second.client.tryLock('own');
-    expect([own?.isHeld, await second.client.tryLock('other')]).toEqual([true, undefined]);
+    for (const directory of [crashed, options.directory]) {
+      await using second = await embed({ ...options, directory });
+      await using own = await second.client.tryLock('own');
+      expect([own !== undefined, await second.client.tryLock('other')]).toEqual([
+        directory === crashed,
+        undefined,
+      ]);
+    }
   });
 
   it('tells an idle watch its progress soon, so that it can reconnect after the history has moved on', async () => {

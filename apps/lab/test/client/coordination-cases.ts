@@ -85,6 +85,7 @@ export function locks(it: Define): void {
     expect(await collect(client.leader('trap12'), 1)).toEqual([undefined]);
     const holder = await client.tryLock('trap12', { value: 'first' });
     await data.put('later', { Addr: 'host:1' });
+    expect([(await collect(data.list())).length, (await data.mirror()).current.size]).toEqual([42, 42]);
     expect(await collect(client.leader('trap12'), 1)).toMatchObject([{ value: 'first' }]);
     expect(await client.tryLock('trap12')).toBeUndefined();
     await expect(client.lock('trap12', { timeoutMs: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });

@@ -12,7 +12,7 @@ import { RpcError, status } from '../wire/rpc.js';
 import { MessageFactory, type Method, methods } from '../wire/schema.js';
 import { Epochs } from './epochs.js';
 import { failureOf, judge, timeoutOf, type Verdict } from './failures.js';
-import { proofMs, Route } from './route.js';
+import { type MonitoredStream, type Proof, proofMs, Route } from './route.js';
 import { type ClientOptions, type ClientSettings, resolveSettings } from './settings.js';
 import { type CloseOptions, Shutdown } from './shutdown.js';
 
@@ -59,7 +59,7 @@ const methodsByRequest = new Map<string, Method>(methods.map((method) => [method
 /** The first attempt of a repeatable call gets this share of the time limit. Each timeout doubles it. */
 const firstAttempt = { share: 1 / 8, leastMs: 500 };
 /** Calls beyond this limit wait in the process, so that renewals overtake them. A large call counts as several. */
-const inFlight = { callsMax: 1024, bytesPerCall: 16 * 1024 };
+const inFlight = { callsMax: 256, bytesPerCall: 64 * 1024 };
 /** Shortest time between two new connections to an only endpoint. */
 const reconnectMs = 1000;
 const unanswered = new RpcError(status.deadlineExceeded, 'no answer');
@@ -112,7 +112,7 @@ export class Connection {
     this.#route = new Route(this.#pick.endpoint.channel, this.#readAsProof);
     onAbort(this.shutdown.ended, () => {
       for (const cancel of this.#cancels) cancel();
-      for (const { channel } of this.#servers) channel.close();
+      for (const { channel } of this.#servers) channel.close(this.shutdown.hasHolders);
     });
   }
 
@@ -156,11 +156,14 @@ export class Connection {
   /**
    * Makes one attempt at a call that only reads and has any number of responses. A slow reader pauses the server. The call
    * fails when the server stops making progress. After an error that is `retryable`, the next goes to another server.
+   *
+   * @param check - See {@link MonitoredStream.check}.
    */
   async *stream<Name extends CallName>(
     name: Name,
     request: Request<Name>,
     signal?: AbortSignal,
+    check?: MonitoredStream['check'],
   ): AsyncGenerator<Response<Name>> {
     const route = this.#route;
     if (performance.now() - route.provenAtMs > proofMs.limit)
@@ -183,7 +186,7 @@ export class Connection {
       const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
       return failureOf(code, `${name} failed (${channel.name}: ${error.message})`, 'none', error);
     };
-    const [stopListening, stopMonitoring] = [this.#onCancel(signal, end), route.monitor(end)];
+    const [stopListening, stopMonitoring] = [this.#onCancel(signal, end), route.monitor({ end, check })];
     try {
       for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
         exchange.resume();
@@ -268,7 +271,12 @@ export class Connection {
       const limitMs = Math.min(attemptMs, remainingMs);
       policy.onAttempt?.(route);
       const startMs = performance.now();
-      const answer = await this.#attempt(channel, { method, frame, metadata }, limitMs, signal);
+      const answer = await this.#attempt(
+        route,
+        { method, frame, metadata },
+        { limitMs, remainingMs },
+        signal,
+      );
       const outcome = 'error' in answer ? answer : decodeResponse(name, answer, this.epochs);
       this.#trackSilence(route, outcome, startMs);
       if (!('error' in outcome)) return outcome.response;
@@ -293,7 +301,7 @@ export class Connection {
     }
   }
 
-  readonly #readAsProof = async (route: Route): Promise<number> => {
+  readonly #readAsProof = async (route: Route): Promise<Proof> => {
     const startMs = performance.now();
     const policy = { route, isRepeatable: true, isUrgent: true, timeoutMs: proofMs.limit };
     const response = await this.call('Range', { key: this.readableKey, countOnly: true }, policy).catch(
@@ -303,16 +311,18 @@ export class Connection {
       },
     );
     this.provenAtMs = Math.max(this.provenAtMs, startMs);
-    return response?.header?.raftTerm ?? 0;
+    return response?.header ?? { raftTerm: 0, memberId: 0n };
   };
 
+  /** Waits beyond `limitMs` while the server answers other calls as slowly, because a repetition would add to its load. */
   #attempt(
-    channel: Channel,
+    route: Route,
     request: ChannelRequest,
-    limitMs: number,
+    { limitMs, remainingMs }: { readonly limitMs: number; readonly remainingMs: number },
     signal?: AbortSignal,
   ): Promise<Buffer | Failure> {
     return new Promise((resolve) => {
+      const startMs = performance.now();
       let response: Buffer | undefined;
       const onEnd = (error?: RpcError, isUnsent = false) => {
         clearTimeout(timer);
@@ -323,14 +333,20 @@ export class Connection {
       };
       const onFrame = (frame: Buffer) => {
         response = frame;
+        route.answered(performance.now() - startMs);
         return true;
       };
-      const exchange = channel.start(request, { onFrame, onEnd });
+      const exchange = route.channel.start(request, { onFrame, onEnd });
       const giveUp = (error = cancelled) => {
         onEnd(error, exchange.isUnsent);
         exchange.cancel();
       };
-      const timer = setTimeout(giveUp, Math.ceil(limitMs), unanswered);
+      const timeOut = () => {
+        const moreMs = startMs + Math.min(route.patienceMs, remainingMs) - performance.now();
+        if (moreMs < 1) giveUp(unanswered);
+        else timer = setTimeout(timeOut, moreMs);
+      };
+      let timer = setTimeout(timeOut, Math.ceil(limitMs));
       const stopListening = this.#onCancel(signal, giveUp);
     });
   }

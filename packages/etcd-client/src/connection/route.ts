@@ -21,6 +21,25 @@ export const proofMs = {
   stale: 7500,
 };
 
+/** What the answer to a linearizable read says about its server. Both are 0 if the read was not permitted. */
+export interface Proof {
+  readonly raftTerm: number;
+  readonly memberId: bigint;
+}
+
+/** An open stream. */
+export interface MonitoredStream {
+  end(error: RpcError): void;
+  /** Called regularly with the member that has proved its progress. Returns whether the stream may continue. */
+  readonly check: ((provenMember: bigint) => boolean) | undefined;
+}
+
+/** The failure of a stream whose own check has failed. */
+export const missedChange = new RpcError(
+  status.unavailable,
+  'its member does not report a change that others have',
+);
+
 /** The connection to one server, from when the client chooses it until the last call on it has ended. */
 export class Route {
   readonly channel: Channel;
@@ -29,42 +48,55 @@ export class Route {
   provenAtMs = Number.NEGATIVE_INFINITY;
   /** When the first attempt began that the server has left unanswered since its last answer. */
   silentSinceMs: number | undefined;
-  readonly #read: (route: Route) => Promise<number>;
-  /** The functions that end the open streams. */
-  readonly #streams = new Set<(error: RpcError) => void>();
+  readonly #read: (route: Route) => Promise<Proof>;
+  readonly #streams = new Set<MonitoredStream>();
+  #provenMember = 0n;
+  /** The longest wait for an answer among the recent ones. */
+  #slowest = { ms: 0, untilMs: 0 };
   #monitoring: Scope | undefined;
   #reading: Promise<unknown> = Promise.resolve();
-  #next: Promise<number> | undefined;
+  #next: Promise<Proof> | undefined;
 
-  /** @param read - Makes a linearizable read on this route, and returns the server's term, or 0 if it is not known. */
-  constructor(channel: Channel, read: (route: Route) => Promise<number>) {
+  /** @param read - Makes a linearizable read on this route. */
+  constructor(channel: Channel, read: (route: Route) => Promise<Proof>) {
     this.channel = channel;
     this.#read = read;
   }
 
-  /** Resolves with the server's term after a linearizable read that began after this call. Concurrent calls share one. */
-  prove(): Promise<number> {
+  /** How long an answer may take before that says something about its call, rather than about the server's load. */
+  get patienceMs(): number {
+    return performance.now() < this.#slowest.untilMs ? 2 * this.#slowest.ms : 0;
+  }
+
+  /** Records how long the server has taken to answer a call. */
+  answered(ms: number): void {
+    if (2 * ms > this.patienceMs) this.#slowest = { ms, untilMs: performance.now() + proofMs.interval };
+  }
+
+  /** Resolves after a linearizable read that began after this call. Concurrent calls share one. */
+  prove(): Promise<Proof> {
     if (this.#next !== undefined) return this.#next;
     this.#next = this.#reading.then(async () => {
       this.#next = undefined;
       const startMs = performance.now();
-      const term = await this.#read(this);
+      const proof = await this.#read(this);
       this.provenAtMs = startMs;
-      return term;
+      this.#provenMember = proof.memberId;
+      return proof;
     });
     this.#reading = this.#next.catch(() => {});
     return this.#next;
   }
 
   /** Ends a stream when the server has made no progress for too long. Returns a function that stops this. */
-  monitor(end: (error: RpcError) => void): () => void {
-    this.#streams.add(end);
+  monitor(stream: MonitoredStream): () => void {
+    this.#streams.add(stream);
     if (this.#monitoring === undefined) {
       this.#monitoring = new Scope();
       void this.#proveRegularly(this.#monitoring.signal);
     }
     return () => {
-      this.#streams.delete(end);
+      this.#streams.delete(stream);
       if (this.#streams.size > 0) return;
       this.#monitoring?.end();
       this.#monitoring = undefined;
@@ -79,10 +111,12 @@ export class Route {
       try {
         // The renewal of a lease may have brought a proof meanwhile.
         if (ageMs() > proofMs.interval - proofMs.retry) await this.prove();
+        for (const { end, check } of this.#streams)
+          if (this.#provenMember !== 0n && check?.(this.#provenMember) === false) end(missedChange);
       } catch (error) {
         if (ageMs() < proofMs.stale - proofMs.retry) continue;
         const problem = new RpcError(status.unavailable, `no progress: ${describeThrown(error)}`);
-        for (const end of [...this.#streams]) end(problem);
+        for (const { end } of [...this.#streams]) end(problem);
       }
     }
   }

@@ -53,6 +53,11 @@ export class Shutdown {
     this.#settings = settings;
   }
 
+  /** Whether a lock has not been released, so that its work may still run. */
+  get hasHolders(): boolean {
+    return this.#holders.size > 0;
+  }
+
   /** Starts the shutdown. A later call can shorten the wait. */
   async close(options: CloseOptions = {}): Promise<void> {
     const { signal, timeoutMs } = parseCloseOptions(options);
@@ -96,7 +101,7 @@ export class Shutdown {
     while (!signal.aborted && remaining().length > 0)
       await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(remaining()));
     this.#patience.end();
-    if (this.#holders.size > 0)
+    if (this.hasHolders)
       warn(
         `close() has not released ${describeAll([...this.#holders])}`,
         `its work may still run, so it is left to expire. ${this.#hasLimit ? 'Give close() more time, or stop the work sooner' : 'Call release() before close(), or use withLock'}`,

@@ -33,6 +33,8 @@ export interface Format<Value> {
   decode(bytes: Uint8Array): Value | Promise<Value>;
   /** Whether `decode` can refuse what `encode` returns. */
   readonly validates?: boolean;
+  /** Whether it takes any value, so that the keys of locks can be read too. */
+  readonly isRaw?: boolean;
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -40,11 +42,13 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const text: Format<string> = {
   encode: (value) => Buffer.from(parseText(value, 'the value')),
   decode: (bytes) => utf8.decode(bytes),
+  isRaw: true,
 };
 
 const bytes: Format<Uint8Array> = {
   encode: (value) => Buffer.from(parseBytes(value, 'the value')),
   decode: (stored) => stored,
+  isRaw: true,
 };
 
 /** JSON without validation. */

@@ -15,7 +15,7 @@ import { abortError, EtcdError } from '../errors.js';
 import { leaseOf, type Session } from '../recipes/session.js';
 import { decodeValue, type Format } from './formats.js';
 import { type Mirror, openMirror } from './mirror.js';
-import { type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
+import { isLockKey, type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
 import { type Condition, type Operation, parseConditions, revisionIs, type Write } from './transaction.js';
 import { type KeyEvent, watchRange } from './watch.js';
 
@@ -215,7 +215,7 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     const { revision, ...policy } = parseOptions(options, ['signal', 'timeoutMs', 'revision']);
     const at = revision === undefined ? 0 : parseInteger(revision, 'revision', 1);
     for await (const { kvs } of readPages(this.#connection, this.#prefix.range, at, policy))
-      for (const kv of kvs) yield await this.#entryOf(kv);
+      for (const kv of kvs) if (this.#isData(kv)) yield await this.#entryOf(kv);
   }
 
   async revision(options: CallOptions = {}): Promise<number> {
@@ -234,7 +234,8 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
   }
 
   async mirror(options: CallOptions = {}): Promise<Mirror<Value>> {
-    const convert = ({ key, value }: Stored) => decodeValue(this.#format, key, value);
+    const convert = (kv: Stored) =>
+      this.#isData(kv) ? decodeValue(this.#format, kv.key, kv.value) : undefined;
     return await openMirror(this.#connection, this.#prefix, convert, parseOptions(options));
   }
 
@@ -275,16 +276,25 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     if (from === undefined) return;
     const plan = { range: this.#prefix.range, from, signal };
     const batches = watchRange(this.#connection, plan, (event) => this.#changeOf(event));
-    for await (const { revision, events } of batches) yield { revision, changes: events };
+    for await (const { revision, events } of batches) {
+      const changes = events.filter((change) => change !== undefined);
+      if (changes.length > 0) yield { revision, changes };
+    }
   }
 
-  async #changeOf({ isDelete, kv }: KeyEvent): Promise<Change<Value>> {
+  async #changeOf({ isDelete, kv }: KeyEvent): Promise<Change<Value> | undefined> {
     const key = this.#prefix.nameOf(kv.key);
     if (isDelete) return { type: 'delete', key };
+    if (!this.#isData(kv)) return undefined;
     return await this.#entryOf(kv).then(
       (entry) => ({ type: 'put', ...entry }),
       (error: EtcdError) => ({ type: 'invalid', key, error }),
     );
+  }
+
+  /** A job may keep its data under the name of its lock. */
+  #isData(kv: Stored): boolean {
+    return this.#format.isRaw === true || !isLockKey(kv);
   }
 
   async #entryOf({ key, value: bytes, createRevision, modRevision }: Stored): Promise<Entry<Value>> {

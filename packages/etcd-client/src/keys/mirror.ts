@@ -163,7 +163,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
     for (let mustLoad = false; !signal.aborted; mustLoad = true) {
       try {
         if (mustLoad) await this.#load({ signal });
-        const plan = { range, from: this.revision + 1, signal, onConnected };
+        const plan = { range, from: this.revision + 1, signal, onConnected, readsAgain: true };
         const batches = watchRange(this.#connection, plan, (event) => this.#changeOf(event));
         for await (const batch of batches) this.#apply(batch);
       } catch (error) {

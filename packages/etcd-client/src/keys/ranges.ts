@@ -65,6 +65,16 @@ export function parseText(value: unknown, subject: string): string {
   );
 }
 
+/** Returns whether a key is that of a holder or waiter of any lock: its last part is the id of its own lease. */
+export function isLockKey({ key, lease }: Stored): boolean {
+  return (
+    lease !== 0n &&
+    Buffer.from(key)
+      .toString('latin1')
+      .endsWith(`/${lease.toString(16)}`)
+  );
+}
+
 /** Returns the revision in the header of a response. */
 export function revisionOf({
   header,

@@ -2,8 +2,10 @@
 import { describeValue } from '@synod/core/toolkit';
 import { backoffMs, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { missedChange } from '../connection/route.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';
 import { type KeyRange, readRevision, revisionOf, type Stored } from './ranges.js';
+import { WatchAudit } from './watch-audit.js';
 
 /** A change of one key. */
 export interface KeyEvent {
@@ -24,6 +26,8 @@ export interface WatchPlan {
   readonly from: number;
   readonly signal: AbortSignal;
   readonly onlyDeletes?: boolean;
+  /** Whether the caller reads the range again after `COMPACTED`, which also helps if the watch does not work. */
+  readonly readsAgain?: boolean;
   /** Called when the watch is established or interrupted. */
   readonly onConnected?: (isConnected: boolean) => void;
 }
@@ -49,6 +53,8 @@ export async function* watchRange<Event>(
   const filters = plan.onlyDeletes ? [noPutFilter] : [];
   let next = plan.from;
   connection.readableKey = range.key;
+  const audit = new WatchAudit(connection, range, next - 1, signal);
+  const check = (member: bigint) => audit.check(member);
   const seen = { clusterId: 0n, revision: 0 };
   let outage: { readonly sinceMs: number; hasWarned: boolean } | undefined;
   for (let failures = 0; ; failures++) {
@@ -63,7 +69,9 @@ export async function* watchRange<Event>(
         ...range,
       };
       const batches: Batch<Event>[] = [];
-      for await (const response of connection.stream('Watch', { createRequest }, signal)) {
+      audit.member = 0n;
+      for await (const response of connection.stream('Watch', { createRequest }, signal, check)) {
+        audit.member = response.header?.memberId ?? 0n;
         if (response.compactRevision > 0)
           throw discontinued(
             `${subject} needs revision ${next}, but the history is compacted through ${response.compactRevision}`,
@@ -94,11 +102,16 @@ export async function* watchRange<Event>(
         for (const batch of response.fragment ? [] : batches.splice(0)) {
           if (batch.revision < next) continue;
           next = batch.revision + 1;
+          audit.isReaderBusy = true;
           yield batch;
+          audit.isReaderBusy = false;
         }
+        audit.reached(next - 1);
       }
     } catch (error) {
       if (signal.aborted || !isTransient(error)) throw error;
+      if (error.cause === missedChange && plan.readsAgain) throw discontinued(error.message);
+      if (error.cause === missedChange) warn(`${subject} is behind, and starts again`, error);
       outage ??= { sinceMs: performance.now(), hasWarned: false };
       if (!outage.hasWarned && performance.now() - outage.sinceMs > timeoutMs) {
         outage.hasWarned = true;
@@ -153,7 +166,7 @@ export async function untilDeleted(
         if ((response.kvs[0]?.createRevision ?? Number.POSITIVE_INFINITY) > existedAt) return;
         existedAt = revisionOf(response);
       }
-      const plan = { range: { key }, from: existedAt + 1, signal, onlyDeletes: true };
+      const plan = { range: { key }, from: existedAt + 1, signal, onlyDeletes: true, readsAgain: true };
       for await (const _ of watchRange(connection, plan, () => true)) return;
     } catch (error) {
       if (signal.aborted || !(hasCode(error, 'COMPACTED') || isTransient(error))) throw error;

@@ -63,9 +63,13 @@ export async function lead(
       );
       if (end === 'finished') return;
       if (performance.now() - startMs > failurePauseMs.longest) pauseMs = 0;
-      if (end === 'interrupted') continue;
-      pauseMs = Math.min(Math.max(2 * pauseMs, failurePauseMs.first), failurePauseMs.longest);
-      await waitAtMost(pauseMs, signal);
+      if (end === 'failed')
+        pauseMs = Math.min(Math.max(2 * pauseMs, failurePauseMs.first), failurePauseMs.longest);
+      // Work that releases its lock at once must not be repeated without a pause either.
+      await waitAtMost(
+        end === 'failed' ? pauseMs : startMs + failurePauseMs.first - performance.now(),
+        signal,
+      );
     }
   } finally {
     candidacy.end();
@@ -114,7 +118,6 @@ async function serve(
     // A guarded write can learn of the loss before the watch on the key does.
     if (hasCode(error, 'CONDITION_FAILED') && (await hasLostKey(connection, ticket)))
       ticket.lease.lose(error);
-    // The pause also applies after a release, or work that releases in `finally` would be repeated without one.
     if (!lock.isHeld && isInterruption(error, lock.signal)) return 'interrupted';
     connection.settings.warn(`the work under ${subject} has failed`, error);
     return 'failed';

@@ -8,11 +8,11 @@
 import { describeValue, invariant, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { abortError, hasCode, isTransient } from '../errors.js';
+import { abortError, EtcdError, hasCode, isTransient } from '../errors.js';
 import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
 import { type Condition, revisionIs } from '../keys/transaction.js';
 import { watchRange } from '../keys/watch.js';
-import { Semaphore } from '../semaphore.js';
+import { LocalQueues, type Waiting } from './local-queues.js';
 import { keyDeleted, type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
 
 /** Options of a lock. `signal` and `timeoutMs` apply to the wait. In `withLock`, `signal` also aborts the work's. */
@@ -65,15 +65,6 @@ export interface Ticket {
   readonly keys: number;
 }
 
-/** The waiters of one client for one name. */
-interface LocalQueue {
-  readonly places: Semaphore;
-  /** The error of the latest waiter that has given up because the store was unreachable. */
-  outage?: unknown;
-}
-
-const localQueues = new WeakMap<Connection, Map<string, LocalQueue>>();
-const storedWaitersMax = 8;
 const newestFirst = { sortTarget: 2, sortOrder: 2, keysOnly: true };
 /** How long a failed attempt waits for the removal of its key before it reports its error. */
 const withdrawMsMax = 1000;
@@ -123,8 +114,9 @@ export async function withLock<Value>(
   return await runHolding(connection, claim, ticket, options.signal, async (lock) => {
     if (!lock.isHeld) throw abortError(lock.signal);
     const value = await work(lock);
-    if (lease.isAlive || !hasCode(lease.signal.reason, 'SESSION_LOST')) return value;
-    throw abortError(lease.signal, 'unknown');
+    if (!lease.wasLost) return value;
+    const problem = `${claim.subject} was lost while its work ran, so another holder may have run beside it`;
+    throw new EtcdError('SESSION_LOST', problem, 'unknown', lease.signal.reason);
   });
 }
 
@@ -150,36 +142,16 @@ export async function runHolding<Value>(
   }
 }
 
-/**
- * Waits for a lock. Only the first few waiters of a client have a key in the store, and the others wait in the process.
- * So a long queue needs no leases or watches, and does not make the store's search for the oldest key slower.
- */
+/** Waits for a lock: first in the process if many do, and then in the store. */
 export async function acquire(connection: Connection, claim: Claim, options: LockOptions): Promise<Ticket> {
-  const queues = localQueues.get(connection) ?? new Map<string, LocalQueue>();
-  const queue = queues.get(claim.prefix.text) ?? { places: new Semaphore(storedWaitersMax) };
-  localQueues.set(connection, queues.set(claim.prefix.text, queue));
-  const { places, outage } = queue;
   const scope = scopeOf(connection, claim, options);
+  const waiting = { signal: scope.signal, timeoutMs: options.timeoutMs };
   try {
-    while (!places.tryTake() && !(await places.wait(Number.POSITIVE_INFINITY, scope.signal)))
-      if (scope.signal.aborted) throw abortError(scope.signal);
-    try {
-      // Otherwise a long queue would find out a few waiters at a time, each after the whole time limit.
-      if (queue.outage !== outage && options.timeoutMs === undefined) throw queue.outage;
-      return await withLease(connection, claim, scope.signal, options.timeoutMs, async (lease, signal) => {
-        const ticket = await enqueue(connection, claim, lease, signal, false);
-        invariant(ticket !== undefined, 'a key must be created unless it exists');
-        if (ticket.keys > claim.limit) await untilFirst(connection, claim, ticket, signal);
-        return ticket;
-      });
-    } catch (error) {
-      if (hasCode(error, 'TIMED_OUT') && !scope.signal.aborted && options.timeoutMs === undefined)
-        queue.outage = error;
-      throw error;
-    } finally {
-      places.release();
-      if (places.isUnused) queues.delete(claim.prefix.text);
-    }
+    const ticket = await LocalQueues.of(connection).forName(claim.prefix.text, waiting, () =>
+      contend(connection, claim, waiting, false, (own, signal) => untilFirst(connection, claim, own, signal)),
+    );
+    invariant(ticket !== undefined, 'a wait for a lock must end with the lock or an error');
+    return ticket;
   } finally {
     scope.end();
   }
@@ -195,17 +167,14 @@ export async function tryAcquire(
   options: LockOptions,
 ): Promise<Ticket | undefined> {
   const scope = scopeOf(connection, claim, options);
-  const { timeoutMs } = options;
+  const waiting = { signal: scope.signal, timeoutMs: options.timeoutMs };
+  const isFirst = async (ticket: Ticket, signal: AbortSignal) =>
+    (await readAhead(connection, claim, ticket, { ...waiting, signal })).ahead.length < claim.limit;
   try {
     for (;;) {
-      const before = await readAhead(connection, claim, undefined, { signal: scope.signal, timeoutMs });
+      const before = await readAhead(connection, claim, undefined, waiting);
       if (before.ahead.length >= claim.limit) return undefined;
-      const taken = await withLease(connection, claim, scope.signal, timeoutMs, async (lease, signal) => {
-        const ticket = await enqueue(connection, claim, lease, signal, before.isEmpty && claim.limit === 1);
-        if (ticket === undefined || ticket.keys <= claim.limit) return ticket;
-        const { ahead } = await readAhead(connection, claim, ticket, { signal, timeoutMs });
-        return ahead.length < claim.limit ? ticket : undefined;
-      });
+      const taken = await contend(connection, claim, waiting, before.isEmpty && claim.limit === 1, isFirst);
       if (taken !== undefined) return taken;
     }
   } finally {
@@ -222,28 +191,38 @@ function scopeOf(connection: Connection, { subject }: Claim, { signal, timeoutMs
   return new Scope(signal, connection.closing).limit(timeoutMs, `${subject} was not acquired`);
 }
 
-/** Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket. */
-async function withLease<Outcome extends Ticket | undefined>(
+/**
+ * Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket.
+ *
+ * @param isFirst - Decides, or waits, if there are other keys under the name.
+ */
+async function contend(
   connection: Connection,
-  { subject, ttlMs }: Claim,
-  caller: AbortSignal,
-  timeoutMs: number | undefined,
-  attempt: (lease: Lease, signal: AbortSignal) => Promise<Outcome>,
-): Promise<Outcome> {
-  const lease = await openLease(connection, `the place in the queue for ${subject}`, {
-    ttlMs,
-    signal: caller,
-    timeoutMs,
-  });
-  const scope = new Scope(caller, lease.signal);
+  claim: Claim,
+  waiting: Waiting,
+  onlyIfFirst: boolean,
+  isFirst: (ticket: Ticket, signal: AbortSignal) => Promise<boolean>,
+): Promise<Ticket | undefined> {
+  const { subject, ttlMs, limit } = claim;
+  const scope = new Scope(waiting.signal);
+  let opened: Lease | undefined;
   try {
-    const ticket = await attempt(lease, scope.signal);
+    const { lease, ticket } = await LocalQueues.of(connection).forEntry(waiting, async () => {
+      const lease = await openLease(connection, `the place in the queue for ${subject}`, {
+        ttlMs,
+        ...waiting,
+      });
+      opened = lease;
+      scope.follow(lease.signal);
+      return { lease, ticket: await enqueue(connection, claim, lease, scope.signal, onlyIfFirst) };
+    });
+    const isHeld = ticket !== undefined && (ticket.keys <= limit || (await isFirst(ticket, scope.signal)));
     if (!lease.isAlive) throw abortError(lease.signal);
-    if (ticket === undefined) await waitAtMost(Number.POSITIVE_INFINITY, caller, lease.close());
-    else lease.hold(subject);
-    return ticket;
+    if (isHeld) lease.hold(subject);
+    else await waitAtMost(Number.POSITIVE_INFINITY, waiting.signal, lease.close());
+    return isHeld ? ticket : undefined;
   } catch (error) {
-    await waitAtMost(withdrawMsMax, undefined, lease.close());
+    if (opened !== undefined) await waitAtMost(withdrawMsMax, undefined, opened.close());
     throw error;
   } finally {
     scope.end();
@@ -282,7 +261,7 @@ async function untilFirst(connection: Connection, claim: Claim, ticket: Ticket, 
   for (let failures = 0; ; ) {
     try {
       const { ahead, revision } = await readAhead(connection, claim, ticket, { signal });
-      if (ahead.length < claim.limit) return;
+      if (ahead.length < claim.limit) return true;
       await untilOneLeaves(connection, claim.prefix, ahead, revision, signal);
     } catch (error) {
       if (signal.aborted || !(hasCode(error, 'COMPACTED') || isTransient(error))) throw error;
@@ -304,8 +283,8 @@ async function readAhead(
   const compare =
     ticket === undefined ? [] : [revisionIs(ticket.key, 'createRevision', ticket.token).compare];
   const maxCreateRevision = (ticket?.token ?? 1) - 1;
-  // Other keys under the name may come first. They cannot be read in pages, because many can have one create revision.
-  for (let keys = limit; ; keys *= 32) {
+  // If other keys under the name come first, all are read. Pages would not do, because many can have one create revision.
+  for (let keys = limit; ; keys = 0) {
     const range = { maxCreateRevision, limit: keys, ...newestFirst, ...prefix.range };
     const request = { compare, success: [{ requestRange: range }] };
     const response = await connection.call('Txn', request, { isRepeatable: true, ...options });
@@ -313,7 +292,7 @@ async function readAhead(
     // The response's `count` cannot be used, because it ignores the filter on revisions.
     const kvs = response.responses[0]?.responseRange?.kvs ?? [];
     const ahead = kvs.filter((kv) => isContender(prefix, kv)).slice(0, limit);
-    if (ahead.length === limit || kvs.length < keys)
+    if (ahead.length === limit || kvs.length < keys || keys === 0)
       return { ahead, isEmpty: kvs.length === 0, revision: revisionOf(response) };
   }
 }
@@ -328,7 +307,7 @@ async function untilOneLeaves(
 ): Promise<void> {
   const names = new Set(ahead.map(({ key }) => prefix.nameOf(key)));
   const range = ahead.length === 1 && ahead[0] !== undefined ? { key: ahead[0].key } : prefix.range;
-  const plan = { range, from: revision + 1, signal, onlyDeletes: true };
+  const plan = { range, from: revision + 1, signal, onlyDeletes: true, readsAgain: true };
   for await (const { events } of watchRange(connection, plan, ({ kv }) => prefix.nameOf(kv.key)))
     if (events.some((name) => names.has(name))) return;
 }

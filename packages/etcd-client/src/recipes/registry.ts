@@ -28,8 +28,7 @@ import type { Connection } from '../connection/connection.js';
 import { abortError, hasCode } from '../errors.js';
 import { decodeValue, type Format, json } from '../keys/formats.js';
 import { statesOf } from '../keys/mirror.js';
-import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
-import { isContender } from './lock.js';
+import { isLockKey, Prefix, revisionOf, type Stored } from '../keys/ranges.js';
 import { type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
 
 /** One server of a service. */
@@ -203,7 +202,7 @@ export function discover(
   const prefix = Prefix.ofName(service, 'the name of the service');
   const convert = async (kv: Stored) => {
     // An election may have the name of the service.
-    if (isContender(prefix, kv)) return undefined;
+    if (isLockKey(kv)) return undefined;
     const { key, value } = kv;
     const instance = await decodeValue(endpointFormat, key, value);
     const name = prefix.nameOf(key);

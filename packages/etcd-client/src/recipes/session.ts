@@ -125,6 +125,11 @@ export class Lease implements Session {
     return !this.signal.aborted;
   }
 
+  /** Whether somebody else may have had the lock before its owner released it. The signal may only say `CLOSED`. */
+  get wasLost(): boolean {
+    return (!this.isAlive && this.#isLost) || (this.#closed === undefined && this.#msUntil(giveUpAt) <= 0);
+  }
+
   /**
    * Loses the lease when a key that existed at a revision is deleted. Renewals can succeed although the key or even the lease
    * is gone (etcd#15247).
@@ -207,11 +212,11 @@ export class Lease implements Session {
     if (TTL <= 0 || attempts[0] === undefined) return false;
     const { route, sentAtMs } = attempts[0];
     // A proof that arrives after the wait below still counts.
-    const confirming = route.prove().then((term) => {
+    const confirming = route.prove().then(({ raftTerm: term }) => {
       if (term === 0 || term === (header?.raftTerm || term)) this.#confirm(sentAtMs);
       return true;
     });
-    const patienceMs = Math.min(Math.max(proofMs.retry, this.#ttlMs / 10), proofMs.limit);
+    const patienceMs = Math.min(Math.max(proofMs.retry, this.#ttlMs / 10, route.patienceMs), proofMs.limit);
     if ((await waitAtMost(Math.min(patienceMs, this.#msLeft()), signal, confirming)) || signal.aborted)
       return true;
     this.#problem ??= `${route.channel.name} answers, but makes no progress`;

@@ -15,8 +15,12 @@ export interface Channel {
   start(request: ChannelRequest, receiver: Receiver): Exchange;
   /** Returns a channel to the same address, with connections of its own. This one closes its own when their calls end. */
   replace?(): Channel;
-  /** Releases the resources of the channel. The client has cancelled its calls before. */
-  close(): void;
+  /**
+   * Releases the resources of the channel. The client has cancelled its calls before.
+   *
+   * @param hasHolders - Whether work may still run under a lock of the client.
+   */
+  close(hasHolders?: boolean): void;
 }
 
 /** The request of a call. */

@@ -100,8 +100,15 @@ class DirectCall implements Call, Sink<object>, Exchange {
       return this.end(new RpcError(status.failedPrecondition, `it has stopped: ${node.status().reason}`));
     // The client repeats a call that was refused here until its deadline, and then knows that it had no effect.
     if (node.ended.aborted) return this.end(etcdError('stopped'), true);
-    if (node.leader === undefined) return this.end(etcdError('noLeader'), true);
-    if (node.isBehind) return this.end(new RpcError(status.unavailable, `${node.status().stall}`), true);
+    if (node.leader === undefined || node.isBehind) {
+      const { isRemoved, stall, reason } = node.status();
+      if (isRemoved && leases !== undefined)
+        return this.end(new RpcError(status.failedPrecondition, `${reason}`));
+      return this.end(
+        stall === undefined ? etcdError('noLeader') : new RpcError(status.unavailable, stall),
+        true,
+      );
+    }
     this.isUnsent = false;
     const { method, frame } = this.#request;
     const { services } = store.server;

@@ -56,7 +56,11 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   });
   let direct: DirectStore | undefined;
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic));
-  const client = createClient([channel], options.client);
+  let leaving: Promise<void> | undefined;
+  const onClose = (hasHolders = false) => {
+    if (hasHolders) leaving = direct?.leases?.leaveToExpire();
+  };
+  const client = createClient([{ ...channel, close: onClose }], options.client);
   try {
     await host.port?.listen();
     const limits = host.transportLimits;
@@ -74,12 +78,12 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
   if (!settings.memoryAlarm) warnOfLowMemory(node);
   const together = new ClosingTogether(node);
-  let closed: Promise<void> | undefined;
+  let closed: Promise<unknown> | undefined;
   const close = async (given?: CloseOptions) => {
     // The node serves until the holders of locks have finished. A later call can shorten that wait.
     const limit = parseCloseOptions(given);
     const finished = together.wait(client.close(limit), limit);
-    closed ??= finished.then(() => host.drain()).finally(() => host.close());
+    closed ??= finished.then(() => Promise.all([leaving, host.drain()])).finally(() => host.close());
     await closed;
   };
   return {

@@ -1,7 +1,8 @@
 /**
  * The leases of an embedded node's own client. Their ids begin with a number that belongs to the data directory. Only one
  * node can hold a directory, so when this one starts, the client that had the other leases with that number has ended. They
- * are revoked, and a process that restarts does not wait for its own locks.
+ * are revoked, and a process that restarts does not wait for its own locks. The exception is a client that was closed while
+ * work still ran: its process may live on, so its leases expire as any others.
  */
 import { createHash } from 'node:crypto';
 import { sleep } from '@synod/core/toolkit';
@@ -13,6 +14,8 @@ const bits = { directory: 32n, counter: 27n };
 const counterEnd = 2 ** Number(bits.counter);
 const revocationsMax = 500;
 const retryMs = 500;
+/** The mark with the log index through which leases are left to expire. */
+const markName = 'leases-left';
 
 /** Chooses the ids of this process, and revokes those of earlier ones. */
 export class ProcessLeases {
@@ -43,10 +46,19 @@ export class ProcessLeases {
     }
   }
 
+  /** Keeps later processes from revoking the leases that exist now. Resolves when that is durable, or has failed. */
+  async leaveToExpire(): Promise<void> {
+    const { platform, appliedIndex } = this.#kv.node;
+    await platform.storage.incarnations.mark?.(markName, String(appliedIndex)).catch(() => {});
+  }
+
   async #revokeEarlier(): Promise<void> {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
-    const earlier = machine.leases().filter(({ id }) => id >> bits.counter === this.#prefix);
+    const leftIndex = Number(node.platform.storage.incarnations.marks?.get(markName) ?? 0);
+    const earlier = machine
+      .leases()
+      .filter(({ id }) => id >> bits.counter === this.#prefix && (machine.leaseIndex(id) ?? 0) > leftIndex);
     const revocations = earlier.map(({ id }) => ({ id, ifIndex: machine.leaseIndex(id) }));
     for (let at = 0; at < revocations.length; at += revocationsMax) {
       const batch = revocations.slice(at, at + revocationsMax);
