@@ -125,16 +125,15 @@ const table = (['store', 'open'] as const).flatMap((product) =>
 
 const alwaysRun = [
   'store raft restore client same',
-  'store paxos import removed node other',
-  'store raft import on each node learner same',
+  'store paxos import on each node removed node other',
   'open paxos quorum recovery voter same',
   'open raft clone learner same',
   'store raft second cluster voter same',
 ];
 
 const rows = table
-  .map((row) => ({ ...row, title: Object.values(row).join(' ') }))
-  .filter(({ title }) => process.env.SYNOD_LONG !== undefined || alwaysRun.includes(title));
+  .map((row) => [Object.values(row).join(' '), row] as const)
+  .filter(([title]) => process.env.SYNOD_LONG !== undefined || alwaysRun.includes(title));
 
 function startOld(site: Site, id: string): Promise<RealNode> {
   const options = founders.includes(id)
@@ -159,7 +158,7 @@ async function runOld(site: Site) {
   return { client, highest };
 }
 
-it.concurrent.for(rows)('$title', { timeout: 300_000 }, async ({ product, engine, ...row }, test) => {
+it.concurrent.for(rows)('%s', { timeout: 300_000 }, async ([, { product, engine, ...row }], test) => {
   const site = await Site.create(product, engine, test);
   const procedure: Procedure = procedures[row.procedure];
   const [survivorId, isClone] = [survivors[row.survivor], row.procedure === 'clone'];
