@@ -42,6 +42,7 @@ const allowedInPure = {
     'performance',
     'Date',
     'Math.random',
+    'crypto',
     'setTimeout',
     'setInterval',
     'queueMicrotask',

@@ -1,6 +1,6 @@
 /** Members that answer without working, outages and shutdowns, on a scripted store in virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Lock } from '../src/index.js';
+import type { Client, Lock } from '../src/index.js';
 import {
   type Channel,
   createClient,
@@ -12,8 +12,12 @@ import {
 } from '../src/wire/index.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] }));
-afterEach(() => void vi.useRealTimers());
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const clients: Client[] = [];
+afterEach(async () => {
+  await Promise.all([...clients.splice(0).map((client) => client.close({ timeoutMs: 0 })), pass(4000)]);
+  vi.useRealTimers();
+});
 
 /** A member that grants every lock. While it is `stuck`, it only confirms renewals and opens watches. */
 function member(name: string) {
@@ -48,7 +52,9 @@ function member(name: string) {
 
 function clientOf(...channels: Channel[]) {
   const warnings: string[] = [];
-  return { warnings, client: createClient(channels, { onWarning: ({ message }) => warnings.push(message) }) };
+  const client = createClient(channels, { onWarning: ({ message }) => warnings.push(message) });
+  clients.push(client);
+  return { warnings, client };
 }
 
 /** Returns work that ends some time after its signal. */

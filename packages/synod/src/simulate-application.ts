@@ -72,8 +72,8 @@ export async function simulateApplication<Shared = undefined>(
   application: (client: Client, process: SimulatedProcess<Shared>) => unknown,
   options: SimulateApplicationOptions<Shared> = {},
 ): Promise<ApplicationSimulation> {
-  parseFunction(application, 'application');
   parseKnown(options, 'options', ['shared', 'check', 'ttlMs', 'engine', 'seeds', 'script', 'log']);
+  parseFunction(application, 'application');
   for (const name of ['shared', 'check', 'log'] as const) parseFunction(options[name] ?? ignore, name);
   const ttlMs = parseInteger(options.ttlMs ?? 10_000, 'ttlMs', 1000);
   const engine = parseEngine(options.engine);

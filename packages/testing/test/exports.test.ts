@@ -10,6 +10,7 @@ const packages = fileURLToPath(new URL('../..', import.meta.url));
 /** Entry points for the packages of this repository, not for applications. */
 const internalEntries = [
   './internal',
+  './internal/applications',
   './internal/embed',
   './internal/http',
   './toolkit',

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
@@ -63,7 +63,7 @@ it('believes no answer to a join that is not signed with the token for this requ
   // The server relays the first two requests to the member, and then repeats the last answer or forges one.
   let answer = { body: '', proof: '' };
   let relays = 2;
-  const server = createServer(async (request, response) => {
+  const respond = async (request: IncomingMessage, response: ServerResponse) => {
     const body = Buffer.concat(await request.toArray());
     if (relays-- > 0) {
       const headers = { authorization: request.headers.authorization ?? '' };
@@ -72,7 +72,8 @@ it('believes no answer to a join that is not signed with the token for this requ
     }
     response.writeHead(200, { 'content-type': 'application/json', 'authentication-info': answer.proof });
     response.end(answer.body);
-  }).listen(0, '127.0.0.1');
+  };
+  const server = createServer((request, response) => void respond(request, response)).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const forger = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;

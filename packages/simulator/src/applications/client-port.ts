@@ -16,7 +16,7 @@ import {
   type Unary,
 } from '@synod/etcd-client/wire';
 import type { SimulatePort } from '@synod/etcd-server/internal';
-import type { Process } from './host.js';
+import type { Machine } from '../machine.js';
 
 type Protocols = Parameters<SimulatePort>[0];
 
@@ -50,13 +50,14 @@ export class SimulatedPort {
   readonly protocols: Protocols;
   readonly connections = new Set<ClientEnd>();
   state: 'open' | 'draining' | 'closed' = 'open';
-  readonly #process: Process;
+  readonly #host: Machine;
 
-  constructor(process: Process, protocols: Protocols) {
-    this.url = `http://${process.host.id}:${clientPort}`;
+  /** @param atExit - What happens when the process ends. */
+  constructor(host: Machine, atExit: Set<() => void>, protocols: Protocols) {
+    this.url = `http://${host.id}:${clientPort}`;
     this.protocols = protocols;
-    this.#process = process;
-    process.atExit.add(() => this.#reset());
+    this.#host = host;
+    atExit.add(() => this.#reset());
   }
 
   /** Starts a call. Its requests follow with {@link PortCall.receive}. */
@@ -77,7 +78,7 @@ export class SimulatedPort {
 
   /** Sends GOAWAY, ends the streaming calls, and waits for the others. */
   async drain(): Promise<void> {
-    const { clock } = this.#process.host;
+    const { clock } = this.#host;
     this.state = 'draining';
     for (const connection of this.connections) {
       connection.goAway();

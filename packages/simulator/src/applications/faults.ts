@@ -51,7 +51,8 @@ const injections: Readonly<Record<ApplicationFaultKind, (fault: Fault) => Promis
     await deployment.world.pause(durationMs);
     deployment.outages--;
   },
-  transfer: async ({ host }) => host.later(0, () => host.current?.node?.transferLeadership().catch(ignore)),
+  transfer: async ({ host }) =>
+    host.later(0, () => void host.current?.node?.transferLeadership().catch(ignore)),
   compact: async ({ deployment: { history }, host }) => {
     const { revision } = history;
     operate(host, ({ KV }, call) => KV.Compact({ revision, physical: false }, call));
@@ -186,7 +187,7 @@ function operate(host: Host, run: (services: EtcdServices, call: Call) => unknow
   const { signal } = new AbortController();
   const call = { metadata: () => undefined, commonName: undefined, timeoutMs: 5000, requestBytes: 0, signal };
   const attempt = async (services: EtcdServices | undefined) => services && run(services, call);
-  host.later(0, () => attempt(host.current?.port?.protocols.services).catch(ignore));
+  host.later(0, () => void attempt(host.current?.port?.protocols.services).catch(ignore));
 }
 
 function ignore(): void {}

@@ -47,7 +47,7 @@ export function replaceSystem(globals: Globals, deployment: Deployment, recordin
   const partsOf = (process: Process) => ({
     openPlatform: (options: SystemPlatformOptions) => openPlatform(deployment, process, options, recording),
     openClientPort: (protocols: Parameters<SimulatePort>[0]) => {
-      process.port = new SimulatedPort(process, protocols);
+      process.port = new SimulatedPort(process.host, process.atExit, protocols);
       return process.port;
     },
     watchStore: (machine: KvStateMachine) => deployment.history.watch(machine),

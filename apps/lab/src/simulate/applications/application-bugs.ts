@@ -41,8 +41,8 @@ export const applicationBugs: readonly PlantedBug[] = [
   }),
   inStore('one-holder-too-many', 'grants a lock to the first waiter without waiting', {
     file: 'etcd-client/recipes/lock.ts',
-    from: 'if (ticket.keys > claim.limit) await',
-    to: 'if (ticket.keys > claim.limit + 1) await',
+    from: 'ticket.keys <= limit ||',
+    to: 'ticket.keys <= limit + 1 ||',
   }),
   inStore(
     'guard-always-holds',
