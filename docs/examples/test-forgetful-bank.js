@@ -27,7 +27,9 @@ const subject = {
   },
 };
 
-const report = await simulate({ ...subject, seeds: [1, 200] });
+// Short runs with a few kinds of faults are the quickest. By default, runs are longer and have all kinds.
+const faults = ['kill', 'isolate', 'reset', 'snapshot'];
+const report = await simulate({ ...subject, seeds: [1, 500], seconds: 3, faults });
 console.log(report.explanation);
 
 // The script is all that is needed to see it again: keep it as a regression test.

@@ -8,12 +8,15 @@ export function largeAmounts(it: Define): void {
     const { client } = fixture;
     const numbers = client.keys<number>('trap8/');
     const from = (await numbers.revision()) + 1;
+    // Leases of other tests may expire in between, which takes revisions as well.
+    const written: number[] = [];
     // etcd sends at most 1,000 revisions at a time.
     for (const hundred of range(11))
       await Promise.all(
-        range(100).map((at) =>
-          client.txn({ write: range(3).map((part) => numbers.putting(`${hundred}/${at}/${part}`, at)) }),
-        ),
+        range(100).map(async (at) => {
+          const write = range(3).map((part) => numbers.putting(`${hundred}/${at}/${part}`, at));
+          written.push((await client.txn({ write })).revision);
+        }),
       );
     // The first stream breaks after it was created, and each later one after its first events.
     let streams = 0;
@@ -30,7 +33,7 @@ export function largeAmounts(it: Define): void {
     });
     const batches = await collect(cut.keys('trap8/').watch({ from }), 1100);
     expect(batches.map(({ revision, changes }) => [revision, changes.length])).toEqual(
-      range(1100).map((at) => [from + at, 3]),
+      written.sort((a, b) => a - b).map((revision) => [revision, 3]),
     );
     expect(streams).toBeGreaterThan(1);
   });

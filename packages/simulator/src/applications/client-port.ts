@@ -110,7 +110,6 @@ export class PortCall implements Call, Sink<object> {
   readonly startMs = performance.now();
   requestBytes = 0;
   responseBytes = 0;
-  readonly #controller = new AbortController();
   readonly #protocols: Protocols;
   readonly #headers: Record<string, string>;
   readonly #stream: StreamEnd;
@@ -118,6 +117,9 @@ export class PortCall implements Call, Sink<object> {
   /** Resolves when all requests so far have been handled. */
   #handled = Promise.resolve();
   #isEnded = false;
+  #error: RpcError | undefined;
+  /** Created on demand, because that is slow and few handlers need it. */
+  #controller: AbortController | undefined;
 
   constructor(
     protocols: Protocols,
@@ -134,6 +136,8 @@ export class PortCall implements Call, Sink<object> {
   }
 
   get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#error !== undefined) this.#controller.abort(this.#error);
     return this.#controller.signal;
   }
 
@@ -168,7 +172,8 @@ export class PortCall implements Call, Sink<object> {
     this.#isEnded = true;
     this.#stream.end(error?.code ?? status.ok, error?.message ?? '');
     this.#protocols.onCall?.(this.method, error?.code ?? status.ok, error?.message, this);
-    if (error !== undefined) this.#controller.abort(error);
+    this.#error = error;
+    if (error !== undefined) this.#controller?.abort(error);
     // Deferred, because the handler may not have returned its listener yet.
     queueMicrotask(() => this.#listener?.onClose?.());
   }
