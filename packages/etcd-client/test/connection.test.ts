@@ -1,9 +1,11 @@
 /** Calls to servers that fail in chosen ways: which are repeated, and what their errors say. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import dns from 'node:dns';
 import { once } from 'node:events';
 import * as http2 from 'node:http2';
-import type { AddressInfo, Socket } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { rotatingLookup } from '../src/connection/lookup.js';
 import { type CallOptions, connect } from '../src/index.js';
 import { encodeFrame, messageType, status } from '../src/wire/index.js';
 
@@ -65,6 +67,46 @@ test.each<[string, Handler]>([
   const urls = [await serve(handler), await serve(succeeding)];
   await expect(keysAt(...urls).put('k', 1)).rejects.toMatchObject({ code: 'UNAVAILABLE', effect: 'unknown' });
   expect(await keysAt(...urls).revision()).toBe(7);
+});
+
+test.each([
+  ['requested lease not found', 'SESSION_LOST'],
+  ['mvcc: required revision has been compacted', 'COMPACTED'],
+  ['mvcc: required revision is a future revision', 'REFUSED'],
+  ['duplicate key given in txn request', 'REFUSED'],
+  ['request is too large', 'REFUSED'],
+  ['authentication failed, invalid user ID or password', 'UNAUTHENTICATED'],
+])('"%s" is a refusal although a proxy has dropped its status', async (text, code) => {
+  const keys = keysAt(await serve(failing(status.unknown, `etcdserver: ${text}`)));
+  await expect(keys.put('k', 1)).rejects.toMatchObject({ code, effect: 'none' });
+});
+
+test('a connection that is accepted but stays silent does not delay the next to the same address', async () => {
+  const port = Number((await serve(succeeding)).split(':')[1]);
+  const sockets: Socket[] = [];
+  let wasFirstOpen: boolean | undefined;
+  const balancer = createServer((socket) => {
+    if (sockets.push(socket.on('error', () => {})) === 1) return void socket.resume();
+    wasFirstOpen ??= sockets[0]?.readable;
+    socket.pipe(createConnection(port, '127.0.0.1').on('error', () => {})).pipe(socket);
+  });
+  onTestFinished(() => void balancer.close());
+  await once(balancer.listen(0, '127.0.0.1'), 'listening');
+  const keys = keysAt(`127.0.0.1:${(balancer.address() as AddressInfo).port}`);
+  expect([await keys.put('k', 1, { timeoutMs: 60_000 }), wasFirstOpen]).toEqual([7, true]);
+  await expect.poll(() => sockets[0]?.readable).toBe(false);
+});
+
+test('new connections to a host name try its addresses in turn', async () => {
+  const found = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map((address) => ({ address, family: 4 }));
+  const answer = (_host: string, _options: object, done: (error: null, all: object) => void) =>
+    done(null, found);
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(answer as never);
+  onTestFinished(() => spy.mockRestore());
+  const { lookup } = rotatingLookup();
+  const firsts: unknown[] = [];
+  for (let count = 0; count < 6; count++) lookup('store', {}, (_, all) => firsts.push(all[0]));
+  expect(firsts).toEqual([...found, ...found]);
 });
 
 test('a write that was never sent has no effect, and its error names the problem', async () => {

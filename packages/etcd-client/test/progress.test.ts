@@ -1,6 +1,6 @@
 /** Members that answer without working, outages and shutdowns, on a scripted store in virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Client, Lock } from '../src/index.js';
+import { type Client, EtcdError, type Lock } from '../src/index.js';
 import {
   type Channel,
   createClient,
@@ -26,6 +26,8 @@ function member(name: string) {
     /** The terms in the answers to renewals, and to other calls. */
     terms: { renewal: 1, other: 1 },
     answered: [] as string[],
+    /** The answer to every read. */
+    kvs: [] as { createRevision: number }[],
   };
   const start: Channel['start'] = ({ method }, receiver) => {
     const call = method.method;
@@ -39,9 +41,8 @@ function member(name: string) {
       state.answered.push(call);
       const header = { revision: 5, raftTerm: state.terms[call === 'LeaseKeepAlive' ? 'renewal' : 'other'] };
       const responses = [{ responsePut: {} }, { responseRange: { count: 1 } }];
-      receiver.onFrame(
-        encodeFrame(method.response, { header, ID: 7n, TTL: 10, created: true, succeeded: true, responses }),
-      );
+      const fields = { ID: 7n, TTL: 10, created: true, succeeded: true, kvs: state.kvs };
+      receiver.onFrame(encodeFrame(method.response, { header, responses, ...fields }));
       if (call !== 'Watch') receiver.onEnd();
     });
     return { resume() {}, cancel() {} };
@@ -109,27 +110,35 @@ test('a mirror whose only member is stuck says so until it works again', async (
   expect(mirror.isConnected).toBe(true);
 });
 
-test('a mirror reads the keys again if its watch is stuck on another member than its proofs', async () => {
-  const one = member('one');
-  let [count, loads] = [0, 0];
-  const start: Channel['start'] = (request, receiver) => {
-    const { method, frame } = request;
-    if (method.method === 'Watch') return one.channel.start(request, receiver);
-    if (method.method === 'Range' && !decode('RangeRequest', frame, prefixBytes).countOnly) loads++;
-    const responses = [{ responseRange: { count } }, { responseRange: { count: 0 } }];
-    const response = { header: { revision: 5, memberId: 2n }, responses };
-    queueMicrotask(() => [receiver.onFrame(encodeFrame(method.response, response)), receiver.onEnd()]);
-    return { resume() {}, cancel() {} };
-  };
-  await clientOf({ ...one.channel, start })
-    .client.keys('flags/')
-    .mirror();
-  await pass(30_000);
-  expect(loads).toBe(1);
-  count = 1;
-  await pass(5100);
-  expect(loads).toBe(2);
-});
+test.each([
+  ['all of which succeed', false, 5100],
+  ['every second of which gets no answer', true, 10_000],
+])(
+  'a mirror reads the keys again if its watch is stuck on another member than its proofs, %s',
+  async (_, isLossy, withinMs) => {
+    const one = member('one');
+    let [count, loads, proofs] = [0, 0, 0];
+    const start: Channel['start'] = (request, receiver) => {
+      const { method, frame } = request;
+      if (method.method === 'Watch') return one.channel.start(request, receiver);
+      const isProof = method.method === 'Range' && decode('RangeRequest', frame, prefixBytes).countOnly;
+      if (method.method === 'Range' && !isProof) loads++;
+      const responses = [{ responseRange: { count } }, { responseRange: { count: 0 } }];
+      const response = { header: { revision: 5, memberId: 2n }, responses };
+      if (!(isLossy && isProof && ++proofs % 2 === 0))
+        queueMicrotask(() => [receiver.onFrame(encodeFrame(method.response, response)), receiver.onEnd()]);
+      return { resume() {}, cancel() {} };
+    };
+    await clientOf({ ...one.channel, start })
+      .client.keys('flags/')
+      .mirror();
+    await pass(30_000);
+    expect(loads).toBe(1);
+    count = 1;
+    await pass(withinMs);
+    expect(loads).toBe(2);
+  },
+);
 
 test('a burst of locks on a slow server is neither repeated nor timed out', async () => {
   const one = member('one');
@@ -155,6 +164,47 @@ test('withLock reports a loss that follows the start of close', async () => {
   });
   await pass(0);
   await Promise.all([outcome, client.close({ timeoutMs: 100 }), pass(20_000)]);
+});
+
+test('work that releases its lock after it has blocked the event loop for too long learns of the loss', async () => {
+  const { client, warnings } = clientOf(member('one').channel);
+  const working = client.withLock('job', ({ release }) => {
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 11_000);
+    return release().finally(() => clock.mockRestore());
+  });
+  await expect(working).rejects.toMatchObject({ code: 'SESSION_LOST' });
+  expect(warnings).toEqual([expect.stringMatching(/the lock "job" .* is lost/)]);
+});
+
+test('a false condition of work that still leads during close is reported as its own failure', async () => {
+  const one = Object.assign(member('one'), { kvs: [{ createRevision: 5 }] });
+  const { client, warnings } = clientOf(one.channel);
+  await client.lead('job', () => {
+    void client.close();
+    throw new EtcdError('CONDITION_FAILED', 'the cursor has changed');
+  });
+  expect(warnings).toEqual(['the work under the leadership "job" has failed: the cursor has changed']);
+});
+
+test('an instance is listed again soon after an outage, however rarely its readiness is checked', async () => {
+  const one = member('one');
+  const { client } = clientOf(one.channel);
+  const registration = await client.register('api', { address: 'host:1' }, { checkIntervalMs: 600_000 });
+  one.mode = 'down';
+  await pass(60_000);
+  expect(registration.isListed).toBe(false);
+  one.mode = 'works';
+  await pass(2000);
+  expect(registration.isListed).toBe(true);
+});
+
+test('close reports the releases that the store has not confirmed', async () => {
+  const one = member('one');
+  const { client, warnings } = clientOf(one.channel);
+  await Promise.all([client.session(), client.session()]);
+  one.mode = 'stuck';
+  await Promise.all([client.close(), pass(3100)]);
+  expect(warnings).toEqual([expect.stringContaining('close() has left 2 of its locks')]);
 });
 
 test('a lock that was released during an outage is revoked when the store is back', async () => {

@@ -20,6 +20,9 @@ export interface Verdict {
 const notProposed =
   /^(etcdserver: (no leader|too many requests|not capable|rpc not supported for learner)|raft proposal dropped)$/;
 const staleToken = /invalid auth token|user name is empty|revision (of auth store|in header) is old/;
+/** Refusals by their text, because `etcd grpc-proxy` passes errors on without their status. */
+const refused =
+  /permission denied|authentication (failed|is not enabled)|message larger than max|request is too large|lease not found|mvcc: required revision|in txn request/;
 const refusals: readonly number[] = [
   status.invalidArgument,
   status.notFound,
@@ -36,7 +39,7 @@ export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
   if (isUnsent || notProposed.test(message))
     return { remedy: 'failOver', isDefinite: true, code: 'UNAVAILABLE', keepsConnection };
   if (staleToken.test(message)) return { remedy: 'logIn', isDefinite: true, code: 'UNAUTHENTICATED' };
-  if (refusals.includes(code) || /permission denied|message larger than max/.test(message))
+  if (refusals.includes(code) || refused.test(message))
     return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
   // etcd can apply the write that fills its database, and still report this error.
   if (message.endsWith('database space exceeded'))

@@ -11,7 +11,7 @@ import { RpcError, status } from '../wire/rpc.js';
 /** Silence is counted in ticks of a timer, so that a blocked event loop of this process does not count against a server. */
 const tickMs = 500;
 const ticksUntil = {
-  /** Calls stop waiting for a new connection, so that they can try another server. */
+  /** Calls stop waiting for a new connection, and try another server or connection. It is still used if it succeeds first. */
   impatient: 2,
   probe: 4,
   dead: 10,
@@ -24,14 +24,14 @@ const streamsPerLinkMax = 1e9;
 /** A channel that connects when it is first used, and again after a failure. */
 export class Http2Channel implements Channel {
   readonly name: string;
-  readonly #tls: ConnectionOptions;
-  /** Usually one. There are more while one is shutting down, or has as many streams as the server allows. */
+  readonly #options: ConnectionOptions;
+  /** Usually one. There are more while one is slow to connect, is shutting down, or has as many streams as the server allows. */
   readonly #links = new Set<Link>();
   #isReplaced = false;
 
-  constructor(origin: string, tls: ConnectionOptions) {
+  constructor(origin: string, options: ConnectionOptions) {
     this.name = origin;
-    this.#tls = tls;
+    this.#options = options;
   }
 
   start(request: ChannelRequest, receiver: Receiver): Exchange {
@@ -43,20 +43,24 @@ export class Http2Channel implements Channel {
   replace(): Channel {
     this.#isReplaced = true;
     for (const link of this.#links) link.retire();
-    return new Http2Channel(this.name, this.#tls);
+    return new Http2Channel(this.name, this.#options);
   }
 
   close(): void {
     for (const link of this.#links) link.destroy('the client is closed');
   }
 
-  readonly #place = (call: Http2Call): void => {
+  #place(call: Http2Call): void {
     for (const link of this.#links) if (link.tryAdd(call)) return;
-    const link: Link = new Link(this.name, this.#tls, this.#place, () => this.#links.delete(link));
+    const onConnected = (waiting: readonly Http2Call[]) => {
+      for (const other of this.#links) if (!other.isConnected) other.destroy('another connection was faster');
+      for (const each of waiting) this.#place(each);
+    };
+    const link: Link = new Link(this.name, this.#options, onConnected, () => this.#links.delete(link));
     this.#links.add(link);
     link.tryAdd(call);
     if (this.#isReplaced) link.retire();
-  };
+  }
 }
 
 /** One HTTP/2 connection. It keeps the process alive only while it has calls. */
@@ -76,14 +80,14 @@ class Link {
 
   constructor(
     origin: string,
-    tls: ConnectionOptions,
-    place: (call: Http2Call) => void,
+    given: ConnectionOptions,
+    onConnected: (waiting: readonly Http2Call[]) => void,
     onDestroyed: () => void,
   ) {
     this.#onDestroyed = onDestroyed;
     // The default of maxSessionMemory, 10 MB, would reset streams when a few large values are in flight.
     const settings = { initialWindowSize: streamWindowBytes, enablePush: false };
-    const options = { settings, maxSessionMemory: 4096, signal: this.#disconnect.signal, ...tls };
+    const options = { settings, maxSessionMemory: 4096, signal: this.#disconnect.signal, ...given };
     const session = loadHttp2().connect(origin, options);
     this.#session = session;
     session.unref();
@@ -94,7 +98,7 @@ class Link {
       session.setLocalWindowSize(16 * streamWindowBytes);
       const waiting = [...this.#calls];
       this.#calls.clear();
-      for (const call of waiting) place(call);
+      onConnected(waiting);
     });
     session.on('goaway', (_code, lastStreamId) => {
       for (const call of this.#calls) call.onGoAway(lastStreamId);
@@ -103,15 +107,20 @@ class Link {
     session.on('close', () => this.destroy('the connection was closed'));
   }
 
-  /** Takes a call, unless the connection is closing or full. */
+  get isConnected(): boolean {
+    return this.#streamsMax !== undefined;
+  }
+
+  /** Takes a call, unless the connection is closing, full, or slow to connect. */
   tryAdd(call: Http2Call): boolean {
     const session = this.#session;
     if (this.#streams >= streamsPerLinkMax) session.close();
     if (session.closed || session.destroyed) return false;
+    if (!this.isConnected && this.#silentTicks >= ticksUntil.impatient) return false;
     if (this.#streamsMax !== undefined && this.#calls.size >= this.#streamsMax) return false;
     if (this.#calls.add(call).size === 1) this.#timer.ref();
     call.onEnded = this.#remove;
-    if (this.#streamsMax === undefined) return true;
+    if (!this.isConnected) return true;
     this.#streams++;
     call.send(session);
     return true;
@@ -140,7 +149,7 @@ class Link {
   };
 
   #tick(): void {
-    const isConnected = this.#streamsMax !== undefined;
+    const { isConnected } = this;
     const bytesRead = this.#session.socket?.bytesRead ?? 0;
     const isSilent = !isConnected || (this.#calls.size > 0 && bytesRead === this.#bytesRead);
     this.#bytesRead = bytesRead;

@@ -30,7 +30,7 @@ export interface Proof {
 /** An open stream. */
 export interface MonitoredStream {
   end(error: RpcError): void;
-  /** Called regularly with the member that has proved its progress. Returns whether the stream may continue. */
+  /** Called regularly with the member that has last proved its progress. Returns whether the stream may continue. */
   readonly check: ((provenMember: bigint) => boolean) | undefined;
 }
 
@@ -94,6 +94,7 @@ export class Route {
     if (this.#monitoring === undefined) {
       this.#monitoring = new Scope();
       void this.#proveRegularly(this.#monitoring.signal);
+      void this.#checkRegularly(this.#monitoring.signal);
     }
     return () => {
       this.#streams.delete(stream);
@@ -111,13 +112,21 @@ export class Route {
       try {
         // The renewal of a lease may have brought a proof meanwhile.
         if (ageMs() > proofMs.interval - proofMs.retry) await this.prove();
-        for (const { end, check } of this.#streams)
-          if (this.#provenMember !== 0n && check?.(this.#provenMember) === false) end(missedChange);
       } catch (error) {
         if (ageMs() < proofMs.stale - proofMs.retry) continue;
         const problem = new RpcError(status.unavailable, `no progress: ${describeThrown(error)}`);
         for (const { end } of [...this.#streams]) end(problem);
       }
+    }
+  }
+
+  /** Does not wait for the proofs, because a proxy can send each of those to a member that does not answer. */
+  async #checkRegularly(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await waitAtMost(proofMs.interval, signal);
+      if (signal.aborted) return;
+      for (const { end, check } of this.#streams)
+        if (this.#provenMember !== 0n && check?.(this.#provenMember) === false) end(missedChange);
     }
   }
 }

@@ -5,6 +5,7 @@ import { describeThrown, describeValue, parseFunction, parseKnown, parseString }
 import { parseOptions } from '../cancellation.js';
 import type { Channel } from '../wire/channel.js';
 import { Http2Channel } from './http2-channel.js';
+import { rotatingLookup } from './lookup.js';
 
 /** Options of a client, however it reaches the store. */
 export interface ClientOptions {
@@ -90,7 +91,7 @@ export function openChannels(endpoints: string | readonly string[], tls?: TlsOpt
     );
   const secure = tls === undefined ? {} : parseTls(tls);
   const origins = new Set(list.map((endpoint) => parseEndpoint(endpoint, tls !== undefined)));
-  return [...origins].map((origin) => new Http2Channel(origin, secure));
+  return [...origins].map((origin) => new Http2Channel(origin, { ...secure, ...rotatingLookup() }));
 }
 
 function parseEndpoint(endpoint: unknown, hasTls: boolean): string {

@@ -108,6 +108,11 @@ export class Shutdown {
       );
     this.#steps.workEnded.end(this.begun.reason);
     await waitAtMost(cleanUpMsMax, undefined, Promise.all(this.#cleanUps));
+    if (this.#cleanUps.size > 0)
+      warn(
+        `close() has left ${this.#cleanUps.size} of its locks, registrations and sessions to expire`,
+        `the store has not confirmed their release within ${cleanUpMsMax} ms`,
+      );
     this.#steps.ended.end(this.begun.reason);
   }
 }

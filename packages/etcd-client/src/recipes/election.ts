@@ -116,8 +116,10 @@ async function serve(
     return lock.isHeld ? 'finished' : 'interrupted';
   } catch (error) {
     // A guarded write can learn of the loss before the watch on the key does.
-    if (hasCode(error, 'CONDITION_FAILED') && (await hasLostKey(connection, ticket)))
+    if (hasCode(error, 'CONDITION_FAILED') && (await hasLostKey(connection, ticket))) {
       ticket.lease.lose(error);
+      return 'interrupted';
+    }
     if (!lock.isHeld && isInterruption(error, lock.signal)) return 'interrupted';
     connection.settings.warn(`the work under ${subject} has failed`, error);
     return 'failed';
@@ -127,15 +129,16 @@ async function serve(
 /** Returns whether an error only says that the work was told to stop. */
 function isInterruption(error: unknown, { reason }: AbortSignal): boolean {
   if (error === reason || Object(error).name === 'AbortError') return true;
-  return (['ABORTED', 'CLOSED', 'SESSION_LOST', 'CONDITION_FAILED'] as const).some((code) =>
-    hasCode(error, code),
-  );
+  return (['ABORTED', 'CLOSED', 'SESSION_LOST'] as const).some((code) => hasCode(error, code));
 }
 
+/** Returns whether the key of a ticket is known to be lost. Otherwise a false condition is the work's own. */
 async function hasLostKey(connection: Connection, { lease, key, token }: Ticket): Promise<boolean> {
-  const policy = { isRepeatable: true, signal: lease.signal };
-  const response = await connection.call('Range', { key, keysOnly: true }, policy).catch(() => undefined);
-  return response?.kvs[0]?.createRevision !== token;
+  if (lease.wasLost) return true;
+  return await connection.call('Range', { key, keysOnly: true }, { isRepeatable: true }).then(
+    ({ kvs }) => kvs[0]?.createRevision !== token,
+    () => lease.wasLost,
+  );
 }
 
 /** Yields the current leader and each later one. See `Client.leader`. */

@@ -82,6 +82,9 @@ export async function register(
   return registration;
 }
 
+/** Longest pause before a ready instance that is not listed tries again. */
+const retryMs = 1000;
+
 /** Each period in which the instance is listed has its own lease, so a delayed write cannot list it again afterwards. */
 class Listing implements Registration {
   readonly #connection: Connection;
@@ -92,6 +95,8 @@ class Listing implements Registration {
   readonly #intervalMs: number;
   readonly #scope: Scope;
   #lease: Lease | undefined;
+  /** Whether the instance was ready at the last check. */
+  #isWanted = false;
   #isWritten = false;
 
   constructor(connection: Connection, service: string, instance: Instance, options: RegisterOptions) {
@@ -146,7 +151,8 @@ class Listing implements Registration {
     const { signal } = this.#scope;
     while (!signal.aborted) {
       const listed = this.isListed ? this.#lease?.signal : undefined;
-      await waitAtMost(this.#intervalMs, listed ?? signal);
+      const isMissing = this.#isWanted && listed === undefined;
+      await waitAtMost(isMissing ? Math.min(retryMs, this.#intervalMs) : this.#intervalMs, listed ?? signal);
       // The loss can repeat at once, for example if the user may not watch the key.
       if (hasCode(listed?.reason, 'SESSION_LOST')) await waitAtMost(backoffMs(5), signal);
       await this.#reconcile({ signal }).catch((error: unknown) => {
@@ -160,6 +166,7 @@ class Listing implements Registration {
     const { signal } = options;
     const isReady = !signal.aborted && (await this.#checkReadiness(signal));
     if (signal.aborted) throw abortError(signal);
+    this.#isWanted = isReady;
     if (isReady && this.isListed) return;
     this.#isWritten = false;
     const previous = this.#lease;

@@ -162,6 +162,8 @@ export class Lease implements Session {
   }
 
   close(): Promise<void> {
+    // After a blocked event loop, no timer has noticed the loss yet.
+    this.#isLost = this.wasLost;
     this.#stopRenewing();
     this.#scope.end(new EtcdError('CLOSED', `${this.#subject} has been released`));
     this.#closed ??= this.#connection.shutdown.waitForCleanUp(this.#revoke());

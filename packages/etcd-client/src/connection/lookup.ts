@@ -1,0 +1,23 @@
+/** The choice among the addresses of a host name, each of which may be another member of the cluster. */
+import dns from 'node:dns';
+import type { LookupFunction } from 'node:net';
+
+/**
+ * Returns socket options with which each connection first tries the address whose turn was longest ago. Node alone moves
+ * on only if it cannot connect, and a member that no longer works still accepts connections.
+ */
+export function rotatingLookup(): { readonly autoSelectFamily: true; readonly lookup: LookupFunction } {
+  /** The addresses that have had their turn, the latest last. */
+  let used: string[] = [];
+  const lookup: LookupFunction = (host, options, done) =>
+    dns.lookup(host, { ...options, all: true }, (error, found) => {
+      if (error !== null) return done(error, []);
+      const sorted = [...found].sort(
+        (left, right) => used.indexOf(left.address) - used.indexOf(right.address),
+      );
+      const addresses = sorted.map(({ address }) => address);
+      used = [...addresses.slice(1).filter((address) => used.includes(address)), ...addresses.slice(0, 1)];
+      done(null, sorted);
+    });
+  return { autoSelectFamily: true, lookup };
+}
