@@ -38,6 +38,8 @@ const onBothEngines = isLong
     ]
   : ['apps/cluster/test/{faults,graceful-stop}.test.ts'];
 
+/** Tests provoke these warnings on purpose. Listeners of the event `warning` still get them. */
+const quiet = ['--disable-warning=SynodWarning', '--disable-warning=UNDICI-FETCH-patch'];
 /** Settings of the projects that run within the test process. Their timeouts only catch tests that hang. */
 const inProcess = {
   testTimeout: 120_000,
@@ -50,9 +52,7 @@ const inProcess = {
     // Simulations allocate many short-lived objects, so they run faster with fewer garbage collections.
     '--min-semi-space-size=64',
     '--max-semi-space-size=64',
-    // Tests provoke these warnings on purpose. Listeners of the event `warning` still get them.
-    '--disable-warning=SynodWarning',
-    '--disable-warning=UNDICI-FETCH-patch',
+    ...quiet,
   ],
 };
 /** Settings of the projects that start processes. Real clusters often wait, so more files than cores run at once. */
@@ -60,6 +60,7 @@ const processes = {
   testTimeout: 120_000,
   hookTimeout: 120_000,
   maxWorkers: 4,
+  execArgv: quiet,
   sequence: { groupOrder: 1 },
 };
 
