@@ -64,8 +64,9 @@ export class Holders {
       for (const hold of holds) {
         if (hold.process.isAlive) continue;
         const { id, current } = hold.process.host;
+        const sinceMs = current?.node ? Math.max(current.startedMs, current.disturbedMs) : world.nowMs;
         if (!history.holds(hold.lock.token)) holds.delete(hold);
-        else if (current?.node !== undefined && world.nowMs - current.disturbedMs > restartMs)
+        else if (world.nowMs - sinceMs > restartMs)
           world.fail('progress', `${id} has been started again, but its earlier process still has ${name}`);
       }
   }
