@@ -1,6 +1,6 @@
 /** The embedded store, with all nodes in this process. */
 import { once } from 'node:events';
-import { cpSync } from 'node:fs';
+import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
@@ -62,6 +62,18 @@ describe('a single node', () => {
         undefined,
       ]);
     }
+  });
+
+  it('keeps the lock of work that may still run in this process, even if its disk cannot record that', async () => {
+    const options = { ...(await single()), client: { onWarning() {} } };
+    const first = await embed(options);
+    await first.client.lock('job', { ttlMs: 600_000 });
+    const obstacle = join(options.directory, 'leases-left.mark');
+    mkdirSync(obstacle);
+    await first.close({ timeoutMs: 0 });
+    rmdirSync(obstacle);
+    await using second = await embed(options);
+    expect(await second.client.tryLock('job')).toBeUndefined();
   });
 
   it('tells an idle watch its progress soon, so that it can reconnect after the history has moved on', async () => {

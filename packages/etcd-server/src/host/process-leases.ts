@@ -5,6 +5,7 @@
  * work still ran: its process may live on, so its leases expire as any others.
  */
 import { createHash } from 'node:crypto';
+import type { Clock } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
 import { encodeControl } from '../kv/index.js';
 import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
@@ -16,6 +17,8 @@ const revocationsMax = 500;
 const retryMs = 500;
 /** The mark with the log index through which leases are left to expire. */
 const markName = 'leases-left';
+/** The marks that a disk has refused, by the number of the directory. The clock stands for the process, also in a simulation. */
+const unsavedMarks = new WeakMap<Clock, Map<bigint, number>>();
 
 /** Chooses the ids of this process, and revokes those of earlier ones. */
 export class ProcessLeases {
@@ -46,16 +49,23 @@ export class ProcessLeases {
     }
   }
 
-  /** Keeps later processes from revoking the leases that exist now. Resolves when that is durable, or has failed. */
+  /** Keeps later nodes from revoking the leases that exist now. If the disk has failed, only those in this process. */
   async leaveToExpire(): Promise<void> {
     const { platform, appliedIndex } = this.#kv.node;
-    await platform.storage.incarnations.mark?.(markName, String(appliedIndex)).catch(() => {});
+    await platform.storage.incarnations.mark?.(markName, String(appliedIndex)).catch(() => {
+      const marks = unsavedMarks.get(platform.clock) ?? new Map<bigint, number>();
+      unsavedMarks.set(platform.clock, marks.set(this.#prefix, appliedIndex));
+    });
   }
 
   async #revokeEarlier(): Promise<void> {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
-    const leftIndex = Number(node.platform.storage.incarnations.marks?.get(markName) ?? 0);
+    const { clock, storage } = node.platform;
+    const leftIndex = Math.max(
+      Number(storage.incarnations.marks?.get(markName) ?? 0),
+      unsavedMarks.get(clock)?.get(this.#prefix) ?? 0,
+    );
     const earlier = machine
       .leases()
       .filter(({ id }) => id >> bits.counter === this.#prefix && (machine.leaseIndex(id) ?? 0) > leftIndex);
