@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { connect } from 'node:net';
+import { Readable } from 'node:stream';
 import { Agent, type buildConnector, fetch as undiciFetch } from 'undici';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
@@ -73,6 +74,90 @@ describe('a POST', () => {
     });
     expect(answer).toBe('TimeoutError');
   });
+});
+
+describe('a POST with a stream', () => {
+  const chunks = Array.from({ length: 30 }, (_, at) => Buffer.from(`${at},`));
+  const sources = {
+    'a web stream': () => new Response(Readable.from(chunks)).body,
+    'a Node stream': () => Readable.from(chunks),
+    'a stream that ends at once': () => new Blob(chunks).stream(),
+  };
+
+  it.each(Object.entries(sources))('arrives whole after a refused connection: %s', async (_, create) => {
+    const [a, b] = await twoServers();
+    await a.stop();
+    b.handler = (_request, response, text) => void response.end(text);
+    const client = balancedFetch([a.url, { url: b.url, priority: 1 }]);
+    const response = await client('/', { method: 'POST', body: create(), duplex: 'half' });
+    expect(await response.text()).toBe(chunks.join(''));
+  });
+
+  it('is not retried if the failed attempt has read more than is kept', async () => {
+    const send = vi.fn<typeof fetch>(async (_, init) => {
+      await new Response(init?.body).text();
+      throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
+    });
+    const client = balancedFetch(['http://a', 'http://b'], { fetch: send });
+    await expect(
+      client('/', { method: 'POST', body: Readable.from(chunks), duplex: 'half' }),
+    ).rejects.toThrow('refused');
+    expect(send).toHaveBeenCalledOnce();
+  });
+
+  it('cancels the stream only when the last attempt does', async () => {
+    const cancel = vi.fn();
+    const send: typeof fetch = async (url, init) => {
+      await new Response(init?.body).body?.cancel(String(url));
+      throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
+    };
+    const client = balancedFetch(['http://a', { url: 'http://b', priority: 1 }], { fetch: send });
+    await expect(
+      client('/', { method: 'POST', body: new ReadableStream({ cancel }), duplex: 'half' }),
+    ).rejects.toThrow('refused');
+    expect(cancel.mock.calls).toEqual([['http://b/']]);
+  });
+});
+
+describe('a POST that the dispatcher does not see', () => {
+  const post = { method: 'POST', body: 'x' };
+  const unobserved: typeof fetch = (url) => fetch(url, post);
+
+  it('is retried after a refused connection, but not if that followed a redirect', async () => {
+    const [[a, b], [dead]] = [await twoServers(), await twoServers()];
+    await dead.stop();
+    a.handler = (_, response) => void response.writeHead(303, { location: dead.url }).end();
+    const send = (url: string) =>
+      balancedFetch([url, { url: b.url, priority: 1 }], { fetch: unobserved })('/', post);
+    await expect(send(a.url)).rejects.toThrow('fetch failed');
+    expect(b.requests).toHaveLength(0);
+    expect(await (await send(dead.url)).text()).toBe('b');
+  });
+
+  it('is retried if fetch blocks the port', async () => {
+    const [, b] = await twoServers();
+    const client = balancedFetch(['http://127.0.0.1:6000', { url: b.url, priority: 1 }]);
+    expect(await (await client('/', post)).text()).toBe('b');
+  });
+});
+
+it('a server is not silent while it begins streams between the requests that are given up', async () => {
+  const [server] = await twoServers();
+  const [clock, health] = [{ ms: 0 }, new EndpointHealth()];
+  const client = balancedFetch([server.url], { health, nowMs: () => clock.ms });
+  const streams: Response[] = [];
+  for (let count = 0; count < 8; count++) {
+    server.handler = (_, response) => void response.write('data');
+    streams.push(await client('/'));
+    const caller = new AbortController();
+    server.handler = () => {
+      clock.ms += 100;
+      caller.abort();
+    };
+    await expect(client('/', { signal: caller.signal })).rejects.toThrow('abort');
+    expect(health.status()[0]).toMatchObject({ failuresInARow: 0 });
+  }
+  for (const { body } of streams) await body?.cancel();
 });
 
 describe.each(['balancedFetch', 'the interceptor'])('an answer that stays open, with %s', (kind) => {

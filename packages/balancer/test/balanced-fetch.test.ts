@@ -104,7 +104,7 @@ describe('when a server fails, a request', () => {
     }
   });
 
-  it('is not retried if its body is a stream', async () => {
+  it('is not retried once it was sent if its body is a stream', async () => {
     const client = await clientOf(2);
     for (const server of servers) server.handler = status(503);
     const body = new Blob(['x']).stream();

@@ -95,7 +95,7 @@ export function startAttempt(
         error,
         isServerFault: exchange.result === 'failure',
         wasNeverSent:
-          response === undefined && (observer.isUsed ? !observer.hasStarted : wasNeverSent(error)),
+          response === undefined && (observer.isUsed ? !observer.hasStarted : wasNeverSent(error, origin)),
       };
     } finally {
       clearTimeout(timer);

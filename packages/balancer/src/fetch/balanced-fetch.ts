@@ -17,6 +17,7 @@ import {
   resolveBalancing,
   updateServers,
 } from './settings.js';
+import { StreamBody } from './stream-body.js';
 
 /** Has the signature of `fetch`, but chooses the server itself: only the path and the query of a URL are used. */
 export interface BalancedFetch {
@@ -38,8 +39,8 @@ export interface BalancedFetch {
  * Creates a `fetch` that distributes requests over servers.
  *
  * If a server fails (no response, or 502, 503, 504), the request is retried on another server. This requires that the
- * retry is safe, that the body is not a stream, and that the retry budget is not exhausted. A retry is safe if the
- * method is idempotent (RFC 9110 §9.2.2), the request has an `Idempotency-Key`, or no part of the request was sent. If
+ * retry is safe, and that the retry budget is not exhausted. A retry is safe if no part of the request was sent. Unless
+ * the body is a stream, it also is if the method is idempotent (RFC 9110 §9.2.2) or there is an `Idempotency-Key`. If
  * there is no retry, the caller gets the response or the error of `fetch`. Invalid arguments are rejected with the same
  * errors as in `fetch`, without contacting a server.
  *
@@ -95,6 +96,12 @@ export function balancedFetch(
     const outgoing = read instanceof Promise ? await read : read;
     if (feed?.hasSet === false) await feed.firstSet(outgoing.signal ?? undefined);
     throwIfAborted(outgoing);
+    if (outgoing.isReplayable) return await sendWithRetries(outgoing);
+    const stream = new StreamBody(outgoing.init.body);
+    return await sendWithRetries(outgoing, stream).finally(() => stream.release());
+  };
+
+  const sendWithRetries = async (outgoing: OutgoingRequest, stream?: StreamBody): Promise<Response> => {
     budget.request(nowMs());
     const tried: string[] = [];
     let last: AttemptResult | undefined;
@@ -105,12 +112,13 @@ export function balancedFetch(
         return unwrap(last);
       }
       if (last?.type === 'response') discard(last.response);
-      last = await sendOnce(outgoing, pick, tried);
+      const next = stream ? { ...outgoing, init: { ...outgoing.init, body: stream.open() } } : outgoing;
+      last = await sendOnce(next, pick, tried);
       if (last.type === 'response' && !last.failed) {
         hedging?.answered(last.latencyMs);
         return last.response;
       }
-      if (attempts >= retriesMax || !isRetryable(outgoing, last)) return unwrap(last);
+      if (attempts >= retriesMax || !isRetryable(outgoing, last, stream)) return unwrap(last);
       if (!admitRetry(balancing, budget, tried, last)) return unwrap(last);
     }
   };
@@ -125,8 +133,13 @@ function throwIfAborted({ signal, init: { body } }: OutgoingRequest): void {
   throw signal.reason;
 }
 
-function isRetryable({ signal, isReplayable, isIdempotent }: OutgoingRequest, last: AttemptResult): boolean {
-  if (signal?.aborted === true || !isReplayable) return false;
+function isRetryable(
+  { signal, isIdempotent }: OutgoingRequest,
+  last: AttemptResult,
+  stream?: StreamBody,
+): boolean {
+  if (signal?.aborted === true) return false;
+  if (stream !== undefined) return stream.isIntact && last.type === 'error' && last.wasNeverSent;
   if (last.type === 'response') return isIdempotent;
   return last.wasNeverSent || (last.isServerFault && isIdempotent);
 }

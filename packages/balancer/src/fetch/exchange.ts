@@ -51,8 +51,10 @@ export class Exchange {
   /** Judges the server by the status, once that is final. The body may never end. Never throws, like {@link ended}. */
   answered(): void {
     if (this.hasFailingStatus) return this.ended('failure');
+    if (this.latencyMs === undefined) return;
+    this.#balancing.silentServers.beforeStatus.answered(this.#pick.endpoint.id, this.latencyMs);
     try {
-      if (this.latencyMs !== undefined) this.#balancing.balancer.answered(this.#pick);
+      this.#balancing.balancer.answered(this.#pick);
     } catch {
       // The caller's health policy threw, which must not affect the request.
     }
@@ -86,16 +88,18 @@ export class Exchange {
 
   /** Decides what the end of the request says about the server. */
   #judge(end: ExchangeEnd, nowMs: number): Outcome['result'] {
-    const { silentServers } = this.#balancing;
+    const { beforeStatus, inBody } = this.#balancing.silentServers;
     const { id } = this.#pick.endpoint;
     const hasStatus = this.latencyMs !== undefined;
     const isStream = hasStatus && nowMs - this.#startedAtMs - (this.latencyMs ?? 0) > streamMs;
     if (isStream && end !== 'success' && !this.hasFailingStatus) return 'cancelled';
     if (this.hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
-    if (end === 'success') silentServers.answered(id, this.latencyMs ?? 0);
+    if (end === 'success') inBody.answered(id, this.latencyMs ?? 0);
     if (end === 'success' || (end === 'cancelled' && hasStatus)) return end;
     // Either an abort before the response, or a timeout in its body, which may be endless by design.
-    return silentServers.abandoned(id, nowMs - this.#startedAtMs) ? 'failure' : 'cancelled';
+    return (hasStatus ? inBody : beforeStatus).abandoned(id, nowMs - this.#startedAtMs)
+      ? 'failure'
+      : 'cancelled';
   }
 }
 
@@ -160,17 +164,29 @@ export function isServerFault(error: unknown): boolean {
  * Returns whether an error shows that no part of the request was sent. For requests that could not be observed.
  *
  * @param error - The error with which `fetch` rejected. The error of the connection is in its `cause`.
+ * @param origin - The server. An error that names another one has occurred after the server's redirect.
  */
-export function wasNeverSent(error: unknown): boolean {
-  return someCause(error, ({ code, syscall }) => {
+export function wasNeverSent(error: unknown, origin: string): boolean {
+  // `fetch` refuses the ports of some other protocols, such as 6000, with an error that has no code.
+  if (error instanceof Error && error.cause instanceof Error && error.cause.message === 'bad port')
+    return true;
+  const url = new URL(origin);
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const ownPort = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+  const isAddress = /^[\d.]+$|:/.test(host);
+  return someCause(error, ({ code, syscall, hostname = host, address = host, port = ownPort }) => {
+    if (hostname !== host || port !== ownPort || (isAddress && address !== host)) return false;
     // If the failed system call is `read` or `write`, the connection was already open and may have carried the request.
-    return connectCodes.has(code) && (syscall === undefined || !['read', 'write'].includes(syscall));
+    return connectCodes.has(code) && syscall !== 'read' && syscall !== 'write';
   });
 }
 
 interface CodedError {
   readonly code: string;
-  readonly syscall: string | undefined;
+  readonly syscall?: unknown;
+  readonly hostname?: unknown;
+  readonly address?: unknown;
+  readonly port?: unknown;
 }
 
 /**
@@ -182,10 +198,7 @@ function someCause(error: unknown, matches: (error: CodedError) => boolean): boo
   for (let depth = 0; depth < 5 && typeof at === 'object' && at !== null; depth++) {
     if (at instanceof AggregateError && at.errors.length > 0)
       return at.errors.every((each) => someCause(each, matches));
-    if ('code' in at && typeof at.code === 'string') {
-      const syscall = 'syscall' in at && typeof at.syscall === 'string' ? at.syscall : undefined;
-      if (matches({ code: at.code, syscall })) return true;
-    }
+    if ('code' in at && typeof at.code === 'string' && matches({ ...at, code: at.code })) return true;
     at = 'cause' in at ? at.cause : undefined;
   }
   return false;

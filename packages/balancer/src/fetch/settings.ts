@@ -74,7 +74,8 @@ export interface BalancedFetchOptions extends BalancingOptions {
 /** Settings with the defaults filled in. */
 export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> {
   readonly balancer: Balancer<ServerEndpoint>;
-  readonly silentServers: SilentServers;
+  /** For requests that were given up before their status line, and for those that timed out in their body. */
+  readonly silentServers: Readonly<Record<'beforeStatus' | 'inBody', SilentServers>>;
 }
 
 const balancingNames = ['strategy', 'health', 'nowMs', 'isFailure', 'keyOf'];
@@ -101,7 +102,7 @@ export function resolveBalancing(
   return {
     balancer: new Balancer({ endpoints: endpointsOf(servers), strategy, health }),
     health,
-    silentServers: new SilentServers(),
+    silentServers: { beforeStatus: new SilentServers(), inBody: new SilentServers() },
     nowMs: checkingResult('nowMs', nowMs, ['number']),
     // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
     isFailure: checkingResult('isFailure', isFailure, ['boolean']),
@@ -133,7 +134,8 @@ export function updateServers(
 ): void {
   const endpoints = endpointsOf(servers);
   balancer.update(endpoints, nowMs());
-  silentServers.keepOnly(new Set(endpoints.map(({ id }) => id)));
+  const ids = new Set(endpoints.map(({ id }) => id));
+  for (const each of Object.values(silentServers)) each.keepOnly(ids);
 }
 
 /**

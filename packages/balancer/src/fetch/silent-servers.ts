@@ -4,7 +4,7 @@
  * while the others answer, or for longer if they get no requests.
  */
 
-/** Requests to one server that were given up since its last complete response. */
+/** Requests to one server that were given up since its last response. */
 interface Silence {
   abandoned: number;
   /** Number of responses of all servers at the time of the first of these requests. */
@@ -22,7 +22,7 @@ export class SilentServers {
   #answers = 0;
   #latestLatencyMs = 0;
 
-  /** Records a complete response, whose status line arrived after `latencyMs`. */
+  /** Records a response, whose status line arrived after `latencyMs`. */
   answered(id: string, latencyMs: number): void {
     this.#byId.delete(id);
     this.#answers++;
