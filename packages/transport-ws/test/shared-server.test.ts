@@ -175,3 +175,25 @@ it.skipIf(process.platform === 'win32')(
     expect(b.transport.stats().pendingHandshakes).toBe(0);
   },
 );
+
+it.each([
+  ['100-continue', 'checkContinue'],
+  ['other', 'checkExpectation'],
+])(
+  'takes a request with the expectation %s, and runs none that is pipelined behind it',
+  async (value, event) => {
+    const { server } = await startShared();
+    const seen: unknown[] = [];
+    for (const name of [event, 'request'])
+      server.prependListener(name, ({ url }: IncomingMessage, response: ServerResponse) => {
+        seen.push(url);
+        response.destroy();
+      });
+    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    socket.write(
+      `POST /synod/join HTTP/1.1\r\nhost: a\r\nexpect: ${value}\r\n\r\nPOST /order HTTP/1.1\r\nhost: a\r\n\r\n`,
+    );
+    expect(await text(socket)).toContain('transport /join');
+    expect(seen).toEqual([]);
+  },
+);

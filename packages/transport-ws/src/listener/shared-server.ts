@@ -16,6 +16,9 @@ export interface Mount {
   upgrade(request: IncomingMessage, head: Buffer): void;
 }
 
+/** A request with `Expect` has an event of its own if the application listens to that. */
+const requestEvents = ['request', 'checkContinue', 'checkExpectation', 'upgrade'];
+
 /** The mounts of each server by path. A server stays wrapped, because others may have wrapped `emit` since. */
 const mountsOf = new WeakMap<Server, Map<string, Mount>>();
 
@@ -59,6 +62,7 @@ function enableUpgrades(): void {}
 function wrapEmit(server: Server): Map<string, Mount> {
   const mounts = new Map<string, Mount>();
   mountsOf.set(server, mounts);
+  const closing = new WeakSet<object>();
   const mountFor = (event: string, request: IncomingMessage): Mount | undefined => {
     for (const [path, mount] of mounts) {
       const url = urlBelow(path, request.url);
@@ -70,14 +74,24 @@ function wrapEmit(server: Server): Map<string, Mount> {
   const hasOwnUpgrades = (): boolean => server.listeners('upgrade').some((one) => one !== enableUpgrades);
   const emit: (event: string, ...values: unknown[]) => boolean = server.emit.bind(server);
   server.emit = (event: string, ...values: unknown[]): boolean => {
-    if (mounts.size === 0 || (event !== 'request' && event !== 'upgrade')) return emit(event, ...values);
+    if (mounts.size === 0 || !requestEvents.includes(event)) return emit(event, ...values);
     const [request, response, head] = values as [IncomingMessage, ServerResponse, Buffer];
+    // A request behind the last one of a connection would never be answered, so it must not run (RFC 9112 §9.6).
+    if (closing.has(request.socket)) {
+      // Nothing else would close a connection that Node.js has handed over.
+      if (event === 'upgrade') request.socket.destroy();
+      return true;
+    }
     const mount = mountFor(event, request);
-    if (mount === undefined && (event === 'request' || hasOwnUpgrades())) return emit(event, ...values);
+    if (mount === undefined && (event !== 'upgrade' || hasOwnUpgrades())) return emit(event, ...values);
     // Only on a runtime other than Node.js, where nobody else would answer.
     if (mount === undefined) request.socket.destroy();
-    else if (event === 'request') mount.respond?.(request, response);
-    else mount.upgrade(request, head);
+    else if (event === 'upgrade') mount.upgrade(request, head);
+    else {
+      if (event === 'checkContinue') response.writeContinue();
+      mount.respond?.(request, response);
+      if (response.getHeader('connection') === 'close') closing.add(request.socket);
+    }
     return true;
   };
   // A server without an `upgrade` listener answers an offer to upgrade like any other request (RFC 9110 §7.8), and some
