@@ -1,11 +1,16 @@
 /** What a client can use before it has logged in, and what its messages are charged afterwards. */
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import * as net from 'node:net';
 import { status } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { anonymousScheduler } from '@synod/node/internal';
+import { systemScheduler } from '@synod/node/system';
+import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { AccessControl, anyUser } from '../src/auth/access-control.js';
 import { Passwords } from '../src/auth/passwords.js';
-import type { StartEtcdOptions } from '../src/index.js';
+import { RootLogin } from '../src/host/root-login.js';
+import { embed, type StartEtcdOptions } from '../src/index.js';
 import { jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient, serve, statusOf } from './wire/stub-server.js';
 
@@ -66,6 +71,48 @@ it('an anonymous stream ends after 30 seconds, and that of a logged-in client do
   expect(deadlines).toHaveLength(1);
   deadlines[0]?.[0]();
   expect(await ended).toBe(status.invalidArgument);
+});
+
+it('a node that has not caught up since its start gives anonymous callers their small limits', async () => {
+  const { etcd } = await protectedEtcd();
+  vi.spyOn(RootLogin.prototype, 'isStarting', 'get').mockReturnValue(true);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const stream = rawClient(etcd.endpoint).open('Watch/Watch');
+  stream.write(framed(Buffer.alloc(100_000)).subarray(0, 100));
+  expect(await statusOf(stream)).toBe(status.invalidArgument);
+});
+
+it('a caller without a valid token does not wait in the queue of users', async () => {
+  const { etcd, token } = await protectedEtcd();
+  const authorize = vi.spyOn(AccessControl.prototype, 'authorize');
+  onTestFinished(() => void vi.restoreAllMocks());
+  await jsonClient(etcd, { authorization: token })('kv/put', put);
+  const access = authorize.mock.contexts[0] as AccessControl;
+  vi.spyOn(systemScheduler, 'hasTime').mockReturnValue(false);
+  const wait = vi.spyOn(systemScheduler, 'wait');
+  const waitsOf = (given: string | undefined) => {
+    wait.mockClear();
+    const caller = { metadata: () => given, commonName: undefined, timeoutMs: undefined };
+    access.authorizeLocally(caller, anyUser).catch(() => {});
+    return wait.mock.calls.length;
+  };
+  const waits = [undefined, `${token.slice(0, -8)}AAAAAAAA`, token].map(waitsOf);
+  vi.restoreAllMocks();
+  expect(waits).toEqual([0, 0, 1]);
+});
+
+it('the metrics of a request handler wait for the time of anonymous clients', async () => {
+  onTestFinished(cleanUp);
+  await using store = await embed({ id: 'n1', directory: await temporaryDirectory('anonymous') });
+  await using server = createServer(await store.requestHandler());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  vi.spyOn(anonymousScheduler, 'hasTime').mockReturnValue(false);
+  const later = vi.spyOn(anonymousScheduler, 'later').mockReturnValue();
+  onTestFinished(() => void vi.restoreAllMocks());
+  const response = fetch(`http://127.0.0.1:${(server.address() as net.AddressInfo).port}/metrics`);
+  await eventually(() => expect(later).toHaveBeenCalledOnce());
+  later.mock.calls[0]?.[0]();
+  expect(await (await response).text()).toContain('synod_');
 });
 
 it('logins wait for their turn, addresses alternate, and a canceled login leaves at once', async () => {

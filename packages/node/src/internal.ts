@@ -22,8 +22,11 @@ export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-f
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
 export {
   anonymousScheduler,
+  anonymousTurn,
   paceInput,
+  requestBytesOf,
   runInOrder,
+  runWhileOpen,
   schedulerOf,
   spendCredit,
   tcpOf,

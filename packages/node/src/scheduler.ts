@@ -73,6 +73,11 @@ export class Scheduler {
     this.#defer(this.#runOldest);
   }
 
+  /** Removes a task that waits. */
+  cancel(task: () => void): void {
+    this.#waiting.delete(task);
+  }
+
   /** Like {@link Scheduler.later}, as a promise. */
   wait(): Promise<void> {
     return new Promise((resolve) => this.later(resolve));

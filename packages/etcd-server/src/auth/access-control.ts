@@ -59,10 +59,11 @@ export class AccessControl {
   /** Like {@link authorize}, but needs no leader, and so may refuse a call that a recent change allows. */
   async authorizeLocally(caller: Caller, rule: Rule): Promise<void> {
     const token = tokenOf(caller);
-    if (token !== undefined) await this.tokens.verify(token);
-    // After each change of the accounts, the first call of every user computes that user's rights.
+    if (token !== undefined) this.tokens.verify(token);
+    // After each change of the accounts, the first call of every user computes that user's rights. Other callers
+    // cause no such work, and must not fill the queue in which users wait.
     const { scheduler } = this.#kv.node.platform;
-    if (!scheduler.hasTime()) await scheduler.wait();
+    if (!scheduler.hasTime() && this.#userOf(caller)) await scheduler.wait();
     this.check(caller, rule);
   }
 
@@ -73,14 +74,18 @@ export class AccessControl {
   check(caller: Caller, rule: Rule): string | undefined {
     const { accounts } = this;
     if (!accounts.isEnabled) return undefined;
-    const token = tokenOf(caller);
-    const certified = this.#usesCommonName ? caller.commonName : undefined;
-    const user = token === undefined ? certified : this.tokens.userOf(token, accounts);
-    if (!user) throw etcdError(token === undefined ? 'userEmpty' : 'invalidAuthToken');
+    const user = this.#userOf(caller);
+    if (!user) throw etcdError(tokenOf(caller) === undefined ? 'userEmpty' : 'invalidAuthToken');
     const rights = accounts.rightsOf(user);
     if (rights === undefined || !(rights.roles.includes(root) || rule(rights)))
       throw etcdError('permissionDenied');
     return user;
+  }
+
+  #userOf(caller: Caller): string | undefined {
+    const token = tokenOf(caller);
+    if (token !== undefined) return this.tokens.userOf(token, this.accounts);
+    return this.#usesCommonName ? caller.commonName : undefined;
   }
 }
 

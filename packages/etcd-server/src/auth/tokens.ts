@@ -8,13 +8,17 @@
  * A token becomes invalid when its user is deleted, the password changes, or authentication is disabled.
  */
 import {
+  constants,
   createHash,
+  createHmac,
   createPrivateKey,
   createPublicKey,
   createSecretKey,
   generateKeyPairSync,
   type KeyObject,
   randomBytes,
+  timingSafeEqual,
+  verify,
 } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice } from '@synod/core/toolkit';
@@ -38,7 +42,7 @@ interface OwnKey extends TokenKey {
 /** A token with a valid signature. */
 interface Verified {
   readonly user: string;
-  readonly keyId: string | undefined;
+  readonly keyId: unknown;
   /** Absent in tokens that another service has signed. */
   readonly stamp: unknown;
   /** Expiry on the monotonic clock. */
@@ -47,9 +51,14 @@ interface Verified {
   validFor?: Accounts;
 }
 
+type Fields = Readonly<Record<string, unknown>>;
+
 const verifiedMax = 50_000;
+const forgedMax = 10_000;
 /** Number of public keys in the store. When one is displaced, the holders of its tokens must log in again. */
 const tokenKeysMax = 64;
+/** RFC 7518 §3.3. */
+const rsaBitsMin = 2048;
 const ownMethod = 'ES256';
 const methods = ['HS', 'RS', 'PS', 'ES'].flatMap((family) =>
   [256, 384, 512].map((bits) => `${family}${bits}`),
@@ -63,6 +72,8 @@ export class Tokens {
   readonly #configuredKeys: Keys | undefined;
   /** Least recently used first. */
   readonly #verified = new Map<string, Verified>();
+  /** Digests of tokens with a wrong signature. A refused call checks its token up to four times. */
+  readonly #forged = new Set<string>();
   /** Parsing a key takes longer than verifying a signature. */
   readonly #parsed = new WeakMap<TokenKey, KeyObject>();
   #ownKey: OwnKey | undefined;
@@ -89,22 +100,15 @@ export class Tokens {
   }
 
   /** Verifies the signature of a token, and caches a valid token for {@link userOf}. */
-  async verify(token: string): Promise<void> {
+  verify(token: string): void {
     if (this.#verified.has(token)) return;
-    const { jwtVerify } = await import('jose');
-    const result = await jwtVerify(
-      token,
-      ({ kid }) => this.#configuredKeys?.verifying ?? this.#publicKey(kid),
-      {
-        algorithms: [this.#configuredKeys?.method ?? ownMethod],
-      },
-    ).catch(() => undefined);
-    const { username, stamp, exp = Number.POSITIVE_INFINITY } = result?.payload ?? {};
-    if (typeof username !== 'string') return;
+    const { kid, username, stamp, nbf = 0, exp = Number.POSITIVE_INFINITY } = this.#claimsOf(token);
+    if (typeof username !== 'string' || typeof exp !== 'number') return;
+    if (typeof nbf !== 'number' || nbf * 1000 > Date.now() || exp * 1000 <= Date.now()) return;
     if (stamp === undefined && this.#configuredKeys === undefined) return;
     this.#verified.set(token, {
       user: username,
-      keyId: result?.protectedHeader.kid,
+      keyId: kid,
       stamp,
       expiresMs: performance.now() + exp * 1000 - Date.now(),
     });
@@ -128,6 +132,28 @@ export class Tokens {
     this.#verified.delete(token);
     this.#verified.set(token, verified);
     return user;
+  }
+
+  /** Returns the claims of a token and the id of its key, or nothing if the token is malformed or not signed. */
+  #claimsOf(token: string): Fields {
+    const [, header = '', payload = '', signature = ''] = /^([\w-]+)\.([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
+    const fieldsOf = (part: string): Fields => JSON.parse(Buffer.from(part, 'base64url').toString());
+    try {
+      const { alg, kid, crit } = fieldsOf(header);
+      const { method, verifying } = this.#configuredKeys ?? {
+        method: ownMethod,
+        verifying: this.#publicKey(kid),
+      };
+      if (alg !== method || crit !== undefined || verifying === undefined) return {};
+      const digest = createHash('sha256').update(token).digest('base64');
+      if (this.#forged.has(digest)) return {};
+      if (isSigned(method, verifying, `${header}.${payload}`, Buffer.from(signature, 'base64url')))
+        return { ...fieldsOf(payload), kid };
+      if (this.#forged.add(digest).size > forgedMax) this.#forged.clear();
+      return {};
+    } catch {
+      return {};
+    }
   }
 
   async #publishedKey(): Promise<OwnKey> {
@@ -158,13 +184,13 @@ export class Tokens {
     return this.#ownKey;
   }
 
-  #storedKey(id: string | undefined): TokenKey | undefined {
+  #storedKey(id: unknown): TokenKey | undefined {
     return this.#accounts().tokenKeys.find((key) => key.id === id);
   }
 
-  #publicKey(id: string | undefined): KeyObject {
+  #publicKey(id: unknown): KeyObject | undefined {
     const stored = this.#storedKey(id);
-    if (stored === undefined) throw etcdError('invalidAuthToken');
+    if (stored === undefined) return undefined;
     const key =
       this.#parsed.get(stored) ??
       createPublicKey({ key: stored.publicKey, encoding: 'base64', format: 'der', type: 'spki' });
@@ -176,6 +202,20 @@ export class Tokens {
   #stampOf(keyId: string, user: User | undefined): string {
     return createHash('sha256').update(`${keyId} ${user?.password}`).digest('base64url').slice(0, 16);
   }
+}
+
+/**
+ * Verifies a signature (RFC 7518 §3). `jose` would use Node's thread pool, in which a flood of forged tokens would delay
+ * the writes of the log. On this thread, the work counts towards the time of its anonymous connection.
+ */
+function isSigned(method: string, key: KeyObject, text: string, signature: Buffer): boolean {
+  const hash = `sha${method.slice(2)}`;
+  if (method.startsWith('HS')) {
+    const expected = createHmac(hash, key).update(text).digest();
+    return expected.length === signature.length && timingSafeEqual(expected, signature);
+  }
+  const padding = method.startsWith('PS') ? constants.RSA_PKCS1_PSS_PADDING : undefined;
+  return verify(hash, Buffer.from(text), { key, padding, dsaEncoding: 'ieee-p1363' }, signature);
 }
 
 function parseKeys({ method, privateKey, publicKey }: JwtSettings): Keys {
@@ -190,6 +230,8 @@ function parseKeys({ method, privateKey, publicKey }: JwtSettings): Keys {
     if (isSymmetric) return { method, signing: verifying, verifying };
     if ((verifying.asymmetricKeyType === 'ec') !== method.startsWith('ES'))
       throw new Error(`the key type is ${verifying.asymmetricKeyType}`);
+    if ((verifying.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin) < rsaBitsMin)
+      throw new Error(`the key has fewer than ${rsaBitsMin} bits`);
     const signing = privateKey === undefined ? undefined : createPrivateKey(Buffer.from(privateKey));
     if (signing !== undefined && !createPublicKey(signing).equals(verifying))
       throw new Error('the keys are not a pair');

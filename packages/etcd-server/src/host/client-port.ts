@@ -5,7 +5,7 @@ import type { NodeId } from '@synod/core';
 import { deferred, describeThrown } from '@synod/core/toolkit';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import type { StoreSettings } from '@synod/node';
-import { anonymousScheduler, simulated } from '@synod/node/internal';
+import { anonymousTurn, simulated } from '@synod/node/internal';
 import type { OpenStore } from '../etcd-server.js';
 import { ClientAccess, type ClientPortSecurity } from '../http/client-access.js';
 import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-limits.js';
@@ -108,7 +108,11 @@ export class ClientPort {
       { connectionsMax: metricsConnectionsMax },
       security,
     );
-    const backend = () => (this.#store && !this.login.isStarting ? this.#store.server.backend : undefined);
+    const backend = () => {
+      const opened = this.#store?.server.backend;
+      // A starting node may not know that authentication is enabled. If it does, it must not wait to catch up.
+      return opened && (opened.access.accounts.isEnabled || !this.login.isStarting) ? opened : undefined;
+    };
     this.#callers = callersOf(this.web.anonymous, backend);
     const access = security.tokens && new ClientAccess(security);
     const authorize = ({ authorization }: { authorization?: string | undefined }, socket: Socket): void => {
@@ -228,8 +232,8 @@ export class ClientPort {
     if (access === 'monitor')
       return async (request, outgoing) => {
         // Metrics take milliseconds, and may need no token.
-        if (!anonymousScheduler.hasTime()) await anonymousScheduler.wait();
-        return outgoing.req.socket.destroyed ? 'delegated' : await handler(request, outgoing);
+        await anonymousTurn(outgoing);
+        return await handler(request, outgoing);
       };
     if (access === 'client')
       return async (request, outgoing) => {
@@ -246,12 +250,14 @@ export class ClientPort {
     const hasOwnTokens = this.#options.security.operatorTokens !== undefined;
     const checked =
       typeof access === 'object' && !hasOwnTokens ? this.login.require(access.root, handler) : handler;
-    return (request, outgoing) => {
+    const needsNoLogin = typeof access === 'object' && access.root === 'forHash';
+    return async (request, outgoing) => {
       const { socket } = outgoing.req;
       if (hasOwnTokens) this.web.anonymous.remove(socket);
       // Not awaited, because diagnostics must not wait for a leader.
       else if (this.web.anonymous.has(socket)) void this.#callers.identify(socket, callOf(request));
-      return checked(request, outgoing);
+      if (needsNoLogin && this.web.anonymous.has(socket)) await anonymousTurn(outgoing);
+      return await checked(request, outgoing);
     };
   }
 }

@@ -19,6 +19,8 @@ export const headerBytesMax = 16 * 1024;
 /** Default limits of the resources that clients can use. */
 export const httpLimits = {
   ...bodyLimits(2 * 2 ** 20),
+  /** Memory for the responses with keys and values that clients have not read yet. */
+  responsesBytesMax: memoryShare(1 / 8, 512 * 2 ** 20),
   connectionsMax: 1024,
   /** Maximum time until the headers of a request are complete. */
   headersTimeoutMs: 10_000,

@@ -1,6 +1,7 @@
+import { once } from 'node:events';
 import * as net from 'node:net';
 import { EventFeed } from '@synod/telemetry/internal';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-stream.js';
 import { HttpServer } from './http-server.js';
 import { type HttpRoute, json } from './routes.js';
@@ -41,6 +42,32 @@ async function raw(port: number, text: string | Uint8Array, waitMs = 300): Promi
 }
 
 describe('the HTTP server', () => {
+  it('limits the memory of unread responses, and never reports a write as refused', async () => {
+    const large = Buffer.alloc(64 * 2 ** 20);
+    const handler = ({ rest }: { rest: string }) => ({ status: 200, body: rest === 'large' ? large : rest });
+    const routes = [
+      { ...echo, handler },
+      { ...echo, method: 'GET', handler },
+    ] as const;
+    const port = await serve(routes, { responsesBytesMax: 100_000 });
+    // No response counts as stalled.
+    const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+    onTestFinished(() => now.mockRestore());
+    const readers = [net.connect(port, '127.0.0.1'), net.connect(port, '127.0.0.1')];
+    for (const socket of readers) {
+      socket.write('GET /keys/large HTTP/1.1\r\nhost: a\r\n\r\n');
+      await once(socket, 'readable');
+    }
+    const send = (method: string, text: string) =>
+      raw(port, `${method} /keys/${text} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`, 60_000);
+    const long = 'x'.repeat(5000);
+    expect(await send('GET', long)).toContain('OVERLOADED');
+    expect(await send('PUT', long)).toBe('');
+    expect(await send('GET', 'short')).toContain('200 OK');
+    for (const socket of readers) socket.destroy();
+    await expect.poll(() => send('GET', long), pollTimeout).toContain('200 OK');
+  });
+
   it('passes the raw path to the handler', async () => {
     const port = await serve([echo]);
     const response = await raw(

@@ -8,9 +8,10 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { type AnonymousConnections, paceInput, runInOrder } from '@synod/node/internal';
+import { type AnonymousConnections, paceInput, requestBytesOf, runInOrder } from '@synod/node/internal';
 import { isLoopback, systemScheduler } from '@synod/node/system';
 import type { RecentTraffic } from '@synod/telemetry/internal';
+import { BufferBudget, tooManyResponses } from '../wire/buffer-budget.js';
 import type { ClientPortSecurity, PortTls } from './client-access.js';
 import { ClientAccess, checkListedHost, checkRebinding } from './client-access.js';
 import { HttpConnections } from './http-connections.js';
@@ -19,17 +20,20 @@ import { type BodyBudget, HttpRequest } from './http-request.js';
 import type { ListenAddress } from './listeners.js';
 import { detectTls, listenOn } from './listeners.js';
 import { applicationErrorOf, errorDocument, RestError, restErrorOf } from './rest-errors.js';
-import { findRoute, type HttpReply, type HttpRoute, sendAnswer, sendError } from './routes.js';
+import {
+  findRoute,
+  type HttpAnswer,
+  type HttpReply,
+  type HttpRoute,
+  sendAnswer,
+  sendError,
+} from './routes.js';
 
 /** Interval in milliseconds at which a draining server checks whether all clients have disconnected. */
 const drainPollMs = 10;
 
 /** The requests of clients. Those of gateways and operators also fail during a restart that no client notices. */
 const storePaths = /^\/(v1\/kv|v3)/;
-
-/** Estimated memory of a request and its response, and of each name or value of a header besides its text. */
-const requestBytes = 8 * 1024;
-const headerPartBytes = 32;
 
 /** An HTTP server with a list of routes. */
 export class HttpServer {
@@ -38,6 +42,7 @@ export class HttpServer {
   readonly anonymous: AnonymousConnections;
   readonly #limits: HttpLimits;
   readonly #budget: BodyBudget;
+  readonly #responses: BufferBudget;
   readonly #access: ClientAccess;
   readonly #connections: HttpConnections;
   /**
@@ -81,6 +86,7 @@ export class HttpServer {
     this.anonymous = this.#connections.anonymous;
     this.markBusy = this.#connections.startRequest.bind(this.#connections);
     this.#budget = { bodyBytesMax: this.#limits.bodyBytesMax, freeBytes: this.#limits.bodiesBytesMax };
+    this.#responses = new BufferBudget(this.#limits.responsesBytesMax);
     const handle = (incoming: http.IncomingMessage, outgoing: http.ServerResponse): void => {
       if (this.anonymous.has(incoming.socket)) this.#holdAnonymous(incoming, outgoing);
       runInOrder(outgoing, () => void this.#handle(incoming, outgoing));
@@ -246,16 +252,22 @@ export class HttpServer {
   }
 
   /** Counts a request from its arrival, because pipelined requests need memory while they wait. */
-  #holdAnonymous(
-    { socket, url = '', rawHeaders }: http.IncomingMessage,
-    outgoing: http.ServerResponse,
-  ): void {
-    const bytes = rawHeaders.reduce(
-      (sum, part) => sum + headerPartBytes + part.length,
-      requestBytes + url.length,
-    );
+  #holdAnonymous(incoming: http.IncomingMessage, outgoing: http.ServerResponse): void {
+    const [{ socket }, bytes] = [incoming, requestBytesOf(incoming)];
     this.anonymous.hold(socket, bytes);
     outgoing.once('close', () => this.anonymous.hold(socket, -bytes));
+  }
+
+  /** Counts a response until the client has read it. */
+  #holdResponse(outgoing: http.ServerResponse, { body }: HttpAnswer): void {
+    const holder = { reset: () => void outgoing.destroy() };
+    if (outgoing.destroyed) return;
+    // Node.js keeps a text and its encoding.
+    if (this.#responses.hold(holder, typeof body === 'string' ? 2 * body.length : body.length))
+      return void outgoing.once('close', () => this.#responses.release(holder));
+    // A write has taken effect, so it must not look refused.
+    if (outgoing.req.method !== 'GET' && outgoing.req.method !== 'HEAD') return holder.reset();
+    throw new RestError({ code: 'OVERLOADED', message: tooManyResponses.message, retryable: true });
   }
 
   async #handle(incoming: http.IncomingMessage, outgoing: http.ServerResponse): Promise<void> {
@@ -274,6 +286,7 @@ export class HttpServer {
       if (!this.#security.hasLogins && found.route.access !== 'anyone')
         this.anonymous.remove(incoming.socket);
       reply = await found.route.handler(request, outgoing);
+      if (typeof reply === 'object' && found.route.access === 'client') this.#holdResponse(outgoing, reply);
       if (typeof reply === 'object' && found.route.path.startsWith('/v1/kv'))
         this.#traffic?.response(
           `${found.route.method} ${found.route.path}`,

@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, onAbort, parseFunctions, parseKnown } from '@synod/core/toolkit';
-import { runInOrder } from '@synod/node/internal';
+import { anonymousTurn, runInOrder } from '@synod/node/internal';
 import type { NodeObserver } from '@synod/telemetry';
 import { ClientAccess } from './client-access.js';
 import { HttpRequest } from './http-request.js';
@@ -57,6 +57,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
       request = new HttpRequest(outgoing, found, budget);
       access.check(request, found.route.access);
       await new Promise<void>((resolve) => runInOrder(outgoing, resolve));
+      if (found.route.access === 'monitor') await anonymousTurn(outgoing);
       const reply = await found.route.handler(request, outgoing);
       if (typeof reply === 'object') sendAnswer(outgoing, reply, true);
       else endWith(node.ended, outgoing);

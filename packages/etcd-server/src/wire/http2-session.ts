@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/wire';
-import { schedulerOf, spendCredit } from '@synod/node/internal';
+import { runWhileOpen, schedulerOf, spendCredit } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
@@ -179,8 +179,9 @@ export class Http2Session implements StreamOwner {
   }
 
   #receiveLater(): void {
-    if (this.#opening === undefined) schedulerOf(this.#socket).later(() => this.#receive());
-    else void this.#opening.then(() => this.#receive());
+    const receive = () => this.#receive();
+    if (this.#opening !== undefined) void this.#opening.then(receive);
+    else if (!this.#socket.destroyed) runWhileOpen(schedulerOf(this.#socket), this.#socket, receive);
   }
 
   #regulateInput(): void {

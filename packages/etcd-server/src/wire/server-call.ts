@@ -131,8 +131,8 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   #inputState: 'open' | 'ended' | 'done' = 'open';
   #listener: StreamListener<object> | undefined;
   #isHandling = false;
-  /** Whether the requests of a stream wait for a later turn of the event loop. */
-  #isWaiting = false;
+  /** Set while the requests of a stream wait for a later turn of the event loop. */
+  #resume: (() => void) | undefined;
   #isFull = false;
   /** The response that is being encoded in steps, and those behind it. */
   readonly #unencoded: object[] = [];
@@ -230,6 +230,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     if (this.#error !== undefined) this.#controller?.abort(this.#error);
     if (this.route.kind === 'unary') return;
     this.host.streams.delete(this);
+    if (this.#resume !== undefined) anonymousScheduler.cancel(this.#resume);
     // Deferred, because the handler may be in the middle of `write`, or may not have returned its listener yet.
     queueMicrotask(() => this.#guarded(() => this.#listener?.onClose?.()));
   }
@@ -374,12 +375,13 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Returns true if the time of this turn is up. One chunk or a backlog can hold thousands of requests. */
   #awaitsTurn(): boolean {
     const scheduler = this.host.refusal === undefined ? systemScheduler : anonymousScheduler;
-    if (this.#isWaiting || this.#input.bytes.length === 0 || scheduler.hasTime()) return this.#isWaiting;
-    this.#isWaiting = true;
-    scheduler.later(() => {
-      this.#isWaiting = false;
+    if (this.#resume !== undefined) return true;
+    if (this.#input.bytes.length === 0 || scheduler.hasTime()) return false;
+    this.#resume = () => {
+      this.#resume = undefined;
       this.#process();
-    });
+    };
+    scheduler.later(this.#resume);
     return true;
   }
 

@@ -1,8 +1,10 @@
 /** The scheduler of the process, and the pacing of HTTP/1.1 and WebSocket input with it. */
-import type { ServerResponse } from 'node:http';
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { scheduler as eventLoop } from 'node:timers/promises';
 import { Scheduler } from '../scheduler.js';
+import { memoryShare } from './process-memory.js';
 import { systemClock } from './system-clock.js';
 
 /**
@@ -17,18 +19,49 @@ export const systemScheduler: Scheduler = new Scheduler(
   (callback) => void eventLoop.yield().then(callback),
 );
 
-/** Time between two turns of {@link anonymousScheduler}, in milliseconds. */
-const pauseMs = 40;
+/** Time between two turns of {@link anonymousScheduler}, and the most that new connections add to it, in milliseconds. */
+const pauseMs = { usual: 40, accepting: 360 };
 let nextTurn: Promise<void> | undefined;
+let hasAccepted = false;
 
 /**
  * The scheduler for clients that have not authenticated. Its turns are rare, so it gets at most a quarter of the time.
- * In between, the event loop turns quickly, which matters because Node.js accepts one connection in each turn.
+ * Cancel the tasks of a closed connection, because a flood can add them faster than they run.
  */
 export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callback) => {
-  nextTurn ??= eventLoop.wait(pauseMs).then(() => (nextTurn = undefined));
+  nextTurn ??= pause().then(() => (nextTurn = undefined));
   void nextTurn.then(() => eventLoop.yield()).then(callback);
 });
+
+/**
+ * Node.js accepts one connection in each turn of the event loop, and those of authenticated clients wait in the same
+ * queue as a flood. So the pause continues while that queue is being emptied.
+ */
+async function pause(): Promise<void> {
+  await eventLoop.wait(pauseMs.usual);
+  const endMs = performance.now() + pauseMs.accepting;
+  while (hasAccepted && performance.now() < endMs) {
+    hasAccepted = false;
+    await eventLoop.yield();
+  }
+}
+
+/** Like {@link Scheduler.later}, but cancels the task if `owner` emits `close` first. */
+export function runWhileOpen(scheduler: Scheduler, owner: EventEmitter, task: () => void): void {
+  const cancel = (): void => scheduler.cancel(run);
+  const run = (): void => {
+    owner.off('close', cancel);
+    task();
+  };
+  owner.once('close', cancel);
+  scheduler.later(run);
+}
+
+/** Resolves when there is time for a costly response that anyone may ask for, and never if its client disconnects. */
+export async function anonymousTurn(response: ServerResponse): Promise<void> {
+  if (!anonymousScheduler.hasTime())
+    await new Promise<void>((resolve) => runWhileOpen(anonymousScheduler, response, resolve));
+}
 
 /** For each anonymous TCP socket, the bytes that it may still send at the pace of other clients, to authenticate. */
 const credits = new WeakMap<Socket, number>();
@@ -39,6 +72,7 @@ const resumers = new WeakMap<Socket, () => void>();
 /** Sets whether the client of a socket has yet to authenticate. Default `false`. */
 export function setAnonymous(socket: Socket, isAnonymous: boolean): void {
   const tcp = tcpOf(socket);
+  hasAccepted ||= isAnonymous;
   if (isAnonymous) credits.set(tcp, creditBytes);
   else if (credits.delete(tcp)) resumers.get(tcp)?.();
 }
@@ -63,27 +97,38 @@ export function tcpOf(socket: Socket): Socket {
 const sliceBytes = 2048;
 const pipelinedMax = 256;
 
-/** Number of pipelined requests that wait, by connection. */
-const pipelined = new WeakMap<Socket, number>();
+/** What each pipelined request that waits is charged, by connection. */
+const pipelined = new WeakMap<Socket, number[]>();
+/** Memory that is left for the waiting requests of all connections, apart from the first of each. */
+let pipelinedBytesLeft = memoryShare(1 / 16, 128 * 2 ** 20);
+
+/** Estimates the memory of a request and its response, without their bodies. */
+export function requestBytesOf({ url = '', rawHeaders }: IncomingMessage): number {
+  return rawHeaders.reduce((sum, part) => sum + 32 + part.length, 8 * 1024 + url.length);
+}
 
 /**
  * Runs the handler of an HTTP/1.1 request once the earlier responses on its connection are complete (RFC 9112 §9.3.2),
  * and never if the connection closes first. Before that, Node.js would not report a disconnect to the handler. A
- * connection with more than 256 waiting requests is closed.
+ * connection is closed if it has more than 256 waiting requests, or if they exceed the memory for all connections.
  */
 export function runInOrder(response: ServerResponse, handle: () => void): void {
   if (response.socket !== null) return handle();
   const { socket } = response.req;
-  const count = (change: number): number => {
-    const total = (pipelined.get(socket) ?? 0) + change;
-    pipelined.set(socket, total);
-    return total;
+  const queue = pipelined.get(socket) ?? [];
+  const release = (bytes = 0): void => {
+    pipelinedBytesLeft += bytes;
   };
+  if (!pipelined.has(socket)) socket.once('close', () => queue.splice(0).forEach(release));
+  pipelined.set(socket, queue);
   spendCredit(socket, creditBytes);
-  if (count(1) > pipelinedMax) socket.destroy();
+  const bytes = queue.length === 0 ? 0 : requestBytesOf(response.req);
+  if (queue.length >= pipelinedMax || bytes > pipelinedBytesLeft) return void socket.destroy();
+  pipelinedBytesLeft -= bytes;
+  queue.push(bytes);
   response.once('socket', () => {
-    count(-1);
-    schedulerOf(socket).later(() => socket.destroyed || handle());
+    release(queue.shift());
+    runWhileOpen(schedulerOf(socket), response, () => socket.destroyed || handle());
   });
 }
 
@@ -104,14 +149,15 @@ export function paceInput(socket: Socket): void {
   socket.emit = (event: string, ...args: unknown[]): boolean => {
     const [chunk] = args;
     const isAnonymous = credits.has(tcpOf(socket));
-    if (event === 'close' && pipelined.get(socket) && !isAnonymous) {
+    if (event === 'close') anonymousScheduler.cancel(resume);
+    if (event === 'close' && pipelined.get(socket)?.length && !isAnonymous) {
       // Node.js aborts every waiting request with an error of its own, and many connections can close at once.
       systemScheduler.later(() => Reflect.apply(emit, socket, [event, ...args]));
       return true;
     }
     if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
     // An anonymous client cannot pile up requests.
-    isWaiting ||= (isAnonymous && Boolean(pipelined.get(socket))) || !schedulerOf(socket).hasTime();
+    isWaiting ||= (isAnonymous && Boolean(pipelined.get(socket)?.length)) || !schedulerOf(socket).hasTime();
     if (isWaiting) {
       socket.pause().unshift(chunk);
       schedulerOf(socket).later(resume);
