@@ -250,6 +250,12 @@ test('a candidacy outlasts a full disk and work that throws, and pauses between 
   ]);
 });
 
+test('a client leaves a member whose disk is full', async () => {
+  const { client } = clientOf(Object.assign(member('one'), { mode: 'full' }).channel, member('two').channel);
+  await expect(client.session()).rejects.toMatchObject({ code: 'NO_SPACE' });
+  expect((await client.session()).isAlive).toBe(true);
+});
+
 test('all waiters of a long queue give up together when the store is unreachable', async () => {
   const one = Object.assign(member('one'), { mode: 'down' });
   const { client } = clientOf(one.channel);

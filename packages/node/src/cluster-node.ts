@@ -11,6 +11,7 @@ import {
   type LogIndex,
   type Membership,
   type NodeId,
+  StorageFullError,
 } from '@synod/core';
 import { BytePool } from '@synod/core/toolkit';
 import { BatchWindow } from './calls/batch-window.js';
@@ -19,6 +20,7 @@ import type { PeerCalls } from './calls/peer-calls.js';
 import type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
 import { Retries } from './calls/retries.js';
+import { hasReserveFor } from './disk/disk-space-watch.js';
 import { NotLeaderError, type StateDivergedError } from './errors.js';
 import type { NodeEvent } from './events.js';
 import { EarlyElections, handOver } from './leadership.js';
@@ -207,6 +209,10 @@ export class ClusterNode<Result> {
         return Promise.reject(
           this.ended.reason ?? this.#loop.removal ?? new NotLeaderError('no leader is known', undefined),
         );
+      // This node is about to drop new entries, so the caller would wait for the result in vain.
+      const { space } = this.platform.storage;
+      if (space?.isFull && !freesSpace && !hasReserveFor(space, 'commandsThatFreeSpace'))
+        return Promise.reject(new StorageFullError('a proposal'));
       const method = freesSpace ? methods.submitFreeing : methods.submit;
       return this.peers.callFor(readIndex, leader, method, bytes, this.requestTimeoutMs);
     });

@@ -142,6 +142,9 @@ describe('a full disk', () => {
     await next.node.propose(add(50));
     const total = next.counter.total;
     expect([51, 61]).toContain(total);
+    await expect.poll(() => full.node.platform.storage.space?.reserveLeft).toBe(0);
+    // It could not apply a command that it passes on.
+    await expect(full.node.submit(add(1000))).rejects.toMatchObject({ code: 'STORAGE_FULL', effect: 'none' });
     // New writes do not fit on this disk, but the node still takes part.
     expect(full.node.leader).toBe(next.id);
     expect(full.counter.total).toBeLessThan(total);

@@ -369,6 +369,8 @@ export class Connection {
   /** Applies the remedy for a failure, unless a concurrent call has done so. Returns whether there is one. */
   #recover(verdict: Verdict, route: Route, metadata: ChannelRequest['metadata']): boolean {
     const { remedy, keepsConnection } = verdict;
+    // Perhaps only this member's disk is full.
+    if (verdict.code === 'NO_SPACE') this.leave(route);
     if (remedy === 'none' || (remedy === 'logIn' && this.settings.user === undefined)) return false;
     if (remedy === 'logIn' && metadata === this.#metadata) this.#metadata = undefined;
     if (remedy === 'failOver') this.leave(route, keepsConnection);
