@@ -39,7 +39,8 @@ export interface ConnectOptions {
   ) => ClientSocket;
   /**
    * Called with the new `context.epoch` when the client finds that the cluster was restored or recovered. Acknowledged
-   * commands may then be lost, so give up what they have granted, such as a lock.
+   * commands may then be lost, so give up what they have granted, such as a lock. From then on, the client uses no node
+   * of an earlier epoch.
    */
   readonly onEpoch?: ((epoch: number) => void) | undefined;
 }

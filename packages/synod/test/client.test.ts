@@ -1,6 +1,6 @@
 /** Clients that are not nodes: commands and views over WebSocket, also after interruptions. */
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -40,28 +40,39 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-const openNode = () =>
+const openNode = (folder = 'n1') =>
   open({
     machine: config,
     id: 'n1',
-    directory,
+    directory: join(directory, folder),
     serve: { port, commands: ['set', 'fail'], views: ['flags'], origins: ['https://example.org'] },
   });
 
-it('a client learns of a new epoch', async () => {
+it('a client learns of a new epoch before its first answer, and then uses no node of the old one', async () => {
   const onEpoch = vi.fn();
   await using old = await openNode();
   await old.read(() => true);
   const client = connect<typeof config>(`ws://127.0.0.1:${port}`, { WebSocket, onEpoch });
   onTestFinished(() => client.close());
-  // The ping, whose answer has the epoch, is sent when the connection opens.
-  for (const name of ['a', 'b']) await client.commands.set({ name, on: true });
+  await client.commands.set({ name: 'a', on: true });
   await old.close();
   expect(onEpoch).not.toHaveBeenCalled();
-  await recoverQuorum({ directory });
-  await using _recovered = await openNode();
-  await vi.waitFor(() => expect(onEpoch).toHaveBeenCalledOnce(), 60_000);
+  await cp(join(directory, 'n1'), join(directory, 'new'), { recursive: true });
+  await recoverQuorum({ directory: join(directory, 'new') });
+  await using recovered = await openNode('new');
+  await client.commands.set({ name: 'b', on: true }, { timeoutMs: 60_000 });
   expect(onEpoch.mock.calls[0]?.[0]).toBeGreaterThan(0);
+  await recovered.close();
+
+  await using returned = await openNode();
+  const call = client.commands.set({ name: 'c', on: true }, { timeoutMs: 120_000 });
+  const read = () => client.read('flags', { timeoutMs: 20 });
+  await vi.waitFor(() => expect(read()).rejects.toThrow('earlier epoch'), 60_000);
+  expect(await returned.read((state) => [...state.flags.keys()])).toEqual(['a']);
+  await returned.close();
+  await using _again = await openNode('new');
+  expect(await call).toBe(3);
+  expect(onEpoch).toHaveBeenCalledOnce();
 });
 
 it('calls are executed once, and views continue with the newest value, when the node restarts', async () => {

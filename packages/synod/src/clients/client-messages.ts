@@ -11,6 +11,15 @@ import { decode, encode } from '../state/codec.js';
  */
 export const callTimeoutMsMax = 5 * 60_000;
 
+/** WebSocket close code of a node whose epoch is earlier than one that the client has seen. */
+export const earlierEpochCode = 4000;
+
+/**
+ * The latest epoch that the sender knows, unless it is 0. A client sends it before its requests, and a node before its
+ * first answer from that epoch.
+ */
+export type EpochMessage = readonly [number: 0, type: 'epoch', epoch: number];
+
 /** Calls a command. */
 export type CallMessage = readonly [
   number: number,
@@ -54,6 +63,7 @@ export type ClientMessage =
   | CallMessage
   | ReadMessage
   | WatchMessage
+  | EpochMessage
   /** Ends a call, read or subscription. */
   | readonly [number: number, type: 'end']
   /** Asks whether the node is up to date. The reply also shows that the connection works. */
@@ -61,14 +71,9 @@ export type ClientMessage =
 
 /** A message from a node to a client. */
 export type ServerMessage =
-  /** The answer to a ping also says for each watch how many milliseconds it is behind the node, and has the epoch. */
-  | readonly [
-      number: number,
-      type: 'value',
-      value: unknown,
-      lags?: ReadonlyMap<number, number>,
-      epoch?: number,
-    ]
+  | EpochMessage
+  /** The answer to a ping also says for each watch how many milliseconds it is behind the node. */
+  | readonly [number: number, type: 'value', value: unknown, lags?: ReadonlyMap<number, number>]
   | readonly [
       number: number,
       type: 'error',

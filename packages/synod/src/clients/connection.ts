@@ -5,7 +5,13 @@
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
-import { type ClientMessage, decodeMessage, encodeMessage, type ServerMessage } from './client-messages.js';
+import {
+  type ClientMessage,
+  decodeMessage,
+  earlierEpochCode,
+  encodeMessage,
+  type ServerMessage,
+} from './client-messages.js';
 
 /** The part of the platform's WebSocket that is used. */
 export interface ClientSocket {
@@ -60,8 +66,9 @@ const optionByStatus: Readonly<Record<string, string>> = {
 
 /** The connection. */
 export class ClientConnection {
-  /** Called when a node that is up to date has another epoch than the one before. */
+  /** Called when a node has a later epoch than the earlier answers. */
   onEpoch: ((epoch: number) => void) | undefined;
+  /** The latest epoch of an answer. Nodes of earlier epochs refuse this client. */
   #epoch: number | undefined;
   readonly #urls: readonly string[];
   readonly #createSocket: (url: string) => ClientSocket;
@@ -97,6 +104,8 @@ export class ClientConnection {
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** The HTTP status with which the last attempt to connect was refused, if the platform tells it. */
   #status: string | undefined;
+  /** Whether the last node that accepted a connection has closed it because of its epoch. */
+  #metEarlierEpoch = false;
   #isClosed = false;
 
   /** @param urls - Addresses of one or more nodes. After a failure the next one is tried. */
@@ -122,6 +131,8 @@ export class ClientConnection {
   /** Why the node does not answer. Browsers do not tell why a connection failed, so this names the usual reasons. */
   get problem(): string {
     if (this.#socket !== undefined) return 'the node is silent, is overloaded or has no leader';
+    if (this.#metEarlierEpoch)
+      return 'the node belongs to an earlier epoch than the recovered cluster that this client has seen: stop that node, or create a new client';
     const status = this.#status;
     if (status === undefined)
       return 'no node is connected. Check the address, serve.origins and serve.authorize';
@@ -225,6 +236,8 @@ export class ClientConnection {
       if (isOver) return;
       this.#socket = socket;
       this.#status = undefined;
+      this.#metEarlierEpoch = false;
+      if (this.#epoch) socket.send(encodeMessage([0, 'epoch', this.#epoch]));
       for (const request of this.#open.values()) this.#send(request);
       this.ping();
     });
@@ -237,7 +250,10 @@ export class ClientConnection {
       if (!isOver) this.#status = /response: (\d+)/.exec(String(Reflect.get(event, 'message')))?.[1];
       lost();
     });
-    socket.addEventListener('close', lost);
+    socket.addEventListener('close', (event) => {
+      if (Reflect.get(event, 'code') === earlierEpochCode) this.#metEarlierEpoch = true;
+      lost();
+    });
   }
 
   #connectLater(): void {
@@ -254,8 +270,11 @@ export class ClientConnection {
     this.#timer = setTimeout(connect, delayMs * (0.5 + Math.random() / 2));
   }
 
-  #confirm(lags: ReadonlyMap<number, number> | undefined, epoch = 0): void {
+  #confirm(lags: ReadonlyMap<number, number> | undefined): void {
     for (const [number, lagMs] of lags ?? []) this.#open.get(number)?.confirmed?.(lagMs);
+  }
+
+  #learnEpoch(epoch: number): void {
     if (epoch !== (this.#epoch ?? epoch)) queueMicrotask(() => this.onEpoch?.(epoch));
     this.#epoch = epoch;
   }
@@ -267,9 +286,13 @@ export class ClientConnection {
     } catch {
       return this.#drop();
     }
-    if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) this.#silentPings = 0;
+    if (message[1] === 'epoch') return this.#learnEpoch(message[2]);
+    if (message[1] === 'value' && (message[0] !== 0 || message[2] === true)) {
+      this.#silentPings = 0;
+      this.#epoch ??= 0;
+    }
     if (message[0] === 0) {
-      if (message[1] === 'value' && message[2] === true) this.#confirm(message[3], message[4]);
+      if (message[1] === 'value' && message[2] === true) this.#confirm(message[3]);
       this.#attempts = 0;
       this.#silentPingsMax = silentPingsMin;
     }

@@ -17,6 +17,7 @@ import {
   type ClientMessage,
   callTimeoutMsMax,
   decodeMessage,
+  earlierEpochCode,
   encodeMessage,
   type ReadMessage,
   type ServerMessage,
@@ -71,6 +72,8 @@ export class ServedClient {
   readonly #watches = new Map<number, Progress>();
   /** The token of the first call. A connection cannot get further shares of memory by changing it. */
   #token: string | undefined;
+  /** The epoch that the client was last told. */
+  #epoch = 0;
   #isAnsweringPing = false;
   #isAlive = true;
   #isClosed = false;
@@ -133,6 +136,7 @@ export class ServedClient {
     const [number, type] = message;
     if (type === 'end') return this.#open.get(number)?.abort();
     if (type === 'ping') return void this.#answerPing(number);
+    if (type === 'epoch') return this.#checkEpoch(message[2]);
     if (this.#open.has(number) || !['call', 'read', 'watch'].includes(type))
       return this.#socket.close(1007, 'malformed message');
     const abort = new AbortController();
@@ -143,6 +147,12 @@ export class ServedClient {
       .finally(() => this.#open.delete(number));
   }
 
+  /** The requests that follow are not processed on a socket that is closing. */
+  #checkEpoch(known: unknown): void {
+    if (typeof known !== 'number') this.#socket.close(1007, 'malformed message');
+    else if (this.#offer.node.reads.epoch < known) this.#socket.close(earlierEpochCode);
+  }
+
   async #answerPing(number: number): Promise<void> {
     if (this.#isAnsweringPing) return;
     this.#isAnsweringPing = true;
@@ -150,7 +160,7 @@ export class ServedClient {
     const isCurrent = await reads.read(() => true, pingRead).catch(() => false);
     this.#isAnsweringPing = false;
     const lags = [...this.#watches].map(([watch, progress]) => [watch, reads.lagOf(progress)] as const);
-    await this.#send([number, 'value', isCurrent, new Map(lags), reads.epoch]);
+    await this.#send([number, 'value', isCurrent, new Map(lags)]);
   }
 
   async #answer(
@@ -261,6 +271,11 @@ export class ServedClient {
 
   async #send(message: ServerMessage): Promise<void> {
     if (this.#isClosed) return;
+    const { epoch } = this.#offer.node.reads;
+    if (epoch !== this.#epoch) {
+      this.#epoch = epoch;
+      void this.#send([0, 'epoch', epoch]);
+    }
     const bytes = encodeMessage(message);
     await this.#write(bytes.length, (done) => this.#socket.send(bytes, done));
   }
