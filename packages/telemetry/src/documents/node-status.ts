@@ -15,14 +15,7 @@ export function describeNode(
   if (node === undefined)
     return { state: 'starting', reason: 'it is opening its storage', addresses: { peer: '', client: '' } };
   const { state, isReady, reason, engine, founders, admission, ...rest } = node.status();
-  const {
-    applied: _,
-    stall,
-    isRemoved: _removed,
-    mismatches: _mismatches,
-    connected: _connected,
-    ...replica
-  } = rest;
+  const { applied: _, stall, isRemoved, mismatches: _mismatches, connected: _connected, ...replica } = rest;
   const { peer = '', client = '' } = node.urlsOf(node.id);
   const system = systemOf(node.platform);
   const isFull = node.platform.storage.space?.isFull === true;
@@ -43,6 +36,7 @@ export function describeNode(
     founders,
     state,
     ready: isReady,
+    ...(isRemoved && { removed: true }),
     ...(stall !== undefined && { stall }),
     ...(reason !== undefined && { reason }),
     ...(problems.length > 0 && { problems }),

@@ -74,6 +74,8 @@ export interface NodeStatusDocument {
   readonly state: NodeState;
   /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
   readonly ready?: boolean;
+  /** Whether the node knows that it was removed from the cluster; absent unless it does. */
+  readonly removed?: boolean;
   /** How the node has stopped making progress; absent unless it has. */
   readonly stall?: string;
   /** Why the node is not `running`, has no leader, or conflicts with a peer. */

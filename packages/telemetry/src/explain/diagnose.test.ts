@@ -265,6 +265,7 @@ describe('findings', () => {
     ['DISK_SLOW n1', { signals: { n1: { ...slowDisk, ...serving({ slow: 100, totalMs: 40_000 }) } } }],
     ['HEAVY_LOAD n1', { signals: { n1: serving(lists) } }],
     ['OTHER_EPOCH n1', { signals: { n1: { history: [often('otherEpoch')] } } }],
+    ['NODE_REMOVED n1', { observer: 'n1', missing: ['n2', 'n3'], status: { n1: { removed: true } } }],
     ['UNKNOWN_PEER n1', { signals: { n1: { history: [often('refusedNode')] } } }],
     ['NO_STATUS n3', { missing: ['n3'], links: { n3: { silentMs: 3_400, isReceiving: true } } }],
     [

@@ -27,7 +27,14 @@ import {
 import { isOfKind } from './finding-kinds.js';
 import { historyOf } from './history.js';
 import { clockFaults, linkFaults } from './link-rules.js';
-import { absentMembers, otherEpochs, restartingMembers, timingFaults, unknownPeers } from './member-rules.js';
+import {
+  absentMembers,
+  otherEpochs,
+  removalOf,
+  restartingMembers,
+  timingFaults,
+  unknownPeers,
+} from './member-rules.js';
 import { frequentElections, outageOf, unexplainedFault } from './progress-rules.js';
 import { nodeFaults, storeFaults } from './resource-rules.js';
 
@@ -35,10 +42,11 @@ import { nodeFaults, storeFaults } from './resource-rules.js';
 export function diagnose(observation: Observation): ExplainDocument {
   const view = viewOf(observation);
   const { timeMs, nodes, leader, observer } = view;
-  const causes = causesOf(view);
-  const outage = outageOf(view);
+  const removal = removalOf(view);
+  const causes = removal ? [] : causesOf(view);
+  const outage = removal ?? outageOf(view);
   const delaying = causes.filter(({ code }) => !isOfKind(code, 'harmless'));
-  const faults = [...delaying, ...unexplained(view, delaying, outage)];
+  const faults = removal ? [] : [...delaying, ...unexplained(view, delaying, outage)];
   const symptoms = [
     ...faults,
     ...(outage ? [outage] : []),
@@ -190,7 +198,10 @@ function answersOf(
 ): ExplainDocument['answers'] {
   const causes = faults.map(({ cause }) => cause);
   return {
-    leader: outage?.code === 'NO_LEADER' ? [outage.cause, ...causes] : [`${view.leader} is the leader.`],
+    leader:
+      outage !== undefined && outage.code !== 'WRITES_BLOCKED'
+        ? [outage.cause, ...causes]
+        : [`${view.leader} is the leader.`],
     writes: [outage?.cause ?? writePath(view), ...causes],
     behind: behind(view, faults),
     refused: [

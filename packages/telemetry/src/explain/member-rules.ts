@@ -24,6 +24,21 @@ interface Member extends ObservedNode {
 
 type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
 
+/** Reports that the observer was removed. Its other findings would then blame the members that no longer talk to it. */
+export function removalOf({ reports, observer }: ClusterView): Symptom | undefined {
+  const own = reports.find(({ id }) => id === observer);
+  if (own?.removed !== true) return undefined;
+  return {
+    code: 'NODE_REMOVED',
+    severity: 'critical',
+    nodes: [observer],
+    cause: `${observer} was removed from the cluster.`,
+    effect: 'It serves no clients, and cannot tell the state of the cluster.',
+    evidence: [{ node: observer, fact: own.reason ?? own.state }],
+    next: `Stop ${observer}, or add it again. Run synod explain against a member.`,
+  };
+}
+
 /** Returns at most one finding for each node that has no working link. */
 export function absentMembers(view: ClusterView): readonly Symptom[] {
   const own = view.links.filter(({ from }) => from === view.observer);

@@ -107,7 +107,7 @@ function noLeader(view: ClusterView): Symptom {
     })),
     next:
       most < quorum
-        ? 'Bring the missing voters back. Run synod explain against them too: they may have a leader on the other side of a partition.'
+        ? 'Bring the missing voters back. Run synod explain against them too: they may have a leader on the other side of a partition. If their disks are lost, see synod recover-quorum --help.'
         : `Ask again in five seconds. If disks or links are slower than the election timeout, raise ${adviceFor(view).electionFlag}.`,
   };
 }
