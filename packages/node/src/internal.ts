@@ -16,6 +16,7 @@ export {
 export { type NodeCaller, withAdvice } from './system/advice.js';
 export { AnonymousConnections } from './system/anonymous-connections.js';
 export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
+export { firstNumberAfter } from './system/backup/first-number.js';
 export * from './system/certificates-in-use.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
 export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-file.js';

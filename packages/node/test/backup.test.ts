@@ -7,6 +7,7 @@ import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import { type NodeOptions, openNode } from '../src/index.js';
+import { firstNumberAfter } from '../src/internal.js';
 import { openSystemPlatform } from '../src/system.js';
 import { add, Counter } from './counter.js';
 
@@ -124,6 +125,14 @@ describe('a new cluster', () => {
     await useWalDirectory(at('new', 'a'), async (files) => expect(await files.list('.')).toContain('wal'));
   });
 
+  it('warns if the clock is behind the backup', async () => {
+    const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warnings.mockRestore());
+    const createdMs = Date.now() + 3_600_000;
+    expect(firstNumberAfter(1, createdMs)).toBeGreaterThan(1000 * createdMs);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('correct the clock'), expect.anything()]]);
+  });
+
   it('is refused if the clock gives no number above those of the data', async () => {
     await create();
     const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 3_600_000);
@@ -149,6 +158,9 @@ describe('scheduled backups', () => {
     await fs.writeFile(foreign, '');
     const first = await start(at('n1'), options(100));
     await first.add(7);
+    // As if the clock had been ahead.
+    const future = at('backups', `n1-${first.node.epoch}-2999-01-01T00-00-00.000Z.backup`);
+    await fs.writeFile(future, '');
     const count = saved.length;
     await vi.waitUntil(() => saved.length >= count + 3, { timeout: 60_000 });
     await first.node.stop();
@@ -159,6 +171,7 @@ describe('scheduled backups', () => {
       (await fs.readdir(at('backups'))).map((name) => at('backups', name)).filter((file) => file !== foreign);
     await expect.poll(own, { timeout: 60_000 }).toHaveLength(2);
     await fs.access(foreign);
+    expect(await own()).not.toContain(future);
     const machine = new Counter();
     const { header } = await readBackup((await own())[1] ?? '', machine);
     expect([machine.total, header.createdMs >= newestMs]).toEqual([7, true]);

@@ -1,4 +1,5 @@
 /** Nodes that return, move or run on the wrong directory. Whole recoveries are in `recovery-table.e2e.test.ts`. */
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clearMark } from '@synod/node/system';
 import { cleanUp } from '@synod/testing/processes';
@@ -50,6 +51,22 @@ it.concurrent('stops a founder that has founded an empty cluster on a wiped disk
   await wiped.node.close();
   await expect(site.start('wiped', 'n1', at('n1'))).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
   expect(await alone.read()).toEqual(['first', 'second']);
+});
+
+it.concurrent('starts with damaged records of its peers, but not with a damaged record of its copies', async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const { founder, others, at } = await grow(site, ['n2']);
+  await founder.node.close();
+  const directory = join(site.root, 'old', 'n1');
+  const marks = (await readdir(directory)).filter((name) => name.endsWith('.mark'));
+  expect(marks).toContain('peer-addresses.mark');
+  for (const name of marks) await writeFile(join(directory, name), 'damaged');
+  const restarted = await site.start('old', 'n1', at('n1'));
+  await restarted.write('second');
+  expect(await first(others).read()).toEqual(['first', 'second']);
+  await restarted.node.close();
+  await writeFile(join(directory, 'disowned.mark'), 'damaged');
+  await expect(site.start('old', 'n1', at('n1'))).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
 });
 
 it.concurrent('accepts a node at another address only after its move was announced', async (test) => {

@@ -1,7 +1,7 @@
 /** Nodes of `embed` and `open` on real directories and sockets, behind one interface. */
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EngineKind } from '@synod/core';
+import { type EngineKind, isSynodError } from '@synod/core';
 import { reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { expect, type TestContext, vi } from 'vitest';
 import { WebSocket } from 'ws';
@@ -54,9 +54,9 @@ function notesOf(client: Client): Notes {
     async write(text) {
       // A write whose outcome is unknown can be repeated.
       await vi.waitFor(() => keys.put(text, '', { timeoutMs }), timeoutMs);
-      const lock = await client.lock(text, { timeoutMs });
-      await lock.release();
-      return Number(lock.token);
+      // So can a lock whose session has expired while the store was down or the machine was busy.
+      const take = () => client.withLock(text, ({ token }) => Number(token), { timeoutMs });
+      return await vi.waitFor(take, timeoutMs);
     },
     async read(limitMs = timeoutMs) {
       const texts: string[] = [];
@@ -125,9 +125,9 @@ export class Site {
         if ('refusal' in event) refusals.add((event.refusal as { code: string }).code);
       },
     };
-    const started = await (this.product === 'store'
-      ? startStore(options, port)
-      : startMachine(options, port));
+    const started = await untilJoined<Omit<RealNode, 'refusals'>>(() =>
+      this.product === 'store' ? startStore(options, port) : startMachine(options, port),
+    );
     started.node.failed.catch((error: unknown) => this.failures.set(`${folder}/${id}`, error));
     this.#opened.push(started.node);
     return { ...started, refusals };
@@ -155,6 +155,16 @@ export class Site {
 }
 
 type Options = Pick<Parameters<typeof embed>[0], 'id' | 'directory'>;
+
+/** A join gives up after 15 seconds, which a machine with a busy disk can exceed. */
+async function untilJoined<Started>(start: () => Promise<Started>, attempts = 4): Promise<Started> {
+  try {
+    return await start();
+  } catch (error) {
+    if (attempts === 1 || !isSynodError(error) || error.code !== 'JOIN_FAILED') throw error;
+    return await untilJoined(start, attempts - 1);
+  }
+}
 
 async function startStore(options: Options, port: number | undefined) {
   const node = await embed({ ...options, ...(port && { serve: { port } }) });
@@ -189,6 +199,7 @@ export async function untilRefusal({ refusals }: RealNode, code: string): Promis
 /** Waits until a node reports that it was removed. */
 export async function untilRemoved({ node }: RealNode): Promise<void> {
   await vi.waitFor(async () => expect((await node.status()).reason).toMatch('was removed'), timeoutMs);
+  expect((await node.explain()).findings).toMatchObject([{ code: 'NODE_REMOVED' }]);
 }
 
 /** Waits until the diagnosis of a node names another epoch. */

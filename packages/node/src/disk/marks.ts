@@ -39,6 +39,13 @@ export class Marks {
     return this.#texts.get(name);
   }
 
+  /** Returns a mark that contains a list as JSON: an empty list if there is no mark, and `undefined` if it is damaged. */
+  getList<Item>(name: string): readonly Item[] | undefined {
+    const text = this.get(name) ?? '[]';
+    // The storage replaces the text of a damaged mark with a sentence.
+    return text.startsWith('[') ? (JSON.parse(text) as Item[]) : undefined;
+  }
+
   /**
    * Sets a mark, or removes it if `text` is `undefined`. Resolves when the change is durable or the attempt has failed.
    * On a full disk, the attempt is repeated.

@@ -21,7 +21,8 @@ export class PeerAddresses {
   constructor(marks: Marks, book: AddressBook) {
     this.#marks = marks;
     this.#book = book;
-    this.#accepted = new Map(JSON.parse(marks.get(markName) ?? '[]') as [NodeId, Addresses][]);
+    // If the mark is damaged, the addresses are recorded again as the peers connect.
+    this.#accepted = new Map(marks.getList<[NodeId, Addresses]>(markName));
   }
 
   /** Returns whether a peer was last accepted with another address. */

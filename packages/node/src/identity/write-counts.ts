@@ -10,7 +10,7 @@
  * A process whose writes are missing is *disowned*. The node never works with a peer that has followed such a process,
  * because their logs may differ at the same index and term. This also holds after an operator has cleared the mark `lost`.
  */
-import type { NodeId } from '@synod/core';
+import { type NodeId, SynodError } from '@synod/core';
 import type { Marks } from '../disk/marks.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import { type WriteCount, writeIdentityMessage } from './identity-messages.js';
@@ -61,7 +61,11 @@ export class WriteCounts {
 
   /** The processes of this node whose later writes its storage is known to lack, with the counts that it does have. */
   get disowned(): readonly WriteCount[] {
-    return JSON.parse(this.#loop.marks.get('disowned') ?? '[]') as WriteCount[];
+    const { id, marks } = this.#loop;
+    const disowned = marks.getList<WriteCount>('disowned');
+    if (disowned !== undefined) return disowned;
+    const message = `the mark "disowned" is damaged, so ${id} cannot tell which peers have followed a copy of its directory: replace the node`;
+    throw new SynodError({ code: 'STORAGE_CORRUPT', message });
   }
 
   /** Returns the highest count that a peer has reported. */

@@ -103,7 +103,9 @@ async function post(
       ? requestHttps(url, { ...options, ...(tls === undefined ? {} : tlsOptionsOf(tls)) }, resolve)
       : requestHttp(url, options, resolve);
     sent
-      .on('error', reject)
+      .on('error', (error) =>
+        reject(options.signal.aborted ? new Error(`it has not answered within ${attemptMs} ms`) : error),
+      )
       .on(
         'close',
         onAbort(signal, () => sent.destroy()),

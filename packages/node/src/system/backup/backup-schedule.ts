@@ -30,9 +30,12 @@ export async function runBackups(
     try {
       const prefix = `${node.id}-${node.epoch}-`;
       await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
-      const older = await listBackups(directory, prefix);
-      // A backup from the future means that the clock was corrected. It must not delay the next one.
-      schedule.newestMs = older.filter(({ atMs }) => atMs <= Date.now()).at(-1)?.atMs;
+      const listed = await listBackups(directory, prefix);
+      // A backup from the future was written before the clock was set back. It must neither delay the next one nor
+      // outlast later ones.
+      const past = listed.filter(({ atMs }) => atMs <= Date.now());
+      const older = [...listed.slice(past.length), ...past];
+      schedule.newestMs = past.at(-1)?.atMs;
       await pause(Math.max(0, (schedule.newestMs ?? 0) + backupIntervalMs - Date.now()));
       if (node.ended.aborted) return;
       const time = new Date();
