@@ -13,7 +13,7 @@ import { ClusterProcess, Program, readJson, runSynod } from './cluster-process.j
 import { clientFlags, healthy, requireEtcd, startRealEtcd } from './real-etcd.js';
 
 interface Response {
-  readonly header: { readonly revision: string };
+  readonly header: { readonly revision: string; readonly cluster_id: string };
   readonly token?: string;
   readonly kvs?: readonly Record<string, string>[];
 }
@@ -101,6 +101,21 @@ test('synod etcd starts from a restored directory, but not from one in which etc
     });
     await node.stop();
   }
+
+  // Each restore of the same file continues above the one before, in an epoch that clients can tell apart.
+  let before = { revision: '1000', cluster_id: '' };
+  for (const _ of ['first', 'second']) {
+    await fs.rm(pathOf(5), { recursive: true });
+    await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
+    const node = startSynodEtcd(5);
+    await healthy(urlOf(5));
+    const { header } = await post(urlOf(5), 'kv/put', { key: 'YQ==' });
+    expect(Number(header.revision)).toBeGreaterThan(Number(before.revision));
+    expect(header.cluster_id).not.toBe(before.cluster_id);
+    await expect(post(urlOf(5), 'kv/range', { key: 'YQ==', revision: 2 })).rejects.toThrow('compacted');
+    before = header;
+    await node.stop();
+  }
 });
 
 function memberFlags(n: number): string[] {
@@ -157,7 +172,7 @@ async function contentsOf(url: string): Promise<Response[]> {
   ]);
   return responses.map((response) => ({
     ...response,
-    header: { revision: response.header.revision },
+    header: { revision: response.header.revision, cluster_id: '' },
     TTL: undefined,
   }));
 }

@@ -68,18 +68,19 @@ const procedures = {
     replaces: true,
     keepsName: false,
   },
-  // As `synod etcd` does with the directories of `etcdctl snapshot restore`, which keeps the revisions, as in etcd.
+  // As `synod etcd` does with the directories of `etcdctl snapshot restore`.
   'import on each node': {
     async prepare(site, cluster) {
       for (const id of founders) {
         const machine = new KvStateMachine();
         await readBackup(backupOf(site), machine);
+        machine.deferEpoch();
         await seedNode(join(site.root, 'new', id), founders, site.engine, machine);
       }
       return await found(site, cluster, ['n4', 'n5']);
     },
     texts: ['kept'],
-    replaces: false,
+    replaces: true,
     keepsName: false,
   },
   'quorum recovery': {

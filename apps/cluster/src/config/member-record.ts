@@ -15,6 +15,7 @@ import {
 } from '@synod/etcd-server/internal';
 import type { SavedMembers } from '@synod/node';
 import { seedNode } from '@synod/node/backup';
+import { firstNumberAfter } from '@synod/node/internal';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
 import { isWildcard } from '../addresses.js';
 import { describeError } from '../exit-codes.js';
@@ -58,10 +59,12 @@ async function readMemberRecord(flags: Flags, data: string, security: PeerSecuri
   const restored = await readRestoredEtcdDirectory(data);
   if (restored !== undefined) {
     const record = foundingRecord(flags, restored.members, security);
+    if (!flags.settings.keepRevisions) {
+      // A wrong clock is reported while the directory is still unchanged.
+      firstNumberAfter(restored.machine.revision);
+      restored.machine.deferEpoch();
+    }
     await seedNode(data, record.founders, record.engine, restored.machine);
-    flags.notes.push(
-      `the restored data continues at revision ${restored.machine.revision}. Unless etcdutl has raised it with --bump-revision, revisions and fencing tokens from after the snapshot are used again`,
-    );
     // The flags do not give these ids, so they are saved before the node is admitted.
     const { names: _, ...members } = record;
     await writeMemberFile(data, members);

@@ -19,6 +19,7 @@ const withoutId: readonly SettingName[] = [
   'initialClusterState',
   'initialClusterToken',
   'initialAdvertisePeerUrls',
+  'keepRevisions',
 ];
 
 /** Returns the data directory, if it is set or has a default. */

@@ -159,6 +159,7 @@ async function snapshot(): Promise<void> {
   expect(JSON.parse(await run(`snapshot status ${file} -w json`))).toMatchObject({ revision });
   const restored = await EtcdCluster.start(cluster.kind, {
     size: 1,
+    flags: cluster.kind === 'etcd' ? [] : ['--keep-revisions'],
     prepare: async (place) => {
       const { name, peerUrl, directory } = place;
       const peers = `--initial-cluster ${name}=${peerUrl} --initial-advertise-peer-urls ${peerUrl}`;

@@ -9,6 +9,8 @@ export function describeCommand(data: Uint8Array): string {
     switch (command.type) {
       case 'compact':
         return `compact at revision ${command.revision}`;
+      case 'beginEpoch':
+        return `begin an epoch at revision ${command.revision}`;
       case 'setHistoryLimit':
         return Number.isFinite(command.bytes)
           ? `limit the history to ${command.bytes} bytes`

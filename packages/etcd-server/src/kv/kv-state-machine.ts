@@ -75,6 +75,9 @@ interface Decoded {
   readonly read: Command | RefusalCode;
 }
 
+/** Entry of the metadata after {@link KvStateMachine.deferEpoch}: empty, and later the first revision of the epoch. */
+const deferredEpochName = 'epoch';
+
 /** Larger commands, and transactions with a longer list, are applied in steps. */
 const shortMax = { bytes: 8192, operations: 4 };
 
@@ -148,6 +151,16 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
    */
   get isApplying(): boolean {
     return this.#digestBefore !== undefined;
+  }
+
+  /** Whether {@link deferEpoch} was called, and the epoch has not begun. The state must not be served until then. */
+  get awaitsEpoch(): boolean {
+    return this.deferredEpoch === '';
+  }
+
+  /** Text that distinguishes the clusters which have started from the same state after {@link deferEpoch}. */
+  get deferredEpoch(): string | undefined {
+    return this.metadata.get(deferredEpochName);
   }
 
   /** The active alarms. */
@@ -317,6 +330,15 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     finishSteps(this.store.keys.compact(this.revision));
     // The logins of the old epoch end, so that its tokens are not valid at a copy.
     this.store.metadata.set(['auth/keys', undefined]);
+    if (this.awaitsEpoch) this.store.metadata.set([deferredEpochName, String(this.revision)]);
+  }
+
+  /**
+   * Leaves {@link beginEpoch} to the first command of that name. This is for founders that are prepared separately: their
+   * states must be equal, but their clocks are not. Like {@link load}, this is not replicated.
+   */
+  deferEpoch(): void {
+    this.store.metadata.set([deferredEpochName, '']);
   }
 
   #emptyStore(): KeyValueStore {
@@ -346,6 +368,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
 
   *#apply(index: LogIndex, { tag, read }: Decoded, isLong: boolean): Steps<KvResult> {
     if (typeof read === 'string') return this.#report(tag, read);
+    if (read.type === 'beginEpoch') return this.#report(tag, this.#beginDeferredEpoch(read.revision));
     const isTransaction = read.type === 'transaction';
     if (isTransaction && !isSingleOperation(read.transaction) && (yield* hasDuplicateKey(read.transaction)))
       return this.#report(tag, 'DUPLICATE_KEY');
@@ -375,7 +398,18 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
     return quotaBytes !== undefined && this.store.totalBytes > quotaBytes ? 'NO_SPACE' : undefined;
   }
 
-  *#control(index: LogIndex, command: ControlCommand): Steps<KvResult | RefusalCode> {
+  #beginDeferredEpoch(first: number): KvResult {
+    if (this.awaitsEpoch) {
+      this.beginEpoch(first);
+      this.#replace(this.store);
+    }
+    return { type: 'done', revision: this.revision };
+  }
+
+  *#control(
+    index: LogIndex,
+    command: Exclude<ControlCommand, { type: 'beginEpoch' }>,
+  ): Steps<KvResult | RefusalCode> {
     const refusal = yield* this.store.control(index, command);
     if (refusal !== undefined) return refusal;
     this.#notify((listener) => {

@@ -43,7 +43,7 @@ export class ClusterMembers {
   readonly #initial: readonly NamedMember[];
   readonly #isStrict: boolean;
   readonly #learnersMax: number;
-  #clusterId = 0n;
+  #clusterId: { readonly deferredEpoch: string; readonly id: bigint } | undefined;
   #isPromoting = false;
 
   constructor(kv: ReplicatedKv, initial: readonly NamedMember[], isStrict: boolean, learnersMax: number) {
@@ -60,10 +60,14 @@ export class ClusterMembers {
    */
   get clusterId(): bigint {
     const { cluster, epoch } = this.#node;
-    // Founders that were prepared separately know only the first ten characters of their epoch from the start.
-    if (this.#clusterId === 0n && epoch !== undefined)
-      this.#clusterId = numericIdOf(recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch.slice(0, 10)}`);
-    return this.#clusterId;
+    const { awaitsEpoch, deferredEpoch = '' } = this.#kv.machine;
+    if (epoch === undefined || awaitsEpoch) return 0n;
+    if (this.#clusterId?.deferredEpoch !== deferredEpoch) {
+      // Founders that were prepared separately know only the first ten characters of their epoch from the start.
+      const name = recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch.slice(0, 10)}${deferredEpoch}`;
+      this.#clusterId = { deferredEpoch, id: numericIdOf(name) };
+    }
+    return this.#clusterId.id;
   }
 
   /** Returns the members that this node knows, as etcd's API describes them. */

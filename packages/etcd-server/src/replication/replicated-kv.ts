@@ -17,6 +17,7 @@ import { isSynodError, type LogIndex, SynodError } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
 import { frozenMessage } from '@synod/etcd-client/wire';
 import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { firstNumberAfter } from '@synod/node/internal';
 import {
   CommandRefusedError,
   encodeControl,
@@ -121,10 +122,7 @@ export class ReplicatedKv {
     return this.retry((leftMs) => {
       const deadlineMs = clock.now() + leftMs;
       const propose = () => this.#propose(create(), deadlineMs, options);
-      const start = () =>
-        this.node.hasCaughtUp && this.pendingCheck === undefined
-          ? propose()
-          : this.barrier(leftMs).then(propose);
+      const start = () => (this.#isServing ? propose() : this.barrier(leftMs).then(propose));
       return attempts++ > 0 && options.beforeRetry ? options.beforeRetry().then(start) : start();
     }, options.timeoutMs);
   }
@@ -158,7 +156,7 @@ export class ReplicatedKv {
   /** Resolves when the local state contains every write that was acknowledged before this call. */
   barrier(timeoutMs = this.#timeoutMs): Promise<void> {
     const read = this.node.barrier({ timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
-    return this.pendingCheck === undefined ? read : read.then(() => this.pendingCheck);
+    return this.#isServing ? read : read.then(() => this.#completeStart(timeoutMs));
   }
 
   /**
@@ -172,7 +170,7 @@ export class ReplicatedKv {
 
   /** Rejects if the local state must not be read, because it has diverged. */
   checkState(): Promise<unknown> {
-    if (this.node.hasCaughtUp && this.pendingCheck !== undefined) return this.pendingCheck;
+    if (this.node.hasCaughtUp && !this.#isServing) return this.#completeStart();
     // The node would wait for the end of a long command, but the store can be read meanwhile.
     if (this.machine.isApplying && !this.node.ended.aborted && !this.node.divergence)
       return Promise.resolve();
@@ -208,6 +206,25 @@ export class ReplicatedKv {
       () => true,
       () => new OutcomeUnknownError('the server was closed'),
     );
+  }
+
+  get #isServing(): boolean {
+    return this.node.hasCaughtUp && this.pendingCheck === undefined && !this.machine.awaitsEpoch;
+  }
+
+  /** Waits for the initial check, and begins a deferred epoch. Any node may propose that, and the first command wins. */
+  async #completeStart(timeoutMs?: number): Promise<void> {
+    await this.pendingCheck;
+    const { node, machine } = this;
+    if (!machine.awaitsEpoch) return;
+    const command = encodeControl({ type: 'beginEpoch', revision: firstNumberAfter(machine.revision) });
+    await this.retry(async (leftMs) => {
+      await node.submit(command, { freesSpace: true }).catch((error: unknown) => {
+        if (!isSynodError(error) || error.effect === 'none') throw error;
+      });
+      await node.barrier({ timeoutMs: leftMs });
+      if (machine.awaitsEpoch) throw outdated();
+    }, timeoutMs);
   }
 
   #propose(

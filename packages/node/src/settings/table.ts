@@ -169,6 +169,8 @@ export const programSettings = {
   initialClusterState: choice(['new', 'existing'], asInEtcd),
   /** Without `--id`: text from which the ids of a new cluster are derived. */
   initialClusterToken: matching('etcd-cluster', /./, 'TEXT', asInEtcd),
+  /** Without `--id`: after `etcdctl snapshot restore`, keep the history and the revision. Only if no write followed the snapshot. */
+  keepRevisions: boolean(false),
   /** Without `--id`: URLs at which other members reach this one. */
   initialAdvertisePeerUrls: list('URL', asInEtcd),
   /** URLs at which clients reach this node. The default is the addresses on which it listens. */

@@ -21,6 +21,7 @@ export const commandKinds = {
   setAlarm: 10,
   setMetadata: 11,
   checkpointLeases: 12,
+  beginEpoch: 13,
 } as const;
 
 /** Alarm types in the order of their number. */

@@ -44,6 +44,8 @@ export type ControlCommand =
    * this or a later revision, and with `FUTURE_REVISION` if the store has not reached the revision.
    */
   | { readonly type: 'compact'; readonly revision: number }
+  /** Does {@link KvStateMachine.beginEpoch} if the store {@link KvStateMachine.awaitsEpoch}, and nothing otherwise. */
+  | { readonly type: 'beginEpoch'; readonly revision: number }
   /**
    * Limits the history. While superseded versions and tombstones exceed the limit, the store compacts the older half of
    * its revisions. A new store has a limit of 16 MiB. With `Infinity`, only the command `compact` discards history.
@@ -74,6 +76,7 @@ export function encodeControl(command: ControlCommand): Bytes {
   writer.u8(commandKinds[command.type]);
   switch (command.type) {
     case 'compact':
+    case 'beginEpoch':
       writer.varint(parseInteger(command.revision, 'revision', 0));
       break;
     case 'setHistoryLimit':
@@ -123,6 +126,8 @@ export function readControlCommand(reader: ByteReader, kind: number): ControlCom
   switch (kind) {
     case commandKinds.compact:
       return { type: 'compact', revision: reader.varint() };
+    case commandKinds.beginEpoch:
+      return { type: 'beginEpoch', revision: reader.varint() };
     case commandKinds.setHistoryLimit:
       return {
         type: 'setHistoryLimit',

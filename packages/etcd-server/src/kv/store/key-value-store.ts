@@ -64,7 +64,10 @@ export class KeyValueStore {
   }
 
   /** Executes a control command, or returns the reason to refuse it. */
-  *control(index: number, command: ControlCommand): Steps<RefusalCode | undefined> {
+  *control(
+    index: number,
+    command: Exclude<ControlCommand, { type: 'beginEpoch' }>,
+  ): Steps<RefusalCode | undefined> {
     switch (command.type) {
       case 'compact':
         return this.#hasAlarm('CORRUPT') ? 'CORRUPT' : yield* this.#compact(command.revision);

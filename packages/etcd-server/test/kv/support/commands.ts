@@ -169,6 +169,8 @@ export function encodeControl(command: ControlCommand): Uint8Array {
   switch (command.type) {
     case 'compact':
       return encodeCompact(command.revision);
+    case 'beginEpoch':
+      throw new Error('the model has no epochs');
     case 'setHistoryLimit':
       return encodeSetHistoryLimit(command.bytes);
     case 'grantLease':

@@ -61,7 +61,8 @@ export class Model {
     if (command.type === 'setHistoryLimit') this.hasHistoryLimit = Number.isFinite(command.bytes);
     else if (command.type === 'setAlarm')
       this.#alarms[command.alarm.type][command.active ? 'add' : 'delete'](command.alarm.member);
-    else if (command.type === 'checkpointLeases') throw new Error('the model has no checkpoints');
+    else if (command.type === 'checkpointLeases' || command.type === 'beginEpoch')
+      throw new Error(`the model has no command ${command.type}`);
     else if (command.type === 'setMetadata') {
       for (const [name, value] of command.entries) {
         if (value === undefined) this.metadata.delete(name);
