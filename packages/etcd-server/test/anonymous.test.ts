@@ -122,9 +122,11 @@ it('logins wait for their turn, addresses alternate, and a canceled login leaves
   const order: string[] = [];
   const logIn = (address: string) =>
     passwords.check(user, 'right', { address, signal }).then(() => order.push(address));
-  const logins = [...Array(300).fill('flood'), 'other'].map(logIn);
+  // One host can use all addresses of its IPv6 network.
+  const flood = Array.from({ length: 300 }, (_, at) => `2001:db8::${at}`);
+  const logins = [...flood, 'other'].map(logIn);
   const canceled = new AbortController();
-  const leaving = passwords.check(user, 'right', { address: 'flood', signal: canceled.signal });
+  const leaving = passwords.check(user, 'right', { address: flood[0], signal: canceled.signal });
   canceled.abort(new Error('canceled'));
   await expect(leaving).rejects.toThrow('canceled');
   expect(order).toEqual([]);

@@ -1,5 +1,5 @@
 /** Hashes and verifies the passwords of users. */
-import { onAbort } from '@synod/core/toolkit';
+import { addressKey, onAbort } from '@synod/core/toolkit';
 import { type Call, RpcError, status } from '@synod/etcd-client/wire';
 import { etcdError } from '../errors.js';
 import type { User } from './accounts.js';
@@ -53,7 +53,8 @@ export class Passwords {
   }
 
   /** A canceled call leaves its queue at once, so that it holds no memory. */
-  #awaitTurn({ address, signal }: Caller): Promise<void> {
+  #awaitTurn(caller: Caller): Promise<void> {
+    const [address, { signal }] = [addressKey(caller.address), caller];
     return new Promise((resolve, reject) => {
       const queue = this.#queues.get(address) ?? new Set();
       const start = (): void => {

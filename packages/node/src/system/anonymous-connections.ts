@@ -4,6 +4,7 @@
  * then lock everybody out. A connection is closed instead, and a new client only has to authenticate before its turn.
  */
 import type { Socket } from 'node:net';
+import { addressKey } from '@synod/core/toolkit';
 import { setAnonymous, tcpOf } from './paced-input.js';
 import { memoryShare } from './process-memory.js';
 
@@ -23,7 +24,7 @@ interface Entry {
   readonly tcp: Socket;
   /** The socket to which the server writes. With TLS it differs from `tcp`. */
   output: Socket;
-  readonly address: string | undefined;
+  readonly address: string;
   readonly acceptedMs: number;
   readonly baseBytes: number;
   /** When it last began or ended a request. */
@@ -48,7 +49,7 @@ export class AnonymousConnections {
   readonly #limits: AnonymousLimits;
   readonly #bytesMax: number;
   readonly #entries = new Map<Socket, Entry>();
-  readonly #bytesByAddress = new Map<string | undefined, number>();
+  readonly #bytesByAddress = new Map<string, number>();
   #bytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -63,7 +64,7 @@ export class AnonymousConnections {
     this.#entries.set(tcp, {
       tcp,
       output: socket,
-      address: socket.remoteAddress,
+      address: addressKey(socket.remoteAddress),
       acceptedMs: nowMs,
       baseBytes: usesTls ? connectionBytes.tls : connectionBytes.plain,
       activeMs: nowMs,

@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import {
+  addressKey,
   describeValue,
   parseArray,
   parseFunction,
@@ -240,12 +241,13 @@ export class ClientServer {
 
 /** @param sockets - Oldest first. Of addresses with equally many, the one with the newest connection is chosen. */
 function newestOfBusiestAddress(sockets: Iterable<Socket>): Socket | undefined {
-  const counts = new Map<string | undefined, number>();
+  const counts = new Map<string, number>();
   let most = 0;
   let newest: Socket | undefined;
   for (const socket of sockets) {
-    const count = (counts.get(socket.remoteAddress) ?? 0) + 1;
-    counts.set(socket.remoteAddress, count);
+    const address = addressKey(socket.remoteAddress);
+    const count = (counts.get(address) ?? 0) + 1;
+    counts.set(address, count);
     if (count >= most) [most, newest] = [count, socket];
   }
   return newest;

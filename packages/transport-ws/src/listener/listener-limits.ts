@@ -3,6 +3,7 @@
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '@synod/core';
+import { addressKey } from '@synod/core/toolkit';
 
 /** A token bucket. */
 export class TokenBucket {
@@ -122,22 +123,6 @@ export class HandshakeRate {
     if (this.#byAddress.size > addressesMax) removeOldest(this.#byAddress);
     return bucket;
   }
-}
-
-/**
- * Returns the key that identifies an address for rate limiting. For IPv6 this is the /64 prefix, because a host usually
- * controls the whole prefix (RFC 4291 §2.5.1).
- */
-function addressKey(address: string): string {
-  const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1];
-  if (mapped !== undefined) return mapped;
-  if (!address.includes(':')) return address;
-  const [head = '', tail] = address.split('%')[0]?.split('::') ?? [];
-  const before = head === '' ? [] : head.split(':');
-  const after = tail === undefined || tail === '' ? [] : tail.split(':');
-  const groups =
-    tail === undefined ? before : [...before, ...Array(8 - before.length - after.length).fill('0'), ...after];
-  return groups.slice(0, 4).join(':');
 }
 
 function removeOldest(entries: Set<string> | Map<string, unknown>): void {
