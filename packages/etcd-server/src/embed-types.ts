@@ -67,6 +67,7 @@ export interface EmbeddedStore extends ApplicationNode {
    * this node leads, completes the requests in flight, and closes the node.
    *
    * @param options - Limits the wait for the holders.
+   * @throws SynodError `TIMED_OUT` if there is a limit, and the disk hangs for another 15 seconds.
    */
   close(options?: CloseOptions): Promise<void>;
   /** Closes the node at the end of an `await using` block. */

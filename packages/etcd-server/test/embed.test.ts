@@ -1,13 +1,15 @@
 /** The embedded store, with all nodes in this process. */
 import { once } from 'node:events';
 import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+import { deferred } from '@synod/core/toolkit';
 import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/backup';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect, type EmbedOptions, embed, type Lock } from '../src/index.js';
 import { jsonClient, started } from './support/clients.js';
 
@@ -74,6 +76,29 @@ describe('a single node', () => {
     rmdirSync(obstacle);
     await using second = await embed(options);
     expect(await second.client.tryLock('job')).toBeUndefined();
+  });
+
+  it('ends a close with a limit although the disk hangs, and keeps the directory until it answers', async () => {
+    const options = await single();
+    const store = await embed(options);
+    await store.client.keys('').put('a', 1);
+    const file = await open(new URL(import.meta.url));
+    const disk = deferred();
+    const sync = vi.spyOn(Object.getPrototypeOf(file), 'datasync').mockReturnValue(disk.promise);
+    await file.close();
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    let error: unknown;
+    store.close({ timeoutMs: 0 }).catch((reason: unknown) => (error = reason));
+    try {
+      for (let round = 0; round < 400 && error === undefined; round++) await vi.advanceTimersByTimeAsync(100);
+    } finally {
+      vi.useRealTimers();
+      sync.mockRestore();
+    }
+    expect(error).toMatchObject({ code: 'TIMED_OUT', message: expect.stringContaining('check its disk') });
+    await expect(embed(options)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
+    disk.resolve();
+    await store.close();
   });
 
   it('tells an idle watch its progress soon, so that it can reconnect after the history has moved on', async () => {

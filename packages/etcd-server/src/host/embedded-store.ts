@@ -1,10 +1,10 @@
 /** Implements `embed`: the host of the store on a real disk and network, with a client that calls it directly. */
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import { describeThrown, parseInteger, parseKnown, parseString, sleep } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
-import { parseUrls } from '@synod/node';
+import { type ClusterNode, parseUrls } from '@synod/node';
 import { saveBackup } from '@synod/node/backup';
 import {
   applicationOptionNames,
@@ -40,6 +40,9 @@ const serveNames: readonly (keyof ServeOptions)[] = [
   'operatorToken',
   'insecureAllowAnyClient',
 ];
+
+/** Time for the node to close after the limit of a caller, in milliseconds. It needs four seconds, unless its disk hangs. */
+const closingMsMax = 15_000;
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
@@ -84,7 +87,9 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     const limit = parseCloseOptions(given);
     const finished = together.wait(client.close(limit), limit);
     closed ??= finished.then(() => Promise.all([leaving, host.drain()])).finally(() => host.close());
-    await closed;
+    if (limit.timeoutMs === undefined && limit.signal === undefined) return void (await closed);
+    await finished;
+    await awaitClosed(node, closed);
   };
   return {
     id,
@@ -108,6 +113,17 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     close,
     [Symbol.asyncDispose]: () => close(),
   };
+}
+
+/** Gives up on a node whose disk hangs. The node keeps its directory, because a write may still complete. */
+async function awaitClosed({ id, platform }: ClusterNode<unknown>, closed: Promise<unknown>): Promise<void> {
+  const ending = new AbortController();
+  const giveUp = async () => {
+    await sleep(platform.clock, closingMsMax, ending.signal);
+    const message = `${id} has not closed within ${closingMsMax} ms: check its disk. Its directory stays locked until the disk answers or the process ends`;
+    throw new SynodError({ code: 'TIMED_OUT', message, effect: 'unknown' });
+  };
+  await Promise.race([closed, giveUp()]).finally(() => ending.abort());
 }
 
 function parseServe(serve: ServeOptions, id: string): ClientPortOptions {
