@@ -45,19 +45,21 @@ export class Progress {
   }
 
   /**
-   * Gives a process a duty, and returns the function that records that it was done.
+   * Gives a process a duty, and returns the function that records that it was done, or with `false` that it has failed.
    *
    * @param isShared - Whether any process may do it, as with leading.
    */
-  duty(process: Process, what: string, isShared = false): () => void {
+  duty(process: Process, what: string, isShared = false): (isDone?: boolean) => void {
     const duty = (isShared ? this.#shared.get(what) : undefined) ?? {
       what,
       doneMs: Number.NEGATIVE_INFINITY,
+      triedMs: Number.NEGATIVE_INFINITY,
     };
     if (isShared) this.#shared.set(what, duty);
     process.duties.add(duty);
-    return () => {
-      duty.doneMs = this.#deployment.world.nowMs;
+    return (isDone = true) => {
+      duty.triedMs = this.#deployment.world.nowMs;
+      if (isDone) duty.doneMs = duty.triedMs;
     };
   }
 
@@ -102,9 +104,10 @@ export class Progress {
       if (this.#deployment.reachesMajority(process)) process.reachedMs = world.nowMs;
       else process.disturbedMs = process.unreachedMs = world.nowMs;
       const { id, pausedUntilMs } = process.host;
-      const unmet = unmetDuty(process, world.nowMs - dutyMs);
+      const isDue = this.isDue(process);
+      const unmet = unmetDuty(process, world.nowMs - dutyMs, isDue ? 'doneMs' : 'triedMs');
       if (unmet === undefined) continue;
-      if (this.isDue(process))
+      if (isDue)
         world.fail('progress', `${id} reaches a working majority, but it does not happen that ${unmet.what}`);
       else if (
         this.#hasLasted(process.reachedMs, pausedUntilMs) &&
@@ -181,6 +184,6 @@ export class Progress {
   }
 }
 
-function unmetDuty({ duties }: Process, sinceMs: number): Duty | undefined {
-  return [...duties].find(({ doneMs }) => doneMs < sinceMs);
+function unmetDuty({ duties }: Process, sinceMs: number, time: 'doneMs' | 'triedMs' = 'doneMs') {
+  return [...duties].find((duty) => duty[time] < sinceMs);
 }
