@@ -22,6 +22,8 @@ export class EarlyElections {
   readonly #heartbeatMs: number;
   readonly #turnMs: number;
   #cancel: (() => void) | undefined;
+  /** Whether this node waits for its first turn after the leader's death. A peer that connects must not postpone that. */
+  #isFailingOver = false;
 
   constructor(loop: NodeLoop, timing: NodeTiming) {
     this.#loop = loop;
@@ -46,7 +48,7 @@ export class EarlyElections {
   plan(): void {
     this.#loop.platform.defer(() => {
       const { term, membership } = this.#loop.engine.status();
-      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;
+      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined || this.#isFailingOver) return;
       const isAlone = votersOf(membership).length === 1;
       // A leader that exists has three heartbeats' time to be heard.
       this.#campaignAfter(isAlone ? 0 : 3 * this.#heartbeatMs, term);
@@ -60,12 +62,15 @@ export class EarlyElections {
   /** Campaigns in this node's turn, and again at growing intervals while the other voters refuse the pre-vote. */
   #campaignAfter(delayMs: number, term: Term): void {
     this.#cancel?.();
+    this.#isFailingOver = false;
     const voters = votersOf(this.#loop.engine.status().membership);
     const connected = [this.#loop.id, ...this.#loop.transport.connected()];
     const present = voters.filter((id) => connected.includes(id));
     const turn = present.indexOf(this.#loop.id);
     if (turn < 0 || present.length < majority(voters.length) || delayMs > this.#electionMs) return;
+    this.#isFailingOver = delayMs === firstDelayMs;
     this.#cancel = this.#loop.clock.after(delayMs + turn * this.#turnMs, () => {
+      this.#isFailingOver = false;
       if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;
       this.#loop.campaign();
       this.#campaignAfter(2 * Math.max(delayMs, present.length * this.#turnMs), term);
