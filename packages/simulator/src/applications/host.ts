@@ -11,8 +11,6 @@ export interface Duty {
   readonly what: string;
   /** Virtual time at which it last happened, in milliseconds. */
   doneMs: number;
-  /** When it last happened, or failed with an error. Processes that only stand by for it then need no warning. */
-  triedMs: number;
 }
 
 /** The part of an embedded store, or of a machine's node, that the simulation uses. */

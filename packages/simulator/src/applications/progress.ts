@@ -45,21 +45,19 @@ export class Progress {
   }
 
   /**
-   * Gives a process a duty, and returns the function that records that it was done, or with `false` that it has failed.
+   * Gives a process a duty, and returns the function that records that it was done.
    *
    * @param isShared - Whether any process may do it, as with leading.
    */
-  duty(process: Process, what: string, isShared = false): (isDone?: boolean) => void {
+  duty(process: Process, what: string, isShared = false): () => void {
     const duty = (isShared ? this.#shared.get(what) : undefined) ?? {
       what,
       doneMs: Number.NEGATIVE_INFINITY,
-      triedMs: Number.NEGATIVE_INFINITY,
     };
     if (isShared) this.#shared.set(what, duty);
     process.duties.add(duty);
-    return (isDone = true) => {
-      duty.triedMs = this.#deployment.world.nowMs;
-      if (isDone) duty.doneMs = duty.triedMs;
+    return () => {
+      duty.doneMs = this.#deployment.world.nowMs;
     };
   }
 
@@ -99,15 +97,16 @@ export class Progress {
 
   /** Checks all processes. Call it a few times a second. */
   check(): void {
-    const { world, processes } = this.#deployment;
+    const { world, processes, nodes } = this.#deployment;
+    // With all disks full, renewals and reads succeed. So a process cannot notice that it stands by for one that gets errors.
+    const hidden = nodes.every(({ diskFault }) => diskFault === 'full') ? [...this.#shared.values()] : [];
     for (const process of processes) {
       if (this.#deployment.reachesMajority(process)) process.reachedMs = world.nowMs;
       else process.disturbedMs = process.unreachedMs = world.nowMs;
       const { id, pausedUntilMs } = process.host;
-      const isDue = this.isDue(process);
-      const unmet = unmetDuty(process, world.nowMs - dutyMs, isDue ? 'doneMs' : 'triedMs');
+      const unmet = unmetDuty(process, world.nowMs - dutyMs, hidden);
       if (unmet === undefined) continue;
-      if (isDue)
+      if (this.isDue(process))
         world.fail('progress', `${id} reaches a working majority, but it does not happen that ${unmet.what}`);
       else if (
         this.#hasLasted(process.reachedMs, pausedUntilMs) &&
@@ -184,6 +183,6 @@ export class Progress {
   }
 }
 
-function unmetDuty({ duties }: Process, sinceMs: number, time: 'doneMs' | 'triedMs' = 'doneMs') {
-  return [...duties].find((duty) => duty[time] < sinceMs);
+function unmetDuty({ duties }: Process, sinceMs: number, hidden: readonly Duty[] = []): Duty | undefined {
+  return [...duties].find((duty) => duty.doneMs < sinceMs && !hidden.includes(duty));
 }

@@ -31,7 +31,7 @@ export function leadJob(tasks: Tasks, client: Client, writes: Writes, habits: Ha
   const job = async (lock: Lock) => {
     while (!lock.signal.aborted && lock.isHeld) {
       if (tasks.stage.deployment.outages > 0) throw new Error('the database is down');
-      hasWorked(await writeUnder(tasks, client, writes, lock, habits.progress));
+      if (await writeUnder(tasks, client, writes, lock, habits.progress)) hasWorked();
       if (tasks.random.chance(habits.resigns)) return await lock.release();
       await tasks.pause(400);
     }

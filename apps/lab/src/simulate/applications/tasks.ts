@@ -41,7 +41,7 @@ export class Tasks {
   }
 
   /** See `Progress.duty`. */
-  duty(what: string, isShared = false): (isDone?: boolean) => void {
+  duty(what: string, isShared = false): () => void {
     return this.stage.progress.duty(this.process, what, isShared);
   }
 
