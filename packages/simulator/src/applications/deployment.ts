@@ -38,6 +38,8 @@ export class Deployment {
   readonly #engine: EngineKind;
   readonly #snapshotEntries: number;
   readonly #endpoints = new Map<Host, readonly string[]>();
+  /** The nodes that take part. Before its first admission, a node needs all others. */
+  readonly #admitted = new Set<NodeId>();
   #balanced = 0;
 
   constructor(world: World, script: ApplicationScript, engine: EngineKind, random: Random) {
@@ -83,8 +85,10 @@ export class Deployment {
     const { world } = this;
     const peers: Record<NodeId, string> = {};
     for (const node of this.nodes) peers[node.id] = `ws://${node.id}:7000`;
-    const onEvent = ({ event }: { readonly event: { readonly type: string } }) =>
+    const onEvent = ({ event }: { readonly event: { readonly type: string } }) => {
+      if (event.type === 'admitted') this.#admitted.add(id);
       world.log(id, () => JSON.stringify(event).slice(0, 300));
+    };
     const snapshotEntries = this.#snapshotEntries;
     const settings = { engine: this.#engine, snapshotEntries, retainedEntries: snapshotEntries / 2 };
     return { id, directory: 'data', peers, onEvent, ...settings };
@@ -158,8 +162,10 @@ export class Deployment {
 
   /** Returns whether a node is one of a majority of working nodes that all reach each other. */
   #isInMajority(node: Host): boolean {
+    const runs = (host: Host) => host.current !== undefined && !host.isPaused && host.diskFault === undefined;
     const works = (host: Host) =>
-      host.current !== undefined && !host.isPaused && host.diskFault === undefined;
+      runs(host) &&
+      (this.#admitted.has(host.id) || this.nodes.every((each) => runs(each) && this.#areLinked(host, each)));
     const grows = (group: readonly Host[], rest: readonly Host[]): boolean =>
       2 * group.length > this.nodes.length ||
       rest.some(
