@@ -16,7 +16,9 @@ const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const clients: Client[] = [];
 afterEach(async () => {
   await Promise.all([...clients.splice(0).map((client) => client.close({ timeoutMs: 0 })), pass(4000)]);
+  const timers = vi.getTimerCount();
   vi.useRealTimers();
+  expect(timers, 'timers of closed clients').toBe(0);
 });
 
 /** A member that grants every lock. While it is `stuck`, it only confirms renewals and opens watches. */
@@ -139,6 +141,22 @@ test.each([
     expect(loads).toBe(2);
   },
 );
+
+test.each(['client', 'signal'])('a watch that is no longer read ends with its %s', async (way) => {
+  const one = member('one');
+  const start: Channel['start'] = (request, receiver) => {
+    const events = [{ kv: { key: Buffer.from('a'), value: Buffer.from('1'), modRevision: 6 } }];
+    if (request.method.method === 'Watch')
+      setTimeout(() => receiver.onFrame(encodeFrame(request.method.response, { events })), 10);
+    return one.channel.start(request, receiver);
+  };
+  const { client } = clientOf({ ...one.channel, start });
+  const stop = new AbortController();
+  const changes = client.keys('').watch({ signal: stop.signal })[Symbol.asyncIterator]();
+  await Promise.all([changes.next(), pass(100)]);
+  await Promise.all([way === 'client' ? client.close() : stop.abort(), pass(100)]);
+  expect(vi.getTimerCount()).toBe(0);
+});
 
 test('a burst of locks on a slow server is neither repeated nor timed out', async () => {
   const one = member('one');

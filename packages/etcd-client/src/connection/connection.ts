@@ -177,7 +177,10 @@ export class Connection {
       { method, frame: encodeFrame(method.request, request as object), metadata },
       inbox,
     );
+    // Frees everything itself, because `finally` never runs if the reader does not ask for another response.
     const end = (error = cancelled) => {
+      stopListening();
+      stopMonitoring();
       exchange.cancel();
       inbox.onEnd(error);
     };
@@ -199,9 +202,7 @@ export class Connection {
       this.#throwIfEnded(signal, 'none');
       if (inbox.error !== undefined) throw failure(inbox.error);
     } finally {
-      stopListening();
-      stopMonitoring();
-      exchange.cancel();
+      end();
     }
   }
 
