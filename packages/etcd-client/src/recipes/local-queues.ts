@@ -5,6 +5,7 @@
 import type { Connection } from '../connection/connection.js';
 import { abortError, hasCode } from '../errors.js';
 import { Semaphore } from '../semaphore.js';
+import type { Lease } from './session.js';
 
 /** The wait of one caller. Its signal is also aborted when its time limit has passed. */
 export interface Waiting {
@@ -12,8 +13,16 @@ export interface Waiting {
   readonly timeoutMs: number | undefined;
 }
 
+/** A waiter that has a key in the store. Its token is the create revision of that key. */
+interface Waiter {
+  readonly lease: Lease;
+  readonly token: number;
+}
+
 interface Queue {
   readonly places: Semaphore;
+  /** The waiter with the greatest token so far. */
+  last?: Waiter;
   /** The error of the latest attempt that has given up because the store was unreachable. */
   outage?: unknown;
 }
@@ -42,6 +51,18 @@ export class LocalQueues {
     } finally {
       if (this.#byName.get(name)?.places.isUnused) this.#byName.delete(name);
     }
+  }
+
+  /**
+   * Waits until the previous waiter of this client for an exclusive lock has released or lost its place. Before that,
+   * `waiter` cannot be first, so it needs neither a read nor a watch. Afterwards, only the store can say whether it is.
+   */
+  async afterPrevious(name: string, waiter: Waiter, signal: AbortSignal): Promise<void> {
+    const queue = this.#byName.get(name);
+    const previous = queue?.last;
+    if (queue === undefined || (previous?.token ?? 0) > waiter.token) return;
+    queue.last = waiter;
+    await previous?.lease.untilEnded(signal);
   }
 
   /** Runs the creation of a lease and its key, once few others do. */

@@ -1,6 +1,6 @@
 /** Sessions: leases that are renewed in the background, and whose signal is aborted before the store can expire them. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/toolkit';
+import { deferred, describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { proofMs, type Route } from '../connection/route.js';
@@ -142,6 +142,15 @@ export class Lease implements Session {
       () => this.lose(keyDeleted),
       (error: unknown) => this.lose(error),
     );
+  }
+
+  /** Waits until the lease is lost or closed, and briefly for its revocation. Also returns when `signal` is aborted. */
+  async untilEnded(signal: AbortSignal): Promise<void> {
+    const ended = deferred();
+    const stopListening = onAbort(this.signal, ended.resolve);
+    if (!this.signal.aborted) await waitAtMost(Number.POSITIVE_INFINITY, signal, ended.promise);
+    stopListening();
+    if (this.#closed !== undefined) await waitAtMost(watchAfterMs, signal, this.#closed);
   }
 
   /** Leaves the revocation to the owner of a lock, which `subject` names from now on. Closing the client then waits for it. */
