@@ -40,7 +40,7 @@ export class EarlyElections {
     this.#loop.platform.defer(() => {
       if (!this.#isUnchanged(term)) return;
       this.#loop.step({ type: 'forgetLeader' });
-      this.#campaignAfter(firstDelayMs, term);
+      this.#campaignAfter(firstDelayMs, term, { isFailingOver: true });
     });
   }
 
@@ -60,7 +60,7 @@ export class EarlyElections {
   }
 
   /** Campaigns in this node's turn, and again at growing intervals while the other voters refuse the pre-vote. */
-  #campaignAfter(delayMs: number, term: Term): void {
+  #campaignAfter(delayMs: number, term: Term, { isFailingOver = false } = {}): void {
     this.#cancel?.();
     this.#isFailingOver = false;
     const voters = votersOf(this.#loop.engine.status().membership);
@@ -68,7 +68,7 @@ export class EarlyElections {
     const present = voters.filter((id) => connected.includes(id));
     const turn = present.indexOf(this.#loop.id);
     if (turn < 0 || present.length < majority(voters.length) || delayMs > this.#electionMs) return;
-    this.#isFailingOver = delayMs === firstDelayMs;
+    this.#isFailingOver = isFailingOver;
     this.#cancel = this.#loop.clock.after(delayMs + turn * this.#turnMs, () => {
       this.#isFailingOver = false;
       if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;

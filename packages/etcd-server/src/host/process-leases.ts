@@ -17,7 +17,7 @@ const revocationsMax = 500;
 const retryMs = 500;
 /** The mark with the log index through which leases are left to expire. */
 const markName = 'leases-left';
-/** The marks that a disk has refused, by the number of the directory. The clock stands for the process, also in a simulation. */
+/** Marks that could not be written, by the number of the directory. The outer key is the clock, as each simulated process has its own. */
 const unsavedMarks = new WeakMap<Clock, Map<bigint, number>>();
 
 /** Chooses the ids of this process, and revokes those of earlier ones. */
@@ -62,6 +62,7 @@ export class ProcessLeases {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
     const { clock, storage } = node.platform;
+    // A damaged mark gives NaN, so all leases expire. That is safe, whatever the mark said.
     const leftIndex = Math.max(
       Number(storage.incarnations.marks?.get(markName) ?? 0),
       unsavedMarks.get(clock)?.get(this.#prefix) ?? 0,
