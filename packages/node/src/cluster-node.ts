@@ -176,7 +176,7 @@ export class ClusterNode<Result> {
     return this.#hasCaughtUp;
   }
 
-  /** Whether no barrier has completed for some seconds, although this node requests them itself. Clients should leave it. */
+  /** Whether clients should leave this node: no barrier has completed for some seconds, or only its disk is too full for writes. */
   get isBehind(): boolean {
     return this.#loop.progress.isBehind;
   }

@@ -6,11 +6,13 @@
  */
 import type { StorageSpace } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
+import type { PeerCalls } from '../calls/peer-calls.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 
 interface Loop extends LoopCore {
   readonly taker: SnapshotTaker;
+  readonly peers: PeerCalls;
 }
 
 /** Interval at which to check whether there is space again, in milliseconds. */
@@ -23,9 +25,16 @@ const closeRetryMs = 50;
  */
 const transferPauseFirst = 10;
 const transferPauseMax = 640;
+/** The call that asks a peer whether its disk has space. The answer is one byte: 1 or 0. */
+const hasSpaceMethod = 'hasSpace';
 
 /** Monitors the disk space of a node's storage. */
 export class DiskSpaceWatch {
+  /**
+   * Whether this node refuses writes for lack of space, while the leader would accept them. Its reads can still succeed, but
+   * its clients must move, or a holder of a lock would keep it without being able to write.
+   */
+  refusesWritesAlone = false;
   readonly #loop: Loop;
   readonly #retryTicks: number;
   #ticksFull = 0;
@@ -36,6 +45,7 @@ export class DiskSpaceWatch {
     this.#loop = loop;
     this.#retryTicks = Math.max(1, Math.round(retryMs / loop.tickMs));
     loop.storage.space?.keepFree?.(() => loop.taker.bytesNeeded());
+    loop.peers.handle(hasSpaceMethod, () => Uint8Array.of(loop.storage.space?.isFull ? 0 : 1));
   }
 
   /** Advances the time by one tick. */
@@ -47,6 +57,7 @@ export class DiskSpaceWatch {
     const check = this.#ticksFull++ / this.#retryTicks;
     if (!Number.isInteger(check)) return;
     this.#retry(space).catch((cause: unknown) => loop.failWith(cause));
+    void this.#compareWithLeader(space);
     if (loop.leader !== loop.id || check < this.#transfer.check) return;
     const { pause } = this.#transfer;
     this.#transfer = { check: check + pause + 1, pause: Math.min(2 * pause, transferPauseMax) };
@@ -71,7 +82,18 @@ export class DiskSpaceWatch {
     if (space.isFull) this.#loop.taker.shortenLog();
   }
 
+  async #compareWithLeader(space: StorageSpace): Promise<void> {
+    const { leader, peers } = this.#loop;
+    if (leader === undefined || hasReserveFor(space, 'commandsThatFreeSpace')) {
+      this.refusesWritesAlone = false;
+      return;
+    }
+    const answer = await peers.call(leader, hasSpaceMethod, new Uint8Array(), retryMs).catch(() => undefined);
+    if (answer !== undefined) this.refusesWritesAlone = answer[0] === 1 && space.isFull;
+  }
+
   #hasSpace(): void {
+    this.refusesWritesAlone = false;
     if (this.#ticksFull === 0) return;
     this.#ticksFull = 0;
     this.#transfer = { check: 0, pause: transferPauseFirst };

@@ -11,6 +11,7 @@ import type { LoopCore } from './loop-core.js';
 
 interface Loop extends LoopCore {
   readonly reads: Reads;
+  readonly diskSpace: { readonly refusesWritesAlone: boolean };
   readonly savesInFlight: number;
   readonly counts: { readonly saves: number };
 }
@@ -34,8 +35,9 @@ export class ProgressWatch {
     this.#stallMs = Math.max(stallMsMin, 2 * electionMs);
   }
 
-  /** Whether no read barrier has completed for long, so that clients had better use another node. */
+  /** Whether no read barrier has completed for long, or only this node refuses writes. Clients had better use another. */
   get isBehind(): boolean {
+    if (this.#loop.diskSpace.refusesWritesAlone) return true;
     return (
       this.#loop.reads.completedBarriers === this.#seen.barriers && this.#sinceMs.barrier >= this.#stallMs
     );
@@ -55,6 +57,8 @@ export class ProgressWatch {
     const seconds = (ms: number) => `${Math.floor(ms / 1000)} s`;
     if (this.#diskSilentMs >= this.#stallMs)
       return `the disk of ${id} has completed no write for ${seconds(this.#diskSilentMs)}: check the device`;
+    if (this.#loop.diskSpace.refusesWritesAlone)
+      return `the disk of ${id} is full, and its reserve is almost used up: free space on it`;
     if (!this.isBehind || leader === undefined) return undefined;
     const goal =
       leader === id ? 'reached a majority and applied its log' : `caught up with the leader ${leader}`;

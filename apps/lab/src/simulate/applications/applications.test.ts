@@ -32,6 +32,18 @@ it.each([
   expect([setTimeout, Date, timers.setTimeout]).toEqual(realTimers);
 });
 
+it('a job leaves a process whose disk is too full for writes, although its reads succeed', async () => {
+  const json = JSON.stringify(
+    scriptOf(
+      'store',
+      [{ kind: 'fullDisk', atMs: 2544, durationMs: 34000, target: 'holder', seed: 2087939621 }],
+      { seed: 3994, clients: 2 },
+    ),
+  );
+  const { result, explanation } = await applicationSimulation({ engine: 'paxos' }).parse(json).run();
+  expect(result.rule, explanation).toBeUndefined();
+});
+
 /** Runs a program of the README with only its imports redirected, and returns what it prints, with the times in seconds. */
 async function runReadme(position: number, script: ApplicationScript, calmMs: number) {
   const readme = readFileSync(new URL('../../../../../README.md', import.meta.url), 'utf8');
