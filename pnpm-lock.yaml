@@ -4,7 +4,7 @@ settings:
   autoInstallPeers: true
   excludeLinksFromLockfile: false
 
-pnpmfileChecksum: sha256-jpHYTbviNQZ9RAqZYyPO/g4r25zLBJ+WQLT5VCDQkG8=
+pnpmfileChecksum: sha256-U6Niu2IODYx03r6rl+P5NO2JzkAJnwTIiFGQJKrYOxw=
 
 importers:
 
@@ -69,6 +69,9 @@ importers:
 
   apps/cluster:
     dependencies:
+      '@node-rs/bcrypt':
+        specifier: 1.10.8
+        version: 1.10.8
       '@node-rs/crc32':
         specifier: 1.10.8
         version: 1.10.8
@@ -93,12 +96,31 @@ importers:
       '@peculiar/asn1-x509':
         specifier: 3.1.1
         version: 3.1.1(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      commander:
+        specifier: 14.0.3
+        version: 14.0.3
+      jose:
+        specifier: 6.3.1
+        version: 6.3.1
+      msgpackr:
+        specifier: 2.1.4
+        version: 2.1.4
+      ws:
+        specifier: 8.23.0
+        version: 8.23.0(bufferutil@4.3.0)
+      yaml:
+        specifier: 2.9.1
+        version: 2.9.1
+    devDependencies:
       '@synod/balancer':
         specifier: workspace:^
         version: link:../../packages/balancer
       '@synod/core':
         specifier: workspace:^
         version: link:../../packages/core
+      '@synod/dashboard':
+        specifier: workspace:*
+        version: link:../dashboard
       '@synod/etcd-client':
         specifier: workspace:*
         version: link:../../packages/etcd-client
@@ -120,31 +142,25 @@ importers:
       '@synod/telemetry':
         specifier: workspace:*
         version: link:../../packages/telemetry
-      '@synod/transport-ws':
-        specifier: workspace:^
-        version: link:../../packages/transport-ws
-      commander:
-        specifier: 14.0.3
-        version: 14.0.3
-      synod:
-        specifier: workspace:*
-        version: link:../../packages/synod
-      yaml:
-        specifier: 2.9.1
-        version: 2.9.1
-    devDependencies:
-      '@synod/dashboard':
-        specifier: workspace:*
-        version: link:../dashboard
       '@synod/testing':
         specifier: workspace:^
         version: link:../../packages/testing
+      '@synod/transport-ws':
+        specifier: workspace:^
+        version: link:../../packages/transport-ws
       etcd3:
         specifier: 1.1.2
         version: 1.1.2
       lmdb:
         specifier: 3.5.9
         version: 3.5.9
+      synod:
+        specifier: workspace:*
+        version: link:../../packages/synod
+    optionalDependencies:
+      bufferutil:
+        specifier: 4.3.0
+        version: 4.3.0
 
   apps/dashboard:
     dependencies:
@@ -570,9 +586,6 @@ importers:
       '@synod/transport-ws':
         specifier: workspace:^
         version: link:../transport-ws
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
     devDependencies:
       '@synod/raft':
         specifier: workspace:^
@@ -2949,9 +2962,6 @@ packages:
   bignumber.js@9.3.1:
     resolution: {integrity: sha512-Ko0uX15oIUS7wJ3Rb30Fs6SkVbLmPBAKdlm7q9+ak9bbIeFf0MwuBsQV6z7+X768/cHsfg+WlysDWJcmthjsjQ==}
 
-  bintrees@1.0.2:
-    resolution: {integrity: sha512-VOMgTMwjAaUG580SXn3LacVgjurrbMme7ZZNYGSSV7mmtY6QQRh0Eg3pwIcntQ77DErK1L0NxkbetjcoXzVwKw==}
-
   birpc@2.9.0:
     resolution: {integrity: sha512-KrayHS5pBi69Xi9JmvoqrIgYGDkD6mcSe/i6YKi3w5kekCLzrX4+nawcXqrj2tIp50Kw/mT/s3p+GVK0A0sKxw==}
 
@@ -4325,10 +4335,6 @@ packages:
     resolution: {integrity: sha512-cdGef/drWFoydD1JsMzuFf8100nZl+GT+yacc2bEced5f9Rjk4z+WtFUTBu9PhOi9j/jfmBPu0mMEY4wIdAF8A==}
     engines: {node: '>= 0.6.0'}
 
-  prom-client@15.1.3:
-    resolution: {integrity: sha512-6ZiOBfCywsD4k1BN9IX0uZhF+tJkV8q8llP64G5Hajs4JOeVLPCwpPVcpXy3BwYiUGgyJzsJJQeOIv7+hDSq8g==}
-    engines: {node: ^16 || ^18 || >=20}
-
   prompts@2.4.2:
     resolution: {integrity: sha512-NxNv/kLguCA7p3jE8oL2aEBsrJWgAakBpgmgK6lpPWV+WuOmY6r2/zbAVnP+T8bQlA0nzHXSJSJW0Hq7ylaD2Q==}
     engines: {node: '>= 6'}
@@ -4720,9 +4726,6 @@ packages:
 
   tar-stream@3.2.2:
     resolution: {integrity: sha512-+8NeqHRjQWH9nYlwo2gamAMImZCVzI4UoEgDpWorBt9OEfppiZn+uSkskzQKPWIZyji/C8fpWO7u69G0DX0tbg==}
-
-  tdigest@0.1.3:
-    resolution: {integrity: sha512-zbRt+lT+/H4fRItHshczHErVCQnitJk8MfMT24MqFJf3YL7SJJPqGIGeuOdvxXxM/AHFzKBl7WoyaYwqO9s3Kw==}
 
   teex@1.0.1:
     resolution: {integrity: sha512-eYE6iEI62Ni1H8oIa7KlDU6uQBtqr4Eajni3wX7rpfXD8ysFx8z0+dri+KWEPWpBsxXfxu58x/0jvTVT1ekOSg==}
@@ -7173,8 +7176,6 @@ snapshots:
 
   bignumber.js@9.3.1: {}
 
-  bintrees@1.0.2: {}
-
   birpc@2.9.0: {}
 
   body-parser@1.20.9:
@@ -8638,11 +8639,6 @@ snapshots:
 
   process@0.11.10: {}
 
-  prom-client@15.1.3:
-    dependencies:
-      '@opentelemetry/api': 1.10.0
-      tdigest: 0.1.3
-
   prompts@2.4.2:
     dependencies:
       kleur: 3.0.3
@@ -9157,10 +9153,6 @@ snapshots:
       - bare-abort-controller
       - bare-buffer
       - react-native-b4a
-
-  tdigest@0.1.3:
-    dependencies:
-      bintrees: 1.0.2
 
   teex@1.0.1:
     dependencies:

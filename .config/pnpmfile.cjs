@@ -14,6 +14,8 @@ exports.hooks = {
     }
     // In the repository this range is open, because Changesets raises the major version when a peer leaves its range.
     if (manifest.name === 'synod') manifest.peerDependencies['@synod/simulator'] = manifest.version;
+    // Tarballs contain only the built code.
+    for (const target of Object.values(manifest.exports)) delete target['@synod/source'];
     return manifest;
   },
 };

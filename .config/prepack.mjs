@@ -42,7 +42,6 @@ if (!process.exitCode) {
 function copyDeclarations(file, copied) {
   const text = fs
     .readFileSync(sourceOf(file), 'utf8')
-    .replace(/^\/\/# sourceMappingURL=.*/m, '')
     .replace(/(?<=^(?! *\*).*(?:from |import\()['"])(\.[^'"]*)\.js(?=['"])/gm, (_, name) => {
       copied.add(path.join(path.dirname(file), `${name}.d.cts`));
       return `${name}.cjs`;

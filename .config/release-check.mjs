@@ -119,6 +119,7 @@ async function checkPackage({ name, directory, manifest }) {
   if (installed && isLibrary) {
     said = (await attempt(name, 'README example', () => runExample(consumer, directory, manifest))) ?? '';
   }
+  if (installed && name === 'synod') await attempt(name, 'size', () => checkSize(consumer));
   if (installed && name === 'synod') await attempt(name, 'guides', () => checkGuides(consumer));
   for (const command of installed ? Object.keys(manifest.bin ?? {}) : [])
     await attempt(name, `${command} --help`, () => checkCommand(consumer, name, command));
@@ -132,6 +133,15 @@ async function checkCommand(consumer, name, command) {
     return await assert.rejects(help('.bin/synod'), { stderr: /^.*npm install .*@synod\/cluster.*\n$/ });
   const { stdout } = await help(`.bin/${command}`);
   if (command === 'synod') assert.equal((await help('synod/dist/main.js')).stdout, stdout);
+}
+
+/** Checks the size of an installation with all its dependencies. */
+function checkSize(consumer) {
+  const bytes = fs
+    .readdirSync(path.join(consumer, 'node_modules'), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .reduce((sum, entry) => sum + fs.statSync(path.join(entry.parentPath, entry.name)).size, 0);
+  assert.ok(bytes <= 15e6, `the installation takes ${bytes} bytes: it must take at most 15 MB`);
 }
 
 function checkLinks(consumer, name) {
@@ -195,8 +205,8 @@ async function install(consumer, name, directory) {
   const imported = exampleOf(directory)?.match(/(?<=from ')@synod\/[a-z-]+/g) ?? [];
   // Packages of other projects come from the user's registry. npm chooses a registry only by scope, so a package of
   // ours without a scope is downloaded first.
-  const { dependencies = {} } = workspaces().find(({ manifest }) => manifest.name === name).manifest;
-  const ours = [name, ...Object.keys(dependencies).filter((each) => each === 'synod')];
+  // `synod` is installed beside the program, because its command must find it.
+  const ours = name === '@synod/cluster' ? [name, 'synod'] : [name];
   const own = [];
   for (const each of ours)
     own.push(each.startsWith('@') ? each : `./${await npm(consumer, ['pack', each, ...registry.options])}`);

@@ -37,7 +37,7 @@ export async function checkReleases(folder) {
 }
 
 /** Checks the ranges with which a packed manifest depends on the other packages. */
-export function checkRanges({ name, version, exports, dependencies, peerDependencies }) {
+export function checkRanges({ name, version, dependencies, peerDependencies }) {
   for (const [other, range] of Object.entries({ ...dependencies, ...peerDependencies })) {
     if (independent.includes(other)) assert.equal(range, `^${versionOf(other)}`, `the range of ${other}`);
     if (!together.includes(other)) continue;
@@ -46,9 +46,9 @@ export function checkRanges({ name, version, exports, dependencies, peerDependen
   }
   if (together.includes(name)) return;
   // Nothing keeps a user from combining any two versions, so every entry point must be stable.
-  const { directory } = published.find((each) => each.name === name);
+  const { directory, manifest } = published.find((each) => each.name === name);
   const { entryPoints } = readJson(path.join(root, directory, 'typedoc.json'));
-  const undocumented = Object.values(exports)
+  const undocumented = Object.values(manifest.exports)
     .flatMap((target) => target['@synod/source'] ?? [])
     .filter((source) => source.includes('internal') || !entryPoints.includes(path.posix.normalize(source)));
   assert.deepEqual(undocumented, [], 'every entry point must be public, and in the API reference');

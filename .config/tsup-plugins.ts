@@ -1,5 +1,5 @@
 // Build steps that make the published libraries work with bundlers and with Jest.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Options } from 'tsup';
 import type { BindingName, Expression } from 'typescript';
@@ -14,7 +14,7 @@ const esbuild: typeof import('esbuild') = load('esbuild');
 /**
  * Marks the initializer of each top-level variable as free of side effects. `sideEffects: false` lets a bundler drop
  * only whole files, and the build joins many source files into one. Within a file, a bundler must keep every call
- * such as `createTables()`, and all that it refers to. No line moves, so the source maps remain valid.
+ * such as `createTables()`, and all that it refers to.
  */
 export const pureInitializers: Plugin = {
   name: 'pure-initializers',
@@ -41,6 +41,21 @@ export const pureInitializers: Plugin = {
       copied = initializer.end;
     }
     return { code: marked + code.slice(copied) };
+  },
+};
+
+/**
+ * Loads `ws` through a small CommonJS file, which `imports` in package.json names `#ws`. With the ES module of `ws`,
+ * Node.js scans the whole library for exports, which takes a sixth of the time to start a node.
+ */
+export const wsAsCommonJs: Plugin = {
+  name: 'ws-as-commonjs',
+  renderChunk(code) {
+    if (!code.includes(' from "ws";')) return undefined;
+    const names = '{ createWebSocketStream, WebSocket, WebSocketServer }';
+    mkdirSync('dist', { recursive: true });
+    writeFileSync('dist/ws.cjs', `const ${names} = require("ws");\nmodule.exports = ${names};\n`);
+    return { code: code.replaceAll(' from "ws";', ' from "#ws";') };
   },
 };
 

@@ -1,7 +1,8 @@
-// Build settings of all libraries: tsup writes one ES module per entry point, with source maps. `tsc -b` writes the
-// declarations (see check-types.mjs), so a build does not delete them.
+// Build settings of all libraries: tsup writes one ES module per entry point. The code is not minified and names
+// its source files, so it needs no source maps. `tsc -b` writes the declarations (see check-types.mjs), so a build does
+// not delete them.
 import type { Options } from 'tsup';
-import { commonJsCopies, pureInitializers } from './tsup-plugins.ts';
+import { commonJsCopies, pureInitializers, wsAsCommonJs } from './tsup-plugins.ts';
 
 /**
  * Returns the options for a package's `tsup.config.ts`; `overrides` take precedence, for example
@@ -15,11 +16,10 @@ export function library(overrides: Options = {}): Options {
     platform: 'node',
     removeNodeProtocol: false,
     dts: false,
-    sourcemap: true,
     splitting: true,
-    clean: ['!**/*.d.ts', '!**/*.d.ts.map'],
+    clean: ['!**/*.d.ts'],
     silent: true,
-    plugins: [pureInitializers, commonJsCopies],
+    plugins: [pureInitializers, wsAsCommonJs, commonJsCopies],
     ...overrides,
   };
 }

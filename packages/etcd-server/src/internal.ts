@@ -8,6 +8,7 @@ export type { EtcdServices } from '@synod/etcd-client/wire';
 export { etcdError } from './errors.js';
 export { EtcdServer, type OpenStore } from './etcd-server.js';
 export type { SimulatePort } from './host/client-port.js';
+export { ClientPort } from './host/client-port.js';
 export { describeCommand, preview } from './host/command-summary.js';
 export { callOf, throwAsRestError } from './host/root-login.js';
 export { StoreHost } from './host/store-host.js';

@@ -16,6 +16,7 @@ import {
 import { checkEffects, parseSettings } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import type { OpenStore } from './etcd-server.js';
+import { ClientPort } from './host/client-port.js';
 import { directChannel } from './host/direct-channel.js';
 import { StoreHost } from './host/store-host.js';
 import type { NamedMember } from './members/cluster-members.js';
@@ -216,7 +217,7 @@ class Node implements EtcdNode {
       id,
       settings,
       names,
-      port: { addresses, security: { refusesWebPages: true } },
+      port: new ClientPort(id, settings, { addresses, security: { refusesWebPages: true } }),
     });
   }
 

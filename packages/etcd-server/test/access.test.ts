@@ -4,6 +4,7 @@ import { methods } from '@synod/etcd-client/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';
+import { ClientPort } from '../src/host/client-port.js';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';
 import { probeRoutes } from '../src/services/probes.js';
@@ -50,11 +51,12 @@ async function open(program: 'node' | 'library') {
   const observer = new StoreObserver({ id: 'n1', cluster: 'test', program });
   const security = { tokens: [token], ...(program === 'library' && { operatorTokens: [operatorToken] }) };
   const port = { addresses: [{ host: '127.0.0.1', port: 0 }], security } as const;
+  const settings = parseSettings({ bcryptCost: 4 }, 'store');
   const host = new StoreHost({
     id: 'n1',
-    settings: parseSettings({ bcryptCost: 4 }, 'store'),
+    settings,
     observer,
-    port,
+    port: new ClientPort('n1', settings, port, observer),
   });
   onTestFinished(() => host.close());
   await host.port?.listen();

@@ -12,14 +12,8 @@ import type {
 } from '@synod/core';
 import type { SharedLimits } from '@synod/core/engine-parts';
 import { parseChoice } from '@synod/core/toolkit';
-import {
-  createMultiPaxosEngine,
-  formatBallot,
-  type MultiPaxosMessage,
-  multiPaxosMessageCodec,
-  restoreMultiPaxosEngine,
-} from '@synod/paxos';
-import { createRaftEngine, type RaftMessage, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
+import type { MultiPaxosMessage } from '@synod/paxos';
+import type { RaftMessage } from '@synod/raft';
 
 /** An engine's factory and message codec. */
 export interface EngineChoice<Message extends EngineMessage> {
@@ -37,37 +31,37 @@ export interface EngineChoice<Message extends EngineMessage> {
   commitIndexOf(message: Message): LogIndex;
 }
 
-const raft = {
-  codec: raftMessageCodec,
-  create: createRaftEngine,
-  restore: restoreRaftEngine,
-  commitIndexOf: (message: RaftMessage) => ('entries' in message ? message.commitIndex : 0),
-};
-const paxos = {
-  codec: multiPaxosMessageCodec,
-  create: createMultiPaxosEngine,
-  restore: restoreMultiPaxosEngine,
-  commitIndexOf: (message: MultiPaxosMessage) =>
-    'entries' in message || 'votes' in message ? message.decided : 0,
-};
+const loaded: { [Kind in EngineKind]?: EngineChoice<EngineMessage> } = {};
 
 /**
- * Calls a function with the engine of the given kind.
+ * Loads the code of an engine. Later calls wait for no I/O, so a simulation calls it before its virtual time begins.
  *
  * @throws InvalidArgumentError when there is no such engine.
  */
-export function withEngine<Result>(
-  kind: EngineKind,
-  use: <Message extends EngineMessage>(choice: EngineChoice<Message>) => Result,
-): Result {
-  return parseChoice(kind, 'engine', ['raft', 'paxos']) === 'raft' ? use(raft) : use(paxos);
+export async function loadEngine(kind: EngineKind): Promise<EngineChoice<EngineMessage>> {
+  const load = parseChoice(kind, 'engine', ['raft', 'paxos']) === 'raft' ? loadRaft : loadPaxos;
+  loaded[kind] ??= await load();
+  return loaded[kind];
 }
 
-/**
- * Formats a term with its noun: `term 5` for Raft, `ballot 3.1` for Paxos (round 3 of the first member).
- *
- * @param kind - The engine whose term it is.
- */
-export function formatTerm(kind: string | undefined, term: number): string {
-  return kind === 'paxos' ? `ballot ${formatBallot(term)}` : `term ${term}`;
+async function loadRaft(): Promise<EngineChoice<RaftMessage>> {
+  const { createRaftEngine, raftMessageCodec, restoreRaftEngine } = await import('@synod/raft');
+  return {
+    codec: raftMessageCodec,
+    create: createRaftEngine,
+    restore: restoreRaftEngine,
+    commitIndexOf: (message) => ('entries' in message ? message.commitIndex : 0),
+  };
+}
+
+async function loadPaxos(): Promise<EngineChoice<MultiPaxosMessage>> {
+  const { createMultiPaxosEngine, multiPaxosMessageCodec, restoreMultiPaxosEngine } = await import(
+    '@synod/paxos'
+  );
+  return {
+    codec: multiPaxosMessageCodec,
+    create: createMultiPaxosEngine,
+    restore: restoreMultiPaxosEngine,
+    commitIndexOf: (message) => ('entries' in message || 'votes' in message ? message.decided : 0),
+  };
 }

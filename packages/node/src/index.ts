@@ -12,7 +12,7 @@ export type { PeerCallHandler, PeerCalls } from './calls/peer-calls.js';
 export type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
 export type { CloseOptions, ClusterNode } from './cluster-node.js';
-export { type EngineChoice, formatTerm, withEngine } from './engines.js';
+export { type EngineChoice, loadEngine } from './engines.js';
 export {
   AbortedError,
   ClosedError,

@@ -3,6 +3,7 @@ import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/
 import { parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
+import { loadEngine } from './engines.js';
 import { EventStream } from './events.js';
 import { listOf } from './identity/stored-identity.js';
 import { NodeLoop } from './loop/node-loop.js';
@@ -49,6 +50,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       problems.update(event);
       events.emit(event);
     });
+    const choice = await loadEngine(settings.engine);
     const addresses = new AddressBook(options, settings.engine);
     const { founders, epoch, hasJoined } = await findFounders(options, settings, addresses);
     const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
@@ -57,7 +59,7 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
       events,
       peers,
       addresses,
-      recoverNode(options, settings, founders, peers),
+      recoverNode(options, settings, founders, peers, choice),
     );
     loop.incarnations.learnEpoch(epoch);
     const node = new ClusterNode(loop, options, settings, addresses, problems);

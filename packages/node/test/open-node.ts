@@ -2,6 +2,7 @@
 import { type Clock, type NodeStorage, Random, type Transport } from '@synod/core';
 import {
   type ClusterNode,
+  loadEngine,
   type NodeOptions,
   openNode,
   type PeerNetwork,
@@ -29,6 +30,9 @@ export interface TestParts<Result> extends Pick<NodeOptions<Result>, 'id' | 'mac
   readonly transport: Transport;
   readonly clock?: Clock;
 }
+
+// Tests with a manual clock do not wait for files.
+await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
 
 let starts = 0;
 

@@ -1,6 +1,7 @@
 /** Runs one simulation of real nodes: faults under load, then recovery, then the final checks. */
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
+import { loadEngine } from '@synod/node';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands } from './applied-commands.js';
 import { checkDamage, checkRemovedNodes, recover, recoveryMsMax } from './cluster-checks.js';
@@ -62,6 +63,8 @@ export async function runRuntime<Message extends EngineMessage, State extends St
   parseKnown(options, 'options', ['log']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
+  // A run cannot wait for real files.
+  await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
   const world = new World(options.log);
   const random = new Random(script.seed);
   const cluster = new RuntimeCluster(subject, world, random.fork('runtime'), script.nodes);

@@ -83,7 +83,8 @@ export async function simulateApplication<Shared = undefined>(
     throw new InvalidArgumentError('options has both script and seeds: give only one of them');
   const simulator = await importSimulator(() => import('@synod/simulator/internal/applications'));
   // Loaded before the run, which cannot wait for real files.
-  const { openEmbeddedStore } = await import('@synod/etcd-server/internal/embed');
+  const { loadClientPort, openEmbeddedStore } = await import('@synod/etcd-server/internal/embed');
+  await loadClientPort();
 
   const run = async (script: ApplicationScript, log?: (line: string) => void) => {
     const shared = options.shared?.() as Shared;

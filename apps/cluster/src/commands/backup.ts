@@ -1,7 +1,6 @@
 /** `synod backup`: writes the state of a cluster to a file, and checks such a file. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { formatTerm } from '@synod/node';
 import { type BackupSummary, readBackupHeader, writeBackupFile } from '@synod/node/backup';
 import { applicationKind, describeKind, storeKind } from '@synod/node/internal';
 import { formatAmount } from '@synod/telemetry/internal';
@@ -9,6 +8,7 @@ import type { Command } from 'commander';
 import { makeOfflineBackup } from '../offline/offline-backup.js';
 import { verifyBackupFile } from '../offline/store-backup.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './endpoint.js';
+import { formatTerm } from './format-term.js';
 import { paintFor, printLine } from './terminal.js';
 
 interface BackupFlags extends EndpointFlags {

@@ -5,7 +5,6 @@ import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
-import { formatTerm } from '@synod/node';
 import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
@@ -21,6 +20,7 @@ import {
   sharedSettings,
   startLocalCluster,
 } from '../local/local-cluster.js';
+import { formatTerm } from './format-term.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paintFor, printLine, printNotices } from './terminal.js';
 

@@ -1,12 +1,12 @@
 /** `synod status`: prints the state of all nodes, or of one, as a table. */
 
 import { RestError } from '@synod/etcd-server/internal/http';
-import { formatTerm } from '@synod/node';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
 import type { ClusterDocument, NodeViewDocument } from '../api/rest-documents.js';
 import { addDiagnosisFlags, type EndpointFlags, withClient } from './endpoint.js';
+import { formatTerm } from './format-term.js';
 import { paintFor, printLine, printTable } from './terminal.js';
 
 /** Adds the command. */

@@ -1,6 +1,6 @@
 /** The node of the program: the host of the store, with the REST routes for keys and for the log level. */
 import type { NodeId } from '@synod/core';
-import { StoreHost, StoreObserver } from '@synod/etcd-server/internal';
+import { ClientPort, StoreHost, StoreObserver } from '@synod/etcd-server/internal';
 import { reachableHost, urlOf } from '@synod/etcd-server/internal/http';
 import type { NodeUrls } from '@synod/node';
 import { storeKind } from '@synod/node/internal';
@@ -45,19 +45,24 @@ export async function startNode(
   );
   const host: StoreHost = new StoreHost({
     ...{ id, settings, observer, names },
-    port: {
-      addresses: [client, ...additional.clients],
-      http: additional.http,
-      metrics: additional.metrics,
-      security: options.clientSecurity,
-      catchesUpFirst: options.catchesUpFirst,
-      routes: [
-        ...keyRoutes(() => host.opened().server.backend, observer).map(traced),
-        ...logLevelRoutes(threshold),
-      ],
-      wrapCalls: traces && ((inner) => traces.traceCalls(inner)),
-      peers: Math.max(peers.length, initialMembers?.members.length ?? 0),
-    },
+    port: new ClientPort(
+      id,
+      settings,
+      {
+        addresses: [client, ...additional.clients],
+        http: additional.http,
+        metrics: additional.metrics,
+        security: options.clientSecurity,
+        catchesUpFirst: options.catchesUpFirst,
+        routes: [
+          ...keyRoutes(() => host.opened().server.backend, observer).map(traced),
+          ...logLevelRoutes(threshold),
+        ],
+        wrapCalls: traces && ((inner) => traces.traceCalls(inner)),
+        peers: Math.max(peers.length, initialMembers?.members.length ?? 0),
+      },
+      observer,
+    ),
   });
   try {
     await host.port?.listen();

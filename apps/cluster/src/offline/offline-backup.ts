@@ -11,12 +11,12 @@ import {
   SynodError,
 } from '@synod/core';
 import { KvStateMachine, MemberNames } from '@synod/etcd-server/internal';
-import { withEngine } from '@synod/node';
 import { type BackupHeader, type BackupSummary, backupBytes, writeBackupFile } from '@synod/node/backup';
 import { describeKind, epochsDiffer, readMachineKind, storeKind } from '@synod/node/internal';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
 import { describeError } from '../exit-codes.js';
 import { readClusterIdentity } from '../local/cluster-directory.js';
+import { engineChoices } from './engines.js';
 import { type CommittedLog, InMemoryElection } from './in-memory-election.js';
 import { isNodeDirectory } from './node-directory.js';
 
@@ -189,16 +189,15 @@ function committedLog(
   kind: EngineKind,
   membership: Membership,
 ): CommittedLog & { readonly membership: Membership } {
-  return withEngine(kind, ({ create }) => {
-    const voters = disks.filter(({ mayVote }) => mayVote);
-    const engines = (voters.length > 0 ? voters : disks).map((disk) =>
-      create({ id: disk.id, membership, recovered: disk.contents.state, seed: disk.id }),
-    );
-    const election = new InMemoryElection(engines);
-    const log = voters.length > 0 ? election.run() : election.known();
-    const status = engines.find(({ id }) => id === log.id)?.status();
-    return { ...log, membership: status?.membership ?? membership };
-  });
+  const { create } = engineChoices[kind];
+  const voters = disks.filter(({ mayVote }) => mayVote);
+  const engines = (voters.length > 0 ? voters : disks).map((disk) =>
+    create({ id: disk.id, membership, recovered: disk.contents.state, seed: disk.id }),
+  );
+  const election = new InMemoryElection(engines);
+  const log = voters.length > 0 ? election.run() : election.known();
+  const status = engines.find(({ id }) => id === log.id)?.status();
+  return { ...log, membership: status?.membership ?? membership };
 }
 
 /** Returns the state after the committed log. Only the commands of the key-value store can be applied here. */

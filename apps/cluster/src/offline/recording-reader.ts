@@ -14,8 +14,9 @@ import {
   type SkippedBytes,
 } from '@synod/core/recording';
 import { MemberNames, namesNote } from '@synod/etcd-server/internal';
-import { type EngineChoice, withEngine } from '@synod/node';
+import type { EngineChoice } from '@synod/node';
 import { recordingExtension } from '@synod/telemetry/internal';
+import { engineChoices } from './engines.js';
 
 /** Selects the lines of a report. */
 export interface LineSelection {
@@ -75,19 +76,18 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   const skipped: SkippedBytes[] = [];
   const timed: TimedLine[] = [];
   const all = readRecording(files, (bytes) => skipped.push(bytes));
-  const clusters = groupByCluster(all).map((recorded) =>
-    withEngine(recorded[0]?.engine ?? 'raft', (engine) => {
-      const hashCounts = new Map<LogIndex, number>();
-      return {
-        runs: recorded.map((run) => ({
-          ...run,
-          ...replayWithLines(run, engine, selection, timed, hashCounts),
-        })),
-        divergence: findDivergence(recorded, engine.codec),
-        compared: [...hashCounts.values()].filter((count) => count > 1).length,
-      };
-    }),
-  );
+  const clusters = groupByCluster(all).map((recorded) => {
+    const engine = engineChoices[recorded[0]?.engine ?? 'raft'];
+    const hashCounts = new Map<LogIndex, number>();
+    return {
+      runs: recorded.map((run) => ({
+        ...run,
+        ...replayWithLines(run, engine, selection, timed, hashCounts),
+      })),
+      divergence: findDivergence(recorded, engine.codec),
+      compared: [...hashCounts.values()].filter((count) => count > 1).length,
+    };
+  });
   timed.sort((left, right) => left.atUs - right.atUs);
   return {
     runs: clusters.flatMap(({ runs }) => runs),
@@ -104,10 +104,8 @@ export function namesIn(runs: readonly RecordedRun[]): MemberNames {
   const notes: string[] = [];
   // Only such members have hexadecimal ids, so other recordings need not be decoded.
   for (const run of runs.filter(({ node }) => /^[0-9a-f]{16}$/.test(node)))
-    withEngine(run.engine, ({ codec }) => {
-      for (const record of run.records(codec))
-        if (record.type === 'note' && record.text.startsWith(namesNote)) notes.push(record.text);
-    });
+    for (const record of run.records(engineChoices[run.engine].codec))
+      if (record.type === 'note' && record.text.startsWith(namesNote)) notes.push(record.text);
   return MemberNames.parse(notes.join(' '));
 }
 

@@ -80,6 +80,7 @@ export class ClientPort {
   /** Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not. */
   readonly #started = deferred();
 
+  /** @throws InvalidArgumentError when the process has too few file descriptors for the port. */
   constructor(id: NodeId, settings: StoreSettings, options: ClientPortOptions, observer?: StoreObserver) {
     const { http = [], metrics = [], peers = 0, wrapCalls = (inner) => inner } = options;
     const security = { ...options.security, hasLogins: true };

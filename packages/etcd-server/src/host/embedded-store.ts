@@ -22,7 +22,7 @@ import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.j
 import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { countCalls } from './call-traffic.js';
-import type { ClientPortOptions } from './client-port.js';
+import type { ClientPort, ClientPortOptions } from './client-port.js';
 import { ClosingTogether } from './closing-together.js';
 import { type DirectStore, directChannel } from './direct-channel.js';
 import { ProcessLeases } from './process-leases.js';
@@ -51,12 +51,11 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   const { id, cluster = 'synod', serve, monitoring } = options;
   checkEffects({ ...options, clientListen: serve, clientCa: serve?.tls?.ca });
   const observer = new StoreObserver({ id, cluster, record: monitoring?.record, traces: monitoring?.traces });
-  const host = new StoreHost({
-    id,
-    settings,
-    observer,
-    port: serve === undefined ? undefined : parseServe(serve, id),
-  });
+  const port =
+    serve === undefined
+      ? undefined
+      : new (await loadClientPort())(id, settings, parseServe(serve, id), observer);
+  const host = new StoreHost({ id, settings, observer, port });
   let direct: DirectStore | undefined;
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic));
   let leaving: Promise<void> | undefined;
@@ -124,6 +123,14 @@ async function awaitClosed({ id, platform }: ClusterNode<unknown>, closed: Promi
     throw new SynodError({ code: 'TIMED_OUT', message, effect: 'unknown' });
   };
   await Promise.race([closed, giveUp()]).finally(() => ending.abort());
+}
+
+let portClass: typeof ClientPort | undefined;
+
+/** Loads the code for the option `serve`. Later calls wait for no I/O, as a simulation needs it. */
+export async function loadClientPort(): Promise<typeof ClientPort> {
+  portClass ??= (await import('./client-port.js')).ClientPort;
+  return portClass;
 }
 
 function parseServe(serve: ServeOptions, id: string): ClientPortOptions {

@@ -12,7 +12,7 @@ import { type KvResult, KvStateMachine } from '../kv/index.js';
 import { LmdbBlocks } from '../kv/lmdb.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { fitQuota, sizeLimits } from '../settings.js';
-import { ClientPort, type ClientPortOptions } from './client-port.js';
+import type { ClientPort } from './client-port.js';
 import type { StoreObserver } from './store-observer.js';
 
 /** Options of a {@link StoreHost}. */
@@ -21,8 +21,8 @@ export interface StoreHostOptions {
   readonly settings: StoreSettings;
   /** Provides status, metrics and the routes for operators. Default: none, and no telemetry is loaded. */
   readonly observer?: StoreObserver;
-  /** Default: no port. */
-  readonly port?: ClientPortOptions | undefined;
+  /** Created with the same id, settings and observer. Default: no port, and its code is not loaded. */
+  readonly port?: ClientPort | undefined;
   /** Names and peer URLs of members, for the time until they have published them. */
   readonly names?: readonly NamedMember[] | undefined;
 }
@@ -41,11 +41,10 @@ export class StoreHost {
   readonly #options: StoreHostOptions;
   #blocks: LmdbBlocks | undefined;
 
-  /** @throws InvalidArgumentError when the process has too few file descriptors for the port. */
   constructor(options: StoreHostOptions) {
-    const { id, settings, observer, port } = options;
+    const { observer, port } = options;
     this.#options = options;
-    this.port = port && new ClientPort(id, settings, port, observer);
+    this.port = port;
     if (observer !== undefined) observer.port = this.port;
   }
 

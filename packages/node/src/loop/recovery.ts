@@ -13,7 +13,7 @@ import {
 } from '@synod/core';
 import { CheckedStateMachine } from '@synod/core/toolkit';
 import type { PeerCalls } from '../calls/peer-calls.js';
-import { type EngineChoice, withEngine } from '../engines.js';
+import type { EngineChoice } from '../engines.js';
 import { recordedLoss } from '../identity/incarnations.js';
 import { type SharedSettings, sharedSettings, sharedSizes } from '../identity/shared-settings.js';
 import {
@@ -67,6 +67,7 @@ export function recoverNode<Result>(
   settings: TimedSettings,
   founders: readonly NodeId[],
   peers: PeerCalls,
+  choice: EngineChoice<EngineMessage>,
 ): RecoveredNode<Result> {
   const { id, platform, tuning } = options;
   const { storage, transport } = platform;
@@ -93,24 +94,21 @@ export function recoverNode<Result>(
   };
   checkEngine(recovered.identity, kind);
   const sizes = sharedSizes(start.limits, limits, checkRecoveredEntries(start.limits, recovered, membership));
-  const { engine, codec } = withEngine(kind, (choice: EngineChoice<EngineMessage>) => {
-    const created =
-      tuning?.createEngine?.(start) ??
-      choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
-    // A node that joined later may list any nodes that it knows. A damaged log may lack the current members.
-    if (options.founders !== undefined && founders.includes(id) && recovered.damage === undefined)
-      checkPeers(options.founders, founders, created.status().membership);
-    const watched = options.platform.watchEngine?.(created, choice.codec) ?? created;
-    const engine = options.wrapEngine?.(watched, choice, start, { timing, peers }) ?? watched;
-    return { engine, codec: tuning?.codec ?? choice.codec };
-  });
+  const created =
+    tuning?.createEngine?.(start) ??
+    choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
+  // A node that joined later may list any nodes that it knows. A damaged log may lack the current members.
+  if (options.founders !== undefined && founders.includes(id) && recovered.damage === undefined)
+    checkPeers(options.founders, founders, created.status().membership);
+  const watched = options.platform.watchEngine?.(created, choice.codec) ?? created;
+  const engine = options.wrapEngine?.(watched, choice, start, { timing, peers }) ?? watched;
   const logIdentity = logIdentityOf(engine.status(), tickMs, options.machine);
   checkMachineSettings(recovered, logIdentity);
   return {
     identity,
     foundingMembership: membership,
     engine,
-    codec,
+    codec: tuning?.codec ?? choice.codec,
     machine,
     digest: digestOf(options.machine),
     snapshot: recovered.snapshot,

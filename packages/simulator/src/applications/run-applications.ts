@@ -1,6 +1,7 @@
 /** Runs one simulation of applications: faults under load, then recovery, then a shutdown of every process. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type EngineKind, InvalidArgumentError, Random } from '@synod/core';
+import { loadEngine } from '@synod/node';
 import { describeError, type LogListener, type RuntimeFinding, World } from '../world.js';
 import { type Application, Deployment } from './deployment.js';
 import { injectFault, shutDown } from './faults.js';
@@ -64,6 +65,8 @@ export async function runApplications(
   script: ApplicationScript,
   { engine, createApplication, calmMs = 0, log, record }: ApplicationRunOptions,
 ): Promise<ApplicationReport> {
+  // A run cannot wait for real files.
+  await loadEngine(engine);
   if (isRunning)
     throw new InvalidArgumentError('another simulation of applications is running: await it before the next');
   // Created first, because it keeps the real `nextTick` and `setImmediate`.

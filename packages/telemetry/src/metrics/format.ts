@@ -41,34 +41,36 @@ export async function formatMetrics(values: MetricValues, options: FormatOptions
     ];
   });
   const wanted = families.filter(
-    ({ name, values }) => values.length > 0 && (etcdNames || !name.startsWith('etcd_')),
+    ({ name, series }) => series.size > 0 && (etcdNames || !name.startsWith('etcd_')),
   );
-  // Imported here, so that loading the library does not delay the start of a process.
-  const { AggregatorRegistry } = await import('prom-client');
-  return await AggregatorRegistry.aggregate([wanted]).metrics();
+  return wanted
+    .map(({ name, type, help, series }) => {
+      const lines = [...series].map(([key, value]) => `${key} ${value === Infinity ? '+Inf' : value}\n`);
+      return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
+    })
+    .join('\n');
 }
 
-/** Returns a metric in the JSON form of `prom-client`. */
-function familyOf(
-  name: string,
-  { type, help, labels: labelNames }: MetricDefinition,
-  samples: readonly Sample[],
-) {
-  const values = samples.flatMap(([labelValues, value]) => {
-    if (value === undefined) return [];
-    const labels = Object.fromEntries(labelNames.map((label, at) => [label, [labelValues].flat()[at] ?? '']));
-    if (typeof value !== 'object') return { metricName: name, labels, value: Number(value) };
-    return value.series().map((series) => ({
-      metricName: name + series.suffix,
-      labels: { ...labels, ...series.labels },
-      value: series.value,
-    }));
-  });
-  return { name, type, help, values, aggregator: 'sum' };
+/** Returns a metric with the value of each series, by its name and labels. */
+function familyOf(name: string, { type, help, labels }: MetricDefinition, samples: readonly Sample[]) {
+  const series = new Map<string, number>();
+  for (const [labelValues, sample] of samples) {
+    if (sample === undefined) continue;
+    const pairs = labels.map((label, at) => `${label}="${escapeLabel([labelValues].flat()[at] ?? '')}"`);
+    const parts: ReturnType<Histogram['series']> =
+      typeof sample === 'object' ? sample.series() : [{ suffix: '', value: Number(sample) }];
+    for (const { suffix, labels: bucket, value } of parts) {
+      const all = bucket === undefined ? pairs : [...pairs, `le="${bucket.le}"`];
+      const key = name + suffix + (all.length === 0 ? '' : `{${all.join(',')}}`);
+      series.set(key, (series.get(key) ?? 0) + value);
+    }
+  }
+  return { name, type, help, series };
 }
 
-// A histogram of durations. It is used instead of `prom-client`'s histogram so that values can be recorded before that
-// library is loaded.
+function escapeLabel(value: string): string {
+  return String(value).replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
+}
 
 /** Upper bounds of the buckets in milliseconds. They include the thresholds of Synod's and etcd's alerts. */
 const boundsMs = [

@@ -5,9 +5,8 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording, replayRun } from '@synod/core/recording';
-import { withEngine } from '@synod/node';
 import { parseSettings, timingOf } from '@synod/node/internal';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+import { createRaftEngine, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles, recordingExtension } from './recording-files.js';
@@ -88,17 +87,15 @@ function replay() {
   const lines: string[] = [];
   const runs = readRecording(storedFiles()).map((run) => ({
     ...run,
-    ...withEngine('raft', ({ codec, restore }) =>
-      replayRun(run, {
-        codec,
-        restore,
-        onRecord: (record, _engine, effects) => {
-          if (record.type === 'note') lines.push(`log: ${record.text}`);
-          for (const event of effects?.events ?? [])
-            lines.push(`${run.node}.${run.run} ${JSON.stringify(event)}`);
-        },
-      }),
-    ),
+    ...replayRun(run, {
+      codec: raftMessageCodec,
+      restore: restoreRaftEngine,
+      onRecord: (record, _engine, effects) => {
+        if (record.type === 'note') lines.push(`log: ${record.text}`);
+        for (const event of effects?.events ?? [])
+          lines.push(`${run.node}.${run.run} ${JSON.stringify(event)}`);
+      },
+    }),
   }));
   return { runs, lines };
 }
