@@ -65,7 +65,7 @@ export class EtcdServer {
   readonly #gate: CallGate;
   readonly #unsubscribe: () => void;
   readonly #clock: Clock;
-  #cancelTick: () => void;
+  readonly #cancelTick: () => void;
   #leaderSeenMs: number;
   /** Revision up to which the space of compacted history has been freed. */
   #reclaimed = 0;
@@ -112,7 +112,7 @@ export class EtcdServer {
     this.#gate = new CallGate(services, hasLeader, backend.scheduler);
     this.services = this.#gate.services;
     this.#unsubscribe = node.onEvent((event) => this.#handleEvent(event));
-    this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
+    this.#cancelTick = node.every(tickMs, () => this.#tick());
   }
 
   /**
@@ -173,7 +173,6 @@ export class EtcdServer {
   }
 
   #tick(): void {
-    this.#cancelTick = this.#clock.after(tickMs, () => this.#tick());
     const nowMs = this.#clock.now();
     const { kv, machine, settings } = this.backend;
     kv.tick(nowMs);

@@ -11,16 +11,15 @@ import {
   type LogIndex,
   type Membership,
   type NodeId,
-  StorageFullError,
 } from '@synod/core';
-import { BytePool } from '@synod/core/toolkit';
+import { BytePool, parseBytes, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
 import { BatchWindow } from './calls/batch-window.js';
-import type { CallOptions } from './calls/call-table.js';
+import { type CallOptions, checkCall, parseCallOptions } from './calls/call-table.js';
+import { limitWait } from './calls/limit-wait.js';
 import type { PeerCalls } from './calls/peer-calls.js';
 import type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
 import { Retries } from './calls/retries.js';
-import { hasReserveFor } from './disk/disk-space-watch.js';
 import { NotLeaderError, type StateDivergedError } from './errors.js';
 import type { NodeEvent } from './events.js';
 import { EarlyElections, handOver } from './leadership.js';
@@ -32,10 +31,15 @@ import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
 import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './node-status.js';
 import type { Platform } from './platform.js';
 import type { NodeSettings } from './settings/settings.js';
+import { guarded } from './system/listener-warning.js';
 import { describeWaiting, type PeerProblems, WaitingReport } from './waiting-report.js';
 
 /** Options of {@link ClusterNode.close}. */
 export interface CloseOptions {
+  /** Time limit in milliseconds. Default 15 000: closing takes at most four seconds, unless the disk hangs. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait. */
+  readonly signal?: AbortSignal | undefined;
   /** Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. */
   readonly drain?: () => Promise<void>;
 }
@@ -44,6 +48,10 @@ export interface CloseOptions {
 const transferMs = 1500;
 /** Maximum time to wait until the peers have received the last messages and answers, in milliseconds. */
 const drainMs = 500;
+const waitingCheckMs = 500;
+const closingMsDefault = 15_000;
+/** Ticks after its time limit in which an attempt can still report its own error, which knows the effect. */
+const graceTicks = 3;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
 const indexWriter = new ByteWriter(16);
 const delayedCommands = new BytePool();
@@ -90,8 +98,9 @@ export class ClusterNode<Result> {
   readonly #problems: PeerProblems;
   /** The tasks of {@link ClusterNode.whileLeading}, each with the controller of its current run. */
   readonly #tasks = new Map<(signal: AbortSignal) => void, AbortController | undefined>();
+  readonly #onSubmit: NodeOptions<Result>['onSubmit'];
   #hasCaughtUp = false;
-  #catchingUp: Promise<void> | undefined;
+  #readying: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -117,6 +126,7 @@ export class ClusterNode<Result> {
     this.ended = loop.ended;
     this.#loop = loop;
     this.#options = options;
+    this.#onSubmit = options.onSubmit && guarded('onSubmit', options.onSubmit);
     this.#addresses = addresses;
     this.#problems = problems;
     this.#retries = new Retries(platform, this.ended);
@@ -133,8 +143,8 @@ export class ClusterNode<Result> {
       () => undefined,
     );
     const report = new WaitingReport(loop, () => this.status().reason);
+    loop.every(waitingCheckMs, () => report.check());
     this.ended.addEventListener('abort', () => {
-      report.close();
       this.#elections.close();
       this.#leaderChanged();
       this.#retries.wake();
@@ -195,28 +205,24 @@ export class ClusterNode<Result> {
    * The caller recognizes the result when its own state machine applies the command.
    *
    * @param command - The command. Its bytes are copied.
+   * @param options - Time limit, by default {@link ClusterNode.requestTimeoutMs}, and signal.
    * @returns The index of the command in the log, once the leader has applied it. This node may apply it later.
    * @throws SynodError whose `effect` says whether the command may be applied. To wait for a leader, call this method
    * within {@link ClusterNode.retry}.
    */
-  submit(command: Uint8Array, { freesSpace = false }: SubmitOptions = {}): Promise<LogIndex> {
-    const outcome = this.#inWindow(command, (bytes) => {
-      const { leader, divergence } = this;
-      // The caller would take the result from the wrong state.
-      if (divergence !== undefined) return Promise.reject(divergence);
-      if (leader === this.id) return this.#proposeSubmitted(bytes, freesSpace);
-      if (leader === undefined)
-        return Promise.reject(
-          this.ended.reason ?? this.#loop.removal ?? new NotLeaderError('no leader is known', undefined),
-        );
-      // This node is about to drop new entries, so the caller would wait for the result in vain.
-      const { space } = this.platform.storage;
-      if (space?.isFull && !freesSpace && !hasReserveFor(space, 'commandsThatFreeSpace'))
-        return Promise.reject(new StorageFullError('a proposal'));
-      const method = freesSpace ? methods.submitFreeing : methods.submit;
-      return this.peers.callFor(readIndex, leader, method, bytes, this.requestTimeoutMs);
-    });
-    this.#options.onSubmit?.(outcome);
+  submit(command: Uint8Array, options: SubmitOptions = {}): Promise<LogIndex> {
+    try {
+      const tooLarge = this.#loop.proposals.sizeRefusal(parseBytes(command, 'the command').length);
+      if (tooLarge !== undefined) throw tooLarge;
+      checkCall('the proposal', options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const { timeoutMs = this.requestTimeoutMs, signal, freesSpace } = options;
+    const outcome = this.#inWindow(command, (bytes) =>
+      this.#deliver(bytes, { timeoutMs, signal, freesSpace }),
+    );
+    this.#onSubmit?.(outcome);
     return outcome;
   }
 
@@ -249,12 +255,9 @@ export class ClusterNode<Result> {
    * @throws the errors of {@link ClusterNode.retry}.
    */
   barrier(options: CallOptions = {}): Promise<void> {
-    const { signal } = options;
-    return this.retry(
-      (timeoutMs) =>
-        this.#reads.run(() =>
-          this.read(this.#markCaughtUp, signal === undefined ? { timeoutMs } : { timeoutMs, signal }),
-        ),
+    const signal = options?.signal;
+    return this.repeat(
+      (timeoutMs) => this.#reads.run(() => this.read(this.#markCaughtUp, { timeoutMs, signal })),
       options,
     );
   }
@@ -299,17 +302,61 @@ export class ClusterNode<Result> {
   /**
    * Repeats an attempt while it fails without effect for a reason that passes, such as an election.
    *
-   * @param attempt - Receives the time that is left, in milliseconds.
+   * @param attempt - Receives the time that is left, in milliseconds. Pass it and the signal on: an attempt that outlasts them
+   * ends the call with the effect `unknown`. It must make at most one write, as its last step, because it is repeated as a whole.
    * @param options - Time limit, by default {@link ClusterNode.requestTimeoutMs}, and signal.
    * @throws the attempt's other errors, TimedOutError with the last reason, AbortedError, OverloadedError when too many
    * attempts wait, and the error with which the node has failed or ClosedError.
    */
-  retry<Value>(attempt: (timeoutMs: number) => Promise<Value>, options: CallOptions = {}): Promise<Value> {
-    return this.#retries.run(attempt, options.timeoutMs ?? this.requestTimeoutMs, options.signal);
+  async retry<Value>(
+    attempt: (timeoutMs: number) => Promise<Value>,
+    options: CallOptions = {},
+  ): Promise<Value> {
+    const { timeoutMs = this.requestTimeoutMs, signal } = parseCallOptions(options);
+    const limit = { timeoutMs: timeoutMs + graceTicks * this.timing.tickMs, signal };
+    const error = {
+      what: 'the request',
+      effect: 'unknown',
+      advice: 'its last attempt may still take effect',
+    } as const;
+    return await limitWait(
+      this.platform.clock,
+      this.repeat(parseFunction(attempt, 'attempt'), options),
+      limit,
+      error,
+    );
   }
 
-  /** Waits, without a time limit, until this node has caught up with a leader. Rejects when it is closed or has failed. */
-  async ready(): Promise<void> {
+  /**
+   * Like {@link ClusterNode.retry}, for attempts that keep to the limits themselves. It needs no timer.
+   *
+   * @internal
+   */
+  repeat<Value>(attempt: (timeoutMs: number) => Promise<Value>, options: CallOptions = {}): Promise<Value> {
+    try {
+      return this.#retries.run(
+        attempt,
+        parseCallOptions(options).timeoutMs ?? this.requestTimeoutMs,
+        options.signal,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Waits until this node has caught up with a leader, by default without a time limit. Rejects when it is closed or has failed. */
+  async ready(options: CallOptions = {}): Promise<void> {
+    const what = `the wait for ${this.id}`;
+    checkCall(what, options);
+    this.#readying ??= this.#catchUp().finally(() => (this.#readying = undefined));
+    await limitWait(this.platform.clock, this.#readying, options, {
+      what,
+      effect: 'none',
+      advice: 'status().reason says why',
+    });
+  }
+
+  async #catchUp(): Promise<void> {
     while (!this.#hasCaughtUp || this.ended.aborted)
       await this.barrier().catch((error: unknown) => {
         if (!isSynodError(error) || !error.retryable || this.ended.aborted) throw error;
@@ -322,21 +369,22 @@ export class ClusterNode<Result> {
    *
    * @throws {@link TimedOutError} or {@link AbortedError}.
    */
-  waitForLeader(options: CallOptions = {}): Promise<NodeId> {
+  async waitForLeader(options: CallOptions = {}): Promise<NodeId> {
     const loop = this.#loop;
-    if (loop.hasEnded) return Promise.reject(loop.refusal());
-    return loop.leader === undefined ? loop.leaderWaits.wait(options) : Promise.resolve(loop.leader);
+    checkCall('the wait for a leader', options);
+    if (loop.hasEnded) throw loop.refusal();
+    return loop.leader ?? (await loop.leaderWaits.wait(options));
   }
 
   /**
    * Starts a task whenever this node becomes leader, and aborts its signal when the node no longer leads. A node that is
    * cut off learns this only after an election timeout, so the task must fence its effects through the log.
    *
-   * @param task - Must not throw.
+   * @param task - Its first error is reported by `process.emitWarning`.
    * @returns A function that aborts the task and prevents further runs.
    */
   whileLeading(task: (signal: AbortSignal) => void): () => void {
-    const own = (signal: AbortSignal) => task(signal);
+    const own = guarded(`a leader task of ${this.id}`, parseFunction(task, 'task'));
     this.#tasks.set(own, undefined);
     this.#restartTask(own);
     return () => {
@@ -347,11 +395,32 @@ export class ClusterNode<Result> {
   }
 
   /**
+   * Runs a task at an interval until the node ends. It shares the node's timer, so it does not wake the process. On an idle
+   * node it runs at most once in {@link ClusterNode.idleTickMs}.
+   *
+   * @param task - Its first error is reported by `process.emitWarning`.
+   * @returns A function that prevents further runs.
+   */
+  every(intervalMs: number, task: () => void): () => void {
+    return this.#loop.every(parseInteger(intervalMs, 'intervalMs', 1), parseFunction(task, 'task'));
+  }
+
+  /** Time between two wake-ups of an idle node, in milliseconds: at most 250. */
+  get idleTickMs(): number {
+    return this.#loop.idleTicks * this.timing.tickMs;
+  }
+
+  /** Keeps the node from being idle for at least {@link ClusterNode.idleTickMs}, for a task whose deadline is near. */
+  stayAwake(): void {
+    this.#loop.stayAwake();
+  }
+
+  /**
    * Makes one attempt to transfer the leadership from this node. `members.transferLeadership` works on any node.
    *
    * @param to - The new leader. Default: the engine chooses one.
    * @returns The new leader. It can differ from `to` if there was an election in the meantime.
-   * @throws {@link NotLeaderError}, {@link NotReadyError}, {@link TimedOutError} or {@link AbortedError}.
+   * @throws {@link NotLeaderError}, {@link NotReadyError}, or `TIMED_OUT` or `ABORTED`, after which it may still happen.
    */
   transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
     return this.#loop.transferLeadership(to, options);
@@ -386,11 +455,13 @@ export class ClusterNode<Result> {
 
   /**
    * Stores a snapshot of the current state, so that a restart does not apply the commands up to here again. Resolves when
-   * the attempt has ended, and never rejects: a failure is reported by the event `snapshotFailed`. Does nothing if the
+   * the attempt has ended, even if it fails: a failure is reported by the event `snapshotFailed`. Does nothing if the
    * stored snapshot is up to date, or if the node is not running, has diverged, or is being restored.
    */
-  takeSnapshot(): Promise<void> {
-    return this.#loop.taker.takeLatest();
+  async takeSnapshot(options: CallOptions = {}): Promise<void> {
+    const error = { what: 'the snapshot', effect: 'unknown', advice: 'check the disk' } as const;
+    checkCall(error.what, options);
+    await limitWait(this.platform.clock, this.#loop.taker.takeLatest(), options, error);
   }
 
   /** Returns the addresses of a node, as far as they are known. */
@@ -447,15 +518,37 @@ export class ClusterNode<Result> {
     return this.#loop.events.subscribe(listener, 'progress');
   }
 
-  /** Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops. */
-  close({ drain }: CloseOptions = {}): Promise<void> {
+  /**
+   * Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops.
+   *
+   * @throws SynodError `TIMED_OUT` or `ABORTED`. The node is then stopped, but keeps its directory while a write may
+   * still complete. Call again to wait longer.
+   */
+  async close(options: CloseOptions = {}): Promise<void> {
+    const { drain, ...limit } = parseKnown(options, 'options', ['drain', 'timeoutMs', 'signal']);
+    parseCallOptions(limit);
     this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.ended.aborted ? 0 : drainMs));
-    return this.#closed;
+    await this.#awaitClosed(this.#closed, limit).finally(() => void this.#stop(0).catch(() => undefined));
   }
 
-  /** Stops at once, as in a crash. Requests in flight fail. Resolves when the transport and the storage are closed. */
-  stop(): Promise<void> {
-    return this.#stop(0);
+  /**
+   * Stops at once, as in a crash. Requests in flight fail. Resolves when the transport and the storage are closed.
+   *
+   * @throws the errors of {@link ClusterNode.close}.
+   */
+  async stop(options: Omit<CloseOptions, 'drain'> = {}): Promise<void> {
+    parseCallOptions(options);
+    await this.#awaitClosed(this.#stop(0), options);
+  }
+
+  #awaitClosed(closed: Promise<void>, { timeoutMs = closingMsDefault, signal }: CallOptions): Promise<void> {
+    const advice = 'check its disk. Its directory stays locked until the disk answers or the process ends';
+    return limitWait(
+      this.platform.clock,
+      closed,
+      { timeoutMs, signal },
+      { what: `closing ${this.id}`, effect: 'unknown', advice },
+    );
   }
 
   async #drain(drain: CloseOptions['drain']): Promise<void> {
@@ -483,15 +576,37 @@ export class ClusterNode<Result> {
     return this.#writes.run(() => start(bytes));
   }
 
-  #proposeForwarded(command: Uint8Array, freesSpace: boolean): Promise<Uint8Array> {
-    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, freesSpace)).then(writeIndex);
+  #deliver(command: Uint8Array, options: SubmitOptions): Promise<LogIndex> {
+    const { leader, divergence } = this;
+    // The caller would take the result from the wrong state.
+    if (divergence !== undefined) return Promise.reject(divergence);
+    if (leader === this.id) return this.#proposeSubmitted(command, options);
+    if (leader === undefined)
+      return Promise.reject(
+        this.ended.reason ?? this.#loop.removal ?? new NotLeaderError('no leader is known', undefined),
+      );
+    const freesSpace = options.freesSpace === true;
+    // If this node is about to drop new entries, the caller would wait for the result in vain.
+    const refusal = freesSpace ? undefined : this.#loop.proposals.storageRefusal(command.length, true);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    return this.peers.callFor(
+      readIndex,
+      leader,
+      freesSpace ? methods.submitFreeing : methods.submit,
+      command,
+      options,
+    );
   }
 
-  async #proposeSubmitted(command: Uint8Array, freesSpace: boolean): Promise<LogIndex> {
+  #proposeForwarded(command: Uint8Array, freesSpace: boolean): Promise<Uint8Array> {
+    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, { freesSpace })).then(writeIndex);
+  }
+
+  async #proposeSubmitted(command: Uint8Array, options: SubmitOptions): Promise<LogIndex> {
     if (this.divergence !== undefined)
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
-    return (await this.#loop.propose(this.#options.prepare?.(command) ?? command, { freesSpace })).index;
+    return (await this.#loop.propose(this.#options.prepare?.(command) ?? command, options)).index;
   }
 
   #follow(event: NodeEvent['event']): void {
@@ -513,7 +628,7 @@ export class ClusterNode<Result> {
     this.#retries.wake();
     // Stale reads need one barrier after the start. Request it now, so that they work even if the quorum is lost before
     // the first request. It is repeated until it succeeds, because a node that is not ready may get no request.
-    this.#catchingUp ??= this.ready().catch(() => undefined);
+    if (!this.#hasCaughtUp) this.ready().catch(() => undefined);
   }
 
   #restartTask(task: (signal: AbortSignal) => void): void {

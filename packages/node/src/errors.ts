@@ -184,6 +184,9 @@ export class ReplicaFailedError extends SynodError {
     this.reason = reason;
   }
 
+  // The build renames a class that refers to itself.
+  override readonly name = 'ReplicaFailedError';
+
   /** Creates the error for calls that have had no effect. */
   static of(cause: unknown): ReplicaFailedError {
     return new ReplicaFailedError(cause instanceof Error ? cause.message : String(cause), 'none', cause);

@@ -1,8 +1,8 @@
 /** The events of a node. Those of its engine, storage and transport are delivered in the same stream. */
 import type { Clock, EngineEvent, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
-import { describeAsyncValue, parseFunction } from '@synod/core/toolkit';
+import { parseFunction } from '@synod/core/toolkit';
 import type { PlatformEvent } from './platform.js';
-import { warnOfListener } from './system/listener-warning.js';
+import { guarded } from './system/listener-warning.js';
 
 /** An event of the node itself. */
 export type RuntimeEvent =
@@ -129,10 +129,7 @@ export interface NodeEvent {
 /** The types of the events that every batch of writes or reads causes. */
 const progressTypes = new Set(['entriesAppended', 'saved', 'commitAdvanced', 'applied', 'readConfirmed']);
 
-interface Subscription {
-  readonly listener: (event: NodeEvent) => void;
-  hasThrown: boolean;
-}
+type Subscription = (event: NodeEvent) => void;
 
 /** Passes the events of one node to listeners. Errors thrown by listeners do not affect the node. */
 export class EventStream {
@@ -148,7 +145,7 @@ export class EventStream {
   /** Subscribes to the events of each batch, or to all others. Returns a function that ends the subscription. */
   subscribe(listener: (event: NodeEvent) => void, kind: 'progress' | 'others' = 'others'): () => void {
     parseFunction(listener, 'listener');
-    const subscription = { listener, hasThrown: false };
+    const subscription = guarded(`an event listener of ${this.#node}`, listener);
     this.#subscriptions[kind].add(subscription);
     return () => void this.#subscriptions[kind].delete(subscription);
   }
@@ -158,18 +155,6 @@ export class EventStream {
     const subscriptions = this.#subscriptions[progressTypes.has(event.type) ? 'progress' : 'others'];
     if (subscriptions.size === 0) return;
     const stamped = { atMs: this.#clock.now(), node: this.#node, event };
-    for (const subscription of subscriptions) {
-      try {
-        describeAsyncValue(subscription.listener(stamped), (error) => this.#report(subscription, error));
-      } catch (error) {
-        this.#report(subscription, error);
-      }
-    }
-  }
-
-  /** Emits a warning for the first error of a listener. Throwing the error in the event loop would end the process. */
-  #report(subscription: Subscription, error: unknown): void {
-    if (!subscription.hasThrown) warnOfListener(this.#node, error);
-    subscription.hasThrown = true;
+    for (const subscription of subscriptions) subscription(stamped);
   }
 }

@@ -18,6 +18,7 @@ export { AnonymousConnections } from './system/anonymous-connections.js';
 export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
 export { firstNumberAfter } from './system/backup/first-number.js';
 export * from './system/certificates-in-use.js';
+export { guarded } from './system/listener-warning.js';
 export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
 export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-file.js';
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
@@ -32,6 +33,12 @@ export {
   spendCredit,
   tcpOf,
 } from './system/paced-input.js';
-export { descriptorLimit, heapLimit, memoryLimit, memoryShare } from './system/process-memory.js';
+export {
+  descriptorLimit,
+  heapLimit,
+  memoryLimit,
+  memoryShare,
+  memoryUsage,
+} from './system/process-memory.js';
 export { simulated, simulatedParts } from './system/simulated-parts.js';
 export { formatBytes, formatDuration } from './system/units.js';

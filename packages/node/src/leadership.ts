@@ -50,8 +50,11 @@ export class EarlyElections {
       const { term, membership } = this.#loop.engine.status();
       if (!this.#isUnchanged(term) || this.#loop.leader !== undefined || this.#isFailingOver) return;
       const isAlone = votersOf(membership).length === 1;
-      // A leader that exists has three heartbeats' time to be heard.
-      this.#campaignAfter(isAlone ? 0 : 3 * this.#heartbeatMs, term);
+      // A leader that exists has time to be heard: three heartbeats, or one if they are rare.
+      this.#campaignAfter(
+        isAlone ? 0 : Math.min(3 * this.#heartbeatMs, Math.max(300, 1.2 * this.#heartbeatMs)),
+        term,
+      );
     });
   }
 

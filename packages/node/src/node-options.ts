@@ -139,3 +139,8 @@ export function timingOf({ electionTimeoutMs, heartbeatMs }: NodeSettings): Node
     heartbeatTicks: Math.floor(heartbeatMs / tickMs),
   };
 }
+
+/** Returns how many ticks an idle node runs together: at most five, a heartbeat, and an eighth of the election timeout. */
+export function idleTicksOf({ electionTicks, heartbeatTicks }: NodeTiming): number {
+  return Math.max(1, Math.min(5, heartbeatTicks, Math.floor(electionTicks / 8)));
+}

@@ -179,7 +179,10 @@ export class WorkQueue {
 
   /** Counts a task that the caller has run itself because the queue was not paused, as at least `stepMs`. */
   count(stepMs?: number): void {
-    if (this.#isPaused || this.#scheduler.hasTime(stepMs)) return;
+    if (!this.#isPaused && !this.#scheduler.hasTime(stepMs)) this.#pause();
+  }
+
+  #pause(): void {
     this.#isPaused = true;
     this.#scheduler.later(() => this.#resume());
   }
@@ -187,7 +190,12 @@ export class WorkQueue {
   #resume(): void {
     this.#isPaused = false;
     let count = 0;
-    while (!this.#isPaused && count < this.waiting.length) this.run(this.waiting[count++] as () => void);
-    this.waiting.splice(0, count);
+    try {
+      while (!this.#isPaused && count < this.waiting.length) this.run(this.waiting[count++] as () => void);
+    } finally {
+      this.waiting.splice(0, count);
+      // After an exception, the remaining tasks continue in another turn.
+      if (!this.#isPaused && this.waiting.length > 0) this.#pause();
+    }
   }
 }

@@ -13,7 +13,6 @@ import type { PlatformEvent } from './platform.js';
  * sooner, so they are not reported.
  */
 const reportAfterMs = 3_000;
-const checkMs = 500;
 
 const restoredSeparately =
   'If "synod restore" was run on each machine, each run created a different cluster: ' +
@@ -127,22 +126,15 @@ export class WaitingReport {
   readonly #reason: () => string | undefined;
   #reported: string | undefined;
   #sinceMs: number | undefined;
-  #cancel: () => void;
 
   /** @param reason - Returns what the node is waiting for now. */
   constructor(loop: LoopCore, reason: () => string | undefined) {
     this.#loop = loop;
     this.#reason = reason;
-    this.#cancel = loop.clock.after(checkMs, () => this.#check());
   }
 
-  close(): void {
-    this.#cancel();
-  }
-
-  #check(): void {
+  check(): void {
     const { clock, events } = this.#loop;
-    this.#cancel = clock.after(checkMs, () => this.#check());
     const reason = this.#reason();
     if (reason === undefined) {
       if (this.#reported !== undefined)

@@ -328,7 +328,7 @@ export class NodeObserver {
     const node = this.attached();
     const take = (leftMs: number) => takeBackup(node, { timeoutMs: leftMs });
     const isWaiting = this.#options.program === 'library';
-    const { header, content } = await (isWaiting ? node.retry(take, { timeoutMs }) : take(timeoutMs));
+    const { header, content } = await (isWaiting ? node.repeat(take, { timeoutMs }) : take(timeoutMs));
     // A restored cluster has new members, so the members in the header are only for people.
     const named = this.present(header);
     return { headers: { 'synod-node': named.node }, body: backupBytes({ header: named, content }) };

@@ -1,10 +1,10 @@
 /** Implements `embed`: the host of the store on a real disk and network, with a client that calls it directly. */
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { describeThrown, parseInteger, parseKnown, parseString, sleep } from '@synod/core/toolkit';
+import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
-import { type ClusterNode, parseUrls } from '@synod/node';
+import { parseUrls } from '@synod/node';
 import { saveBackup } from '@synod/node/backup';
 import {
   applicationOptionNames,
@@ -40,9 +40,6 @@ const serveNames: readonly (keyof ServeOptions)[] = [
   'operatorToken',
   'insecureAllowAnyClient',
 ];
-
-/** Time for the node to close after the limit of a caller, in milliseconds. It needs four seconds, unless its disk hangs. */
-const closingMsMax = 15_000;
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
@@ -85,10 +82,15 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     // The node serves until the holders of locks have finished. A later call can shorten that wait.
     const limit = parseCloseOptions(given);
     const finished = together.wait(client.close(limit), limit);
-    closed ??= finished.then(() => Promise.all([leaving, host.drain()])).finally(() => host.close());
-    if (limit.timeoutMs === undefined && limit.signal === undefined) return void (await closed);
-    await finished;
-    await awaitClosed(node, closed);
+    const isFirst = closed === undefined;
+    closed ??= finished.then(() => Promise.all([leaving, host.drain()]));
+    await closed.catch((error: unknown) => {
+      // The time limit of the node has passed. Only a later call waits for its disk again.
+      if (!isFirst) return;
+      host.close().catch(() => undefined);
+      throw error;
+    });
+    await host.close();
   };
   return {
     id,
@@ -112,17 +114,6 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
     close,
     [Symbol.asyncDispose]: () => close(),
   };
-}
-
-/** Gives up on a node whose disk hangs. The node keeps its directory, because a write may still complete. */
-async function awaitClosed({ id, platform }: ClusterNode<unknown>, closed: Promise<unknown>): Promise<void> {
-  const ending = new AbortController();
-  const giveUp = async () => {
-    await sleep(platform.clock, closingMsMax, ending.signal);
-    const message = `${id} has not closed within ${closingMsMax} ms: check its disk. Its directory stays locked until the disk answers or the process ends`;
-    throw new SynodError({ code: 'TIMED_OUT', message, effect: 'unknown' });
-  };
-  await Promise.race([closed, giveUp()]).finally(() => ending.abort());
 }
 
 let portClass: typeof ClientPort | undefined;

@@ -40,6 +40,8 @@ export class StoreHost {
   store: OpenStore | undefined;
   readonly #options: StoreHostOptions;
   #blocks: LmdbBlocks | undefined;
+  #portClosed: Promise<void> | undefined;
+  #blocksClosed: Promise<void> | undefined;
 
   constructor(options: StoreHostOptions) {
     const { observer, port } = options;
@@ -121,7 +123,8 @@ export class StoreHost {
 
   /** Resolves when this node knows that its removal is committed. */
   async removed(): Promise<void> {
-    while (!this.opened().node.status().isRemoved) await sleep(checkMs, undefined, { ref: false });
+    const { node } = this.opened();
+    await new Promise<void>((resolve) => node.every(checkMs, () => node.status().isRemoved && resolve()));
   }
 
   /** Stops the node and drops its connections, as a crash does. The port is kept, and the host can be opened again. */
@@ -145,10 +148,13 @@ export class StoreHost {
   async close(): Promise<void> {
     try {
       // The node is stopped first: this settles the pending requests, and the port can then send their responses.
-      await Promise.all([this.store?.node.stop(), this.port?.close()]);
+      const stopped = this.store?.node.stop();
+      this.#portClosed ??= this.port?.close();
+      await Promise.all([stopped, this.#portClosed]);
     } finally {
       await this.#options.observer?.close();
-      await this.#blocks?.close();
+      this.#blocksClosed ??= this.#blocks?.close();
+      await this.#blocksClosed;
     }
   }
 

@@ -43,6 +43,8 @@ const method = 'etcd.lease';
 const revocationsMax = 500;
 /** A longer time without a tick is a stall, and counts only as this many milliseconds. */
 const tickGapMsMax = 250;
+/** The same for the delay of a tick of an idle node. */
+const lateMsMax = 150;
 /** Numbers of timers that are started by a new leader, and that are checked, in one turn of the event loop. */
 const batches = { takeover: 4000, sweep: 40_000 };
 /** Bounds of the time between two checkpoints of a lease, and the number of leases in one command. */
@@ -131,6 +133,7 @@ export class LeaseExpiry {
       if (!this.#isTakingOver) void this.#takeOver();
       return;
     }
+    if (this.#earliestMs - nowMs < this.#kv.node.idleTickMs) this.#kv.node.stayAwake();
     if (nowMs < this.#earliestMs || this.#kv.isCorrupt || isFrozen(this.#kv.machine)) return;
     if (!this.#isSweeping) void this.#sweep(nowMs);
   }
@@ -151,7 +154,8 @@ export class LeaseExpiry {
     const { isApplying } = this.#kv.machine;
     // A long command is a stall only once it has held up renewals, or a series of them would keep every lease alive.
     if (!isApplying || this.#renewals.size === 0) time.servingMs = clockMs;
-    const passedMs = this.#isActive ? Math.min(clockMs - time.clockMs, tickGapMsMax) : 0;
+    const gapMsMax = Math.max(tickGapMsMax, this.#kv.node.idleTickMs + lateMsMax);
+    const passedMs = this.#isActive ? Math.min(clockMs - time.clockMs, gapMsMax) : 0;
     time.ms += passedMs;
     time.clockMs = clockMs;
     const isHeld = clockMs - time.servingMs > tickGapMsMax;

@@ -9,6 +9,7 @@
  *   that it was checked against still hold.
  * - Every new leader sets the common fence (see `lease-expiry.ts`). A command that was not applied before that change
  *   can never be applied, so it is safe to propose it again. Clients therefore get no error when the leader fails.
+ *   A node does the same when the link breaks on which it has forwarded a command.
  *
  * A snapshot holds no results, so a write that this node receives only as part of a snapshot has an unknown outcome. A
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
@@ -58,6 +59,8 @@ interface Pending {
   mayBeInSnapshot: boolean;
   /** The command's index, if it may be in a snapshot and the leader has answered; 0 if the leader never will. */
   index?: LogIndex;
+  /** Whether it was forwarded, and no answer will come. */
+  isUnanswered?: boolean;
 }
 
 const pendingMax = 16_384;
@@ -67,6 +70,8 @@ const commonFences = [fenceOf(undefined)];
 const userFences = 256;
 /** Time for a write that was refused to be proposed again, in milliseconds. */
 const refusedPauseMs = 50;
+/** Shortest time between two fences for unanswered commands, in milliseconds. */
+const fencePauseMs = 500;
 const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
 
 /** The replicated store, as seen from one node. */
@@ -82,6 +87,7 @@ export class ReplicatedKv {
   readonly #unsubscribe: () => void;
   #pendingBytes = 0;
   #lastRequest = 0;
+  #fenceAgainMs = 0;
   #isClosed = false;
   /** Whether a change of the metadata has outdated a command of another node since {@link yieldToRefused}. */
   #hasRefusedOthers = false;
@@ -155,7 +161,7 @@ export class ReplicatedKv {
 
   /** Resolves when the local state contains every write that was acknowledged before this call. */
   barrier(timeoutMs = this.#timeoutMs): Promise<void> {
-    const read = this.node.barrier({ timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
+    const read = this.node.barrier(this.#limit(timeoutMs));
     return this.#isServing ? read : read.then(() => this.#completeStart(timeoutMs));
   }
 
@@ -179,7 +185,7 @@ export class ReplicatedKv {
 
   /** Retries an attempt after transient errors, such as a leader change, provided that it had no effect. */
   retry<Value>(attempt: (timeoutMs: number) => Promise<Value>, timeoutMs = this.#timeoutMs): Promise<Value> {
-    return this.node.retry(attempt, { timeoutMs: Math.min(timeoutMs, this.#timeoutMs) });
+    return this.node.repeat(attempt, this.#limit(timeoutMs));
   }
 
   /** Whether the alarm `CORRUPT` is active. During this alarm, the store refuses all changes to keys and leases. */
@@ -189,6 +195,9 @@ export class ReplicatedKv {
 
   /** Rejects the writes whose deadline has passed, and those whose result a snapshot has hidden. */
   tick(nowMs: number): void {
+    if (this.#pending.size === 0) return;
+    this.node.stayAwake();
+    this.#fenceUnanswered(nowMs).catch(ignore);
     this.#reject(
       ({ index }) => index !== undefined && index <= this.node.appliedIndex,
       () => new OutcomeUnknownError('a snapshot replaced the state'),
@@ -206,6 +215,20 @@ export class ReplicatedKv {
       () => true,
       () => new OutcomeUnknownError('the server was closed'),
     );
+  }
+
+  #limit(timeoutMs: number): { readonly timeoutMs: number } {
+    return { timeoutMs: Math.max(1, Math.min(timeoutMs, this.#timeoutMs)) };
+  }
+
+  /** Decides the unanswered commands: each is applied before this fence, or is outdated by it and proposed again. */
+  async #fenceUnanswered(nowMs: number): Promise<void> {
+    const { leader, platform } = this.node;
+    if (nowMs < this.#fenceAgainMs || !platform.transport.connected().includes(leader ?? '')) return;
+    if (![...this.#pending.values()].some(({ isUnanswered }) => isUnanswered)) return;
+    this.#fenceAgainMs = nowMs + fencePauseMs;
+    const command = encodeControl({ type: 'setMetadata', entries: [this.fence(undefined)] });
+    await this.#propose(command, nowMs + fencePauseMs, { freesSpace: true });
   }
 
   get #isServing(): boolean {
@@ -250,6 +273,9 @@ export class ReplicatedKv {
     submitted.catch((error: unknown) => {
       // If the outcome is unknown, the command stays pending until the applied log entries reveal its outcome.
       if (isSynodError(error) && error.effect === 'none') this.#take(request)?.reject(error);
+      const pending = this.#pending.get(request);
+      if (pending !== undefined && isSynodError(error) && error.code === 'NO_ANSWER')
+        pending.isUnanswered = true;
     });
     const bytes = tagged.length;
     this.#pendingBytes += bytes;

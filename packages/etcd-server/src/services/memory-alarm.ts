@@ -10,6 +10,8 @@ import type { Backend } from './backend.js';
  * blocks the process, so the pause between two of them doubles from `first` to `max`.
  */
 const pauseMs = { first: 1000, max: 600_000 };
+/** Time between two measurements while there is enough memory and nothing is written, in milliseconds. */
+const calmMs = 2000;
 
 /** Raises and clears the alarm of one node. */
 export class MemoryAlarm {
@@ -27,6 +29,8 @@ export class MemoryAlarm {
   #allowedBytes = 0;
   #pauseMs = pauseMs.first;
   #collectAtMs = 0;
+  /** The last measurement holds until this time, unless further entries are applied. */
+  #calm = { index: 0, untilMs: 0 };
 
   constructor(backend: Backend, memory: MemoryGauge) {
     this.#backend = backend;
@@ -35,7 +39,12 @@ export class MemoryAlarm {
 
   tick(nowMs: number): void {
     if (this.#isChanging || this.#backend.kv.node.leader === undefined) return;
-    const isExhausted = this.#memory.shortage()?.isExhausted === true;
+    const { node } = this.#backend.kv;
+    if (node.appliedIndex === this.#calm.index && nowMs < this.#calm.untilMs) return;
+    const shortage = this.#memory.shortage();
+    this.#calm = { index: node.appliedIndex, untilMs: shortage === undefined ? nowMs + calmMs : 0 };
+    if (shortage !== undefined) node.stayAwake();
+    const isExhausted = shortage?.isExhausted === true;
     const isActive = this.#backend.hasAlarm('NOSPACE');
     const hasCollected = this.#hasCollected;
     this.#hasCollected = false;

@@ -9,9 +9,9 @@ import { AbortedError, TimedOutError } from '../errors.js';
 /** Time limit and abort signal of a call. */
 export interface CallOptions {
   /** Aborts the call. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Time limit in milliseconds, rounded up to a tick. Default {@link NodeLimits.callTimeoutMs}. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 /** A pending call. */
@@ -74,9 +74,7 @@ export class CallTable<Call extends PendingCall> {
    * @throws InvalidArgumentError when the options are not an object, or one is unknown or invalid.
    */
   add(call: Call, options: CallOptions): number | undefined {
-    const { signal, timeoutMs = this.#timeoutMs } = parseKnown(options, 'options', callOptionNames);
-    const problem = optionsProblem(signal, timeoutMs);
-    if (problem !== undefined) throw new InvalidArgumentError(problem);
+    const { signal, timeoutMs = this.#timeoutMs } = parseCallOptions(options);
     if (signal?.aborted === true) {
       call.reject(this.#ends.errorOf(call, { type: 'abort', reason: signal.reason }));
       return undefined;
@@ -156,6 +154,25 @@ export class CallTable<Call extends PendingCall> {
 /** Returns the error of a call that has ended early without any effect. */
 export function endError(what: string, end: CallEnd): SynodError {
   return end.type === 'timeout' ? new TimedOutError(`${what} timed out`) : new AbortedError(what, end.reason);
+}
+
+/**
+ * Checks the options of a call.
+ *
+ * @throws InvalidArgumentError when they are not an object, or one is unknown or invalid.
+ */
+export function parseCallOptions<Options extends CallOptions>(options: Options): Options {
+  const { signal, timeoutMs = 1 } = parseKnown(options, 'options', callOptionNames);
+  const problem = optionsProblem(signal, timeoutMs);
+  if (problem !== undefined) throw new InvalidArgumentError(problem);
+  return options;
+}
+
+/** Like {@link parseCallOptions}, and throws AbortedError if the signal is aborted. For calls that may need no wait. */
+export function checkCall<Options extends CallOptions>(what: string, options: Options): Options {
+  const { signal } = parseCallOptions(options);
+  if (signal?.aborted === true) throw new AbortedError(what, signal.reason);
+  return options;
 }
 
 /** The options of all kinds of calls. */

@@ -1,5 +1,5 @@
 /** The calls that wait for a leader, or for another leader. */
-import type { NodeId, Refusal, SynodError } from '@synod/core';
+import { type NodeId, type Refusal, SynodError } from '@synod/core';
 import { refusalError } from '../errors.js';
 import type { Limits } from '../limits.js';
 import { type CallOptions, CallTable, endError } from './call-table.js';
@@ -20,8 +20,14 @@ export class LeaderWaits {
     this.#id = id;
     this.#calls = new CallTable<LeaderCall>(tickMs, limits.callTimeoutMs, {
       errorOf: ({ isTransfer }, end) =>
-        endError(isTransfer ? 'the leadership transfer' : 'the wait for a leader', end),
+        isTransfer
+          ? unknownTransfer(endError('the leadership transfer', end))
+          : endError('the wait for a leader', end),
     });
+  }
+
+  get pending(): number {
+    return this.#calls.size;
   }
 
   /** @param transfer - Requests a transfer, unless the options are invalid. The call then waits for another node. */
@@ -50,4 +56,9 @@ export class LeaderWaits {
   endAll(error: SynodError): void {
     for (const { reject } of this.#calls.takeAll()) reject(error);
   }
+}
+
+/** The engine goes on with a transfer that its caller no longer waits for. */
+function unknownTransfer({ code, message, retryable, cause }: SynodError): SynodError {
+  return new SynodError({ code, message, retryable, cause, effect: 'unknown' });
 }

@@ -13,9 +13,12 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { describeThrown } from '@synod/core/toolkit';
+import { describeThrown, onAbort, parseBytes, parseFunction, parseString } from '@synod/core/toolkit';
+import { OverloadedError } from '../errors.js';
 import { payloadKinds } from '../loop/payloads.js';
 import type { Platform } from '../platform.js';
+import { type CallOptions, checkCall } from './call-table.js';
+import { limitWait } from './limit-wait.js';
 
 /**
  * Answers a call. If it throws a SynodError, the caller gets its code, message and effect.
@@ -30,11 +33,15 @@ interface OpenCall {
   readonly endMs: number;
   readonly answered: (answer: Uint8Array) => void;
   readonly reject: (error: unknown) => void;
+  readonly ignoreSignal: () => void;
 }
 
 const types = { call: 0, answer: 1, failure: 2 } as const;
-/** Time between two checks of the time limits, in milliseconds. */
+/** Time between two checks of the open calls, in milliseconds. */
 const checkMs = 50;
+const timeoutMsDefault = 5000;
+/** Maximum total size of the calls that wait for room in the transport's queues, in bytes. */
+const unsentBytesMax = 64 * 2 ** 20;
 /** Number of starts of other nodes whose highest call number is remembered. */
 const startsMax = 1024;
 /** Errors that are final for the node that answers, but not for the caller, which can ask another node. */
@@ -51,6 +58,9 @@ export class PeerCalls {
   readonly #open = new Map<number, OpenCall>();
   /** Highest call number by the start of the caller. */
   readonly #highest = new Map<number, number>();
+  /** Payloads that wait for room, by peer and call number. If they were refused, later calls would overtake their retry. */
+  readonly #unsent = new Map<NodeId, Map<number, Uint8Array>>();
+  #unsentBytes = 0;
   readonly #writer = new ByteWriter(1024);
   #last = 0;
   #cancelCheck: (() => void) | undefined;
@@ -71,7 +81,7 @@ export class PeerCalls {
   handle(method: string, handler: PeerCallHandler): () => void {
     if (this.#handlers.has(method))
       throw new InvalidArgumentError(`the method ${method} already has a handler: remove that one first`);
-    this.#handlers.set(method, handler);
+    this.#handlers.set(parseString(method, 'method'), parseFunction(handler, 'handler'));
     return () => void this.#handlers.delete(method);
   }
 
@@ -79,12 +89,17 @@ export class PeerCalls {
    * Calls a method of a node, which can be this one. The call is not repeated.
    *
    * @param request - Data for the handler. Copied.
-   * @param timeoutMs - Time limit of a call to another node.
+   * @param limit - Time limit in milliseconds, or time limit and signal. Default: five seconds.
    * @throws the handler's SynodError; `NOT_CONNECTED`, `NO_SUCH_METHOD` or `PEER_STOPPED`, which are retryable; or
-   * `NO_ANSWER`, whose effect is unknown, when the time is over or the connection was lost.
+   * `NO_ANSWER`, whose effect is unknown, when the time is over or the connection was lost; or `ABORTED`.
    */
-  call(to: NodeId, method: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    return this.callFor((answer) => new Uint8Array(answer), to, method, request, timeoutMs);
+  call(
+    to: NodeId,
+    method: string,
+    request: Uint8Array,
+    limit: number | CallOptions = {},
+  ): Promise<Uint8Array> {
+    return this.callFor((answer) => new Uint8Array(answer), to, method, request, limit);
   }
 
   /**
@@ -97,21 +112,39 @@ export class PeerCalls {
     to: NodeId,
     method: string,
     request: Uint8Array,
-    timeoutMs: number,
+    limit: number | CallOptions = {},
   ): Promise<Value> {
     const { transport, clock } = this.#platform;
-    if (to === transport.local) return this.#execute(method, request, to).then(decode);
     return new Promise((resolve, reject) => {
+      const options: CallOptions = typeof limit === 'number' ? { timeoutMs: limit } : limit;
+      const { timeoutMs = timeoutMsDefault, signal } = checkCall('the call', options);
+      parseString(method, 'method');
+      parseBytes(request, 'the request');
+      if (to === transport.local) {
+        const answer = this.#execute(method, request, to).then((bytes) => decode(checkAnswer(bytes)));
+        const error = {
+          what: `the call of ${method}`,
+          effect: 'unknown',
+          advice: 'check its handler',
+        } as const;
+        return resolve(limitWait(clock, answer, { timeoutMs, signal }, error));
+      }
       const number = ++this.#last;
       const writer = this.#begin(types.call, this.#start, number);
       writer.u32(this.#cluster);
       writer.string(method);
       writer.raw(request);
-      // Forwarded commands must not delay acknowledgements. All calls share the lane, because they must keep their order.
-      if (!transport.send(to, writer.view(), 'request'))
-        throw retryable('NOT_CONNECTED', `${to} is not connected, or the queue to it is full`);
+      this.#send(to, number, writer.view());
+      const ignoreSignal = onAbort(signal, () => this.#abort(number, signal?.reason));
       const answered = (answer: Uint8Array) => resolve(decode(answer));
-      this.#open.set(number, { to, timeoutMs, endMs: clock.now() + timeoutMs, answered, reject });
+      this.#open.set(number, {
+        to,
+        timeoutMs,
+        endMs: clock.now() + timeoutMs,
+        answered,
+        reject,
+        ignoreSignal,
+      });
       this.#planCheck();
     });
   }
@@ -139,7 +172,61 @@ export class PeerCalls {
       const effect: Effect = reader.boolean() ? 'unknown' : 'none';
       call.reject(new SynodError({ code, message, effect, retryable: reader.boolean() }));
     }
+    this.#remove(number, call);
+    if (this.#unsent.size > 0) this.#sendUnsent();
+  }
+
+  #send(to: NodeId, number: number, payload: Uint8Array): void {
+    const { transport } = this.#platform;
+    if (payload.length > transport.payloadBytesMax) {
+      const message = `the call has ${payload.length} bytes: at most ${transport.payloadBytesMax} are allowed`;
+      throw new SynodError({ code: 'TOO_LARGE', message });
+    }
+    const unsent = this.#unsent.get(to);
+    if (unsent === undefined) {
+      // Forwarded commands must not delay acknowledgements. All calls share the lane, because they must keep their order.
+      if (transport.send(to, payload, 'request')) return;
+      if (!transport.connected().includes(to) || ![...this.#open.values()].some((call) => call.to === to))
+        throw retryable('NOT_CONNECTED', `${to} is not connected, or the queue to it is full`);
+    }
+    if (this.#unsentBytes >= unsentBytesMax)
+      throw new OverloadedError(`calls of ${this.#unsentBytes} bytes wait to be sent`);
+    this.#unsentBytes += payload.length;
+    this.#unsent.set(to, (unsent ?? new Map()).set(number, new Uint8Array(payload)));
+  }
+
+  #sendUnsent(): void {
+    for (const [to, unsent] of this.#unsent)
+      for (const [number, payload] of unsent) {
+        if (!this.#platform.transport.send(to, payload, 'request')) break;
+        this.#removeUnsent(to, number);
+      }
+  }
+
+  /** Returns whether the call was waiting to be sent. */
+  #removeUnsent(to: NodeId, number: number): boolean {
+    const unsent = this.#unsent.get(to);
+    this.#unsentBytes -= unsent?.get(number)?.length ?? 0;
+    if (!unsent?.delete(number)) return false;
+    if (unsent.size === 0) this.#unsent.delete(to);
+    return true;
+  }
+
+  /** Forgets a call, and returns what it may have done. */
+  #remove(number: number, { to, ignoreSignal }: OpenCall): Effect {
+    ignoreSignal();
     this.#open.delete(number);
+    if (this.#open.size === 0) {
+      this.#cancelCheck?.();
+      this.#cancelCheck = undefined;
+    }
+    return this.#removeUnsent(to, number) ? 'none' : 'unknown';
+  }
+
+  #abort(number: number, cause: unknown): void {
+    const call = this.#open.get(number);
+    const message = 'the call was aborted by its caller';
+    call?.reject(new SynodError({ code: 'ABORTED', message, effect: this.#remove(number, call), cause }));
   }
 
   #answer(from: NodeId, start: number, number: number, reader: ByteReader): void {
@@ -154,7 +241,11 @@ export class PeerCalls {
     outcome
       .then((answer) => {
         const writer = this.#begin(types.answer, start, number);
-        writer.raw(answer);
+        writer.raw(checkAnswer(answer));
+        if (writer.length > transport.payloadBytesMax)
+          throw new Error(
+            `the answer has ${writer.length} bytes: at most ${transport.payloadBytesMax} are allowed`,
+          );
         transport.send(from, writer.view());
       })
       .catch((thrown: unknown) => {
@@ -194,6 +285,7 @@ export class PeerCalls {
       this.#fail(({ to, timeoutMs, endMs }) =>
         endMs <= nowMs ? `${to} did not answer within ${timeoutMs} ms` : undefined,
       );
+      this.#sendUnsent();
       if (this.#open.size > 0) this.#planCheck();
     });
   }
@@ -203,12 +295,18 @@ export class PeerCalls {
     for (const [number, call] of this.#open) {
       const message = reasonFor(call);
       if (message === undefined) continue;
-      this.#open.delete(number);
-      call.reject(new SynodError({ code: 'NO_ANSWER', message, effect: 'unknown', retryable: true }));
+      if (this.#remove(number, call) === 'none') call.reject(retryable('NOT_CONNECTED', message));
+      else call.reject(new SynodError({ code: 'NO_ANSWER', message, effect: 'unknown', retryable: true }));
     }
-    if (this.#open.size > 0) return;
-    this.#cancelCheck?.();
-    this.#cancelCheck = undefined;
+  }
+}
+
+/** The handler has run, so the error must not say that the call had no effect. */
+function checkAnswer(answer: Uint8Array): Uint8Array {
+  try {
+    return parseBytes(answer, 'the answer of the handler');
+  } catch (error) {
+    throw new SynodError({ code: 'MALFORMED_RESPONSE', message: describeThrown(error), effect: 'unknown' });
   }
 }
 

@@ -35,7 +35,7 @@ import type { Limits } from '../limits.js';
 import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
 
 /** Options of {@link ClusterNode.submit}. */
-export interface SubmitOptions {
+export interface SubmitOptions extends CallOptions {
   /**
    * Whether the command frees space, as a deletion does. Such commands are accepted even on a full disk, as long as
    * enough of the storage's reserve is left. Default `false`.
@@ -44,7 +44,7 @@ export interface SubmitOptions {
 }
 
 /** Options of {@link ClusterNode.propose}. */
-export interface ProposeOptions extends CallOptions, SubmitOptions {}
+export type ProposeOptions = SubmitOptions;
 
 /** Options of {@link ClusterNode.changeMembership}. */
 export interface ChangeOptions extends CallOptions {
@@ -240,15 +240,29 @@ export class Proposals<Result> {
     return this.#pool?.copy(command) ?? new Uint8Array(command);
   }
 
-  #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {
-    const { commandBytesMax, pendingProposalsMax, pendingBytesMax } = this.#limits;
-    // This is the last chance to refuse a proposal, because an entry cannot be withdrawn once the engine has it.
-    if (this.#space?.isFull && !(freesSpace && hasReserveFor(this.#space, 'commandsThatFreeSpace')))
+  /**
+   * Returns the error for a command that this node cannot store, if any. It is the last chance to refuse a command, because
+   * an entry cannot be withdrawn once the engine has it.
+   *
+   * @param mayUseReserve - Whether a full disk takes the command as long as enough of its reserve is left.
+   */
+  storageRefusal(bytes: number, mayUseReserve: boolean): SynodError | undefined {
+    if (this.#space?.isFull && !(mayUseReserve && hasReserveFor(this.#space, 'commandsThatFreeSpace')))
       return new StorageFullError('a proposal');
-    if (bytes > commandBytesMax) {
-      const message = `command has ${bytes} bytes: at most ${commandBytesMax} are allowed`;
-      return new SynodError({ code: 'TOO_LARGE', message });
-    }
+    return this.sizeRefusal(bytes);
+  }
+
+  sizeRefusal(bytes: number): SynodError | undefined {
+    const { commandBytesMax } = this.#limits;
+    if (bytes <= commandBytesMax) return undefined;
+    const message = `command has ${bytes} bytes: at most ${commandBytesMax} are allowed`;
+    return new SynodError({ code: 'TOO_LARGE', message });
+  }
+
+  #refusal(bytes: number, freesSpace: boolean): SynodError | undefined {
+    const { pendingProposalsMax, pendingBytesMax } = this.#limits;
+    const refusal = this.storageRefusal(bytes, freesSpace);
+    if (refusal !== undefined) return refusal;
     if (this.#calls.size >= pendingProposalsMax) {
       return new OverloadedError(`${this.#calls.size} proposals are pending, which is the maximum`);
     }

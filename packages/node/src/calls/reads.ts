@@ -23,7 +23,7 @@ import {
 import { describeAsyncValue, parseChoice, parseFunction } from '@synod/core/toolkit';
 import { OverloadedError, refusalError } from '../errors.js';
 import type { Limits } from '../limits.js';
-import { type CallOptions, CallTable, endError } from './call-table.js';
+import { type CallOptions, CallTable, checkCall, endError } from './call-table.js';
 
 /** Options of {@link ClusterNode.read}. */
 export interface ReadOptions extends CallOptions {
@@ -145,12 +145,14 @@ export class Reads {
     const stalenessMs = this.#clock.now() - this.#freshMs;
     if (!state.isReadable || stalenessMs > maxStalenessMs)
       return this.read(
-        () => ({ value: answerOf(query), stalenessMs: 0, appliedIndex: state.index }),
+        () => ({ value: answerOf(parseFunction(query, 'query')), stalenessMs: 0, appliedIndex: state.index }),
         options,
       );
     this.counts.boundedReadsLocal++;
     // Runs the query within the promise, so that its exceptions reject the promise.
     return new Promise((resolve) => {
+      checkCall('the read', options);
+      parseFunction(query, 'query');
       resolve({ value: answerOf(query), stalenessMs, appliedIndex: state.index });
     });
   }

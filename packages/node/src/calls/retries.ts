@@ -1,5 +1,6 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
+import { onAbort } from '@synod/core/toolkit';
 import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '../errors.js';
 import type { Platform } from '../platform.js';
 import { WorkQueue } from '../scheduler.js';
@@ -46,7 +47,7 @@ export class Retries {
         if (this.#waiting.size >= waitingMax)
           throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
         failure = error;
-        await this.pause(delayMs);
+        await this.pause(delayMs, signal);
       } finally {
         if (this.#running > unpacedMax) await new Promise<void>((resume) => this.#settled.run(resume));
         this.#running--;
@@ -59,15 +60,17 @@ export class Retries {
     }
   }
 
-  /** Resolves after a time, or earlier when a leader was elected or the node has ended. */
-  pause(delayMs: number): Promise<void> {
+  /** Resolves after a time, or earlier when a leader was elected, the node has ended or the signal is aborted. */
+  pause(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
         cancel();
+        ignoreSignal();
         this.#waiting.delete(end);
         resolve();
       };
       const cancel = this.#clock.after(delayMs, end);
+      const ignoreSignal = onAbort(signal, end);
       this.#waiting.add(end);
     });
   }

@@ -36,7 +36,7 @@ import {
   type TransportHandler,
 } from '@synod/core';
 import { deferred, describeValue, entryBytes } from '@synod/core/toolkit';
-import type { CallOptions } from '../calls/call-table.js';
+import { type CallOptions, checkCall } from '../calls/call-table.js';
 import { LeaderWaits } from '../calls/leader-waits.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import { type Applied, type ChangeOptions, Proposals, type ProposeOptions } from '../calls/proposals.js';
@@ -65,6 +65,7 @@ import { Applier } from '../state/applier.js';
 import { Divergence } from '../state/divergence.js';
 import { SkipAgreement } from '../state/skip-agreement.js';
 import { readStateMessage, StateCheck } from '../state/state-check.js';
+import { guarded } from '../system/listener-warning.js';
 import type { LoopCore } from './loop-core.js';
 import { PeerOutbox, payloadKinds } from './payloads.js';
 import { ProgressWatch } from './progress-watch.js';
@@ -85,6 +86,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly tickMs: number;
+  readonly idleTicks: number;
   readonly limits: Limits;
   readonly engine: ConsensusEngine<EngineMessage>;
   readonly codec: MessageCodec<EngineMessage>;
@@ -129,6 +131,10 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   readonly #executor: EffectExecutor<EngineMessage>;
   readonly #ticker: Ticker;
+  readonly #periodic = new Set<{ readonly ticks: number; readonly run: () => void }>();
+  #ticks = 0;
+  /** The timer fires at every tick up to this one. */
+  #awakeUntil = 0;
   readonly #addresses: AddressBook;
   /** Peers that were reported to the engine as unreachable in this tick. */
   readonly #unreachable = new Set<NodeId>();
@@ -171,7 +177,8 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.members = { membership, index: membershipIndex };
     this.#identityToRecord = node.identityToRecord;
     this.#leaseTicks = node.leaseTicks;
-    this.#ticker = new Ticker(clock, tickMs);
+    this.#ticker = new Ticker(clock, tickMs, (count) => this.#runTicks(count));
+    this.idleTicks = node.idleTicks;
     this.#addresses = addresses;
     this.marks = new Marks(this);
     this.peerAddresses = new PeerAddresses(this.marks, addresses);
@@ -229,6 +236,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly #turn = (): void => {
     this.#isScheduled = false;
     if (!this.isRunning) return;
+    if (this.#hasCalls) this.#ticker.wake();
     try {
       if (!this.#isStalled()) {
         this.#stalledBytes = 0;
@@ -268,6 +276,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
       if (!this.isRunning) return;
       if (event.type === 'leaderChanged') {
         this.leader = event.leader;
+        this.stayAwake();
         this.leaderWaits.changed(event.leader);
       } else if (event.type === 'membershipChanged') this.members = event;
       else if (event.type === 'snapshotWanted' && this.applier.index >= event.index) this.taker.take();
@@ -348,7 +357,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     const refusal = this.refusal();
     if (refusal !== undefined) throw refusal;
     const input = { type: 'transferLeadership', ...(to === undefined ? {} : { to }) } as const;
-    return await this.leaderWaits.wait(options, () => this.step(input));
+    return await this.leaderWaits.wait(checkCall('the leadership transfer', options), () => this.step(input));
   }
 
   changeMembership(target: Membership, options: ChangeOptions): Promise<Applied<undefined>> {
@@ -364,15 +373,45 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
 
   // Inputs from the clock.
 
-  #tick(): void {
+  /** Implements `ClusterNode.every`. */
+  every(intervalMs: number, task: () => void): () => void {
+    const ticks = Math.max(1, Math.round(intervalMs / this.tickMs));
+    const periodic = { ticks, run: guarded(`a periodic task of ${this.id}`, task) };
+    this.#periodic.add(periodic);
+    return () => void this.#periodic.delete(periodic);
+  }
+
+  /** Implements `ClusterNode.stayAwake`. */
+  stayAwake(): void {
+    this.#awakeUntil = this.#ticks + 2 * this.idleTicks;
+    this.#ticker.wake();
+  }
+
+  get #hasCalls(): boolean {
+    return this.proposals.pending + this.reads.pending + this.leaderWaits.pending > 0;
+  }
+
+  /** Runs the ticks that are due. Returns how many can wait, to be run together. */
+  #runTicks(count: number): number {
+    try {
+      // Only once, because a call wakes the node: the earlier ticks were due before it.
+      for (const calls of [this.proposals, this.reads, this.leaderWaits]) calls.tick();
+      for (let left = count - 1; left >= 0 && !this.hasEnded; left--) this.#tick(left);
+    } catch (cause) {
+      this.fail(cause);
+    }
+    this.#ticks += count;
+    for (const { ticks, run } of this.#periodic) if (this.#ticks % ticks < count && !this.hasEnded) run();
+    const isIdle = this.leader !== undefined && !this.#hasCalls && this.#ticks >= this.#awakeUntil;
+    return isIdle ? this.idleTicks - (this.#ticks % this.idleTicks) : 1;
+  }
+
+  #tick(following: number): void {
     this.marks.tick();
     this.diskSpace.tick();
     this.incarnations.tick();
     this.writeCounts.tick();
     this.identities.tick();
-    this.proposals.tick();
-    this.reads.tick();
-    this.leaderWaits.tick();
     if (this.#leaseTicks > 0 && --this.#leaseTicks === 0) this.startIfAllowed();
     if (!this.isRunning) return;
     this.stateCheck.tick();
@@ -384,13 +423,13 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.progress.tick();
     // Retries a failed snapshot, or starts one that became due while the previous one was being written.
     this.taker.takeIfDue();
-    this.#tickEngine();
+    this.#tickEngine(following);
   }
 
-  #tickEngine(): void {
+  #tickEngine(following = 0): void {
     // clear() allocates a new table, even for an empty set.
     if (this.#unreachable.size > 0) this.#unreachable.clear();
-    const missed = this.#ticker.countTick();
+    const missed = this.#ticker.countTick(following);
     this.step(missed === 0 ? { type: 'tick' } : { type: 'tick', missed });
   }
 
@@ -522,7 +561,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     await this.transport.start(this, this.storage.incarnations.own);
     this.storage.failed?.catch((cause: unknown) => this.failWith(cause));
     if (this.hasEnded) return;
-    this.#ticker.start(() => this.#tick());
+    this.#ticker.start();
     this.incarnations.start();
   }
 

@@ -26,7 +26,7 @@ import {
   ticksToWait,
 } from '../identity/stored-identity.js';
 import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../limits.js';
-import type { NodeOptions, TimedSettings } from '../node-options.js';
+import { idleTicksOf, type NodeOptions, type TimedSettings } from '../node-options.js';
 import type { SnapshotInterval } from '../snapshots/snapshot-taker.js';
 import { resolveSkips } from '../state/skip-agreement.js';
 import { digestOf } from '../state/state-check.js';
@@ -44,6 +44,8 @@ export interface RecoveredNode<Result> {
   readonly snapshot: SnapshotMeta | undefined;
   readonly snapshotInterval: SnapshotInterval;
   readonly tickMs: number;
+  /** Number of ticks that an idle node runs together, to wake its process less often. */
+  readonly idleTicks: number;
   readonly electionMs: number;
   readonly limits: Limits;
   readonly sharedSettings: SharedSettings;
@@ -114,6 +116,8 @@ export function recoverNode<Result>(
     snapshot: recovered.snapshot,
     snapshotInterval: { entries: snapshotEntries, bytes: settings.snapshotBytes },
     tickMs,
+    // A leader's lease needs every tick at its time.
+    idleTicks: tuning === undefined && logIdentity.promisedMs === 0 ? idleTicksOf(timing) : 1,
     electionMs: tickMs * electionTicks,
     limits,
     sharedSettings: sharedSettings(engine.status(), tickMs, options.machine, sizes),

@@ -13,6 +13,8 @@ import {
   SynodError,
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/toolkit';
+import { checkCall } from '../calls/call-table.js';
+import { limitWait } from '../calls/limit-wait.js';
 import type { Retries } from '../calls/retries.js';
 import { ConflictError, NotLeaderError, NotReadyError } from '../errors.js';
 import type { NodeLoop } from '../loop/node-loop.js';
@@ -36,6 +38,8 @@ export interface MemberOptions {
    * make the same call again to continue.
    */
   readonly timeoutMs?: number;
+  /** Ends the wait. Steps of the change that have begun may still complete. */
+  readonly signal?: AbortSignal;
 }
 
 const methods = { request: 'members', urls: 'members.urls', record: 'members.record' } as const;
@@ -152,7 +156,7 @@ export class MemberService {
    * @throws SynodError whose `effect` says whether the members may have changed: `CONFLICT` when they have changed since
    * `ifIndex`, `NOT_READY` when the change is not possible now, `NODE_NOT_FOUND`, `INVALID_ARGUMENT` or `TIMED_OUT`.
    */
-  async execute(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
+  async execute(request: MemberRequest, timeoutMs: number, signal?: AbortSignal): Promise<MemberList> {
     const checked = parseMemberRequest(request);
     const outcome = await this.#retries.run(
       (leftMs) =>
@@ -162,21 +166,33 @@ export class MemberService {
           throw error;
         }),
       timeoutMs,
+      signal,
     );
     if (outcome instanceof SynodError) throw outcome;
     return outcome;
   }
 
-  /** Repeats a request until the change is complete. */
   async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
-    const { timeoutMs = defaultTimeoutMs } = parseKnown(options, 'options', ['timeoutMs']);
+    const what = 'the membership request';
+    const { timeoutMs = defaultTimeoutMs, signal } = parseKnown(options, 'options', ['timeoutMs', 'signal']);
+    const limit = checkCall(what, { signal });
+    const error = {
+      what,
+      effect: request.type === 'list' ? 'none' : 'unknown',
+      advice: 'repeat it',
+    } as const;
+    return await limitWait(this.#loop.clock, this.#repeat(request, timeoutMs, signal), limit, error);
+  }
+
+  /** Repeats a request until the change is complete. */
+  async #repeat(request: MemberRequest, timeoutMs: number, signal?: AbortSignal): Promise<MemberList> {
     const { clock } = this.#loop;
     const endMs = clock.now() + parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     let reason = '';
     let mayHaveEffect = false;
     for (let next = request; clock.now() < endMs; await this.#retries.pause(pauseMs)) {
       try {
-        const answer = await this.execute(next, Math.min(endMs - clock.now(), attemptMs));
+        const answer = await this.execute(next, Math.min(endMs - clock.now(), attemptMs), signal);
         if (answer.waitsFor === undefined) return answer;
         reason = answer.waitsFor;
         mayHaveEffect = true;

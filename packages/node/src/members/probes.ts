@@ -32,15 +32,13 @@ export class Probes {
   readonly #addresses: AddressBook;
   /** Earliest time of the next probe to each member; infinite while one is on its way. */
   readonly #nextMs = new Map<NodeId, number>();
-  #cancel: () => void;
 
   /** Sends probes until the node ends. */
   constructor(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook) {
     this.#node = node;
     this.#loop = loop;
     this.#addresses = addresses;
-    this.#cancel = loop.clock.after(intervalMs, () => this.#probeAll());
-    node.ended.addEventListener('abort', () => this.#cancel());
+    loop.every(intervalMs, () => this.#probeAll());
   }
 
   /**
@@ -94,7 +92,6 @@ export class Probes {
 
   #probeAll(): void {
     const loop = this.#loop;
-    this.#cancel = loop.clock.after(intervalMs, () => this.#probeAll());
     const connected = loop.transport.connected();
     const others = this.#addresses.others();
     if (this.#reachesLeader) {
@@ -109,6 +106,7 @@ export class Probes {
 
   async #send(peer: NodeId, address: string): Promise<void> {
     const loop = this.#loop;
+    loop.stayAwake();
     let pauseMs = answeredMs;
     this.#nextMs.set(peer, Number.POSITIVE_INFINITY);
     try {

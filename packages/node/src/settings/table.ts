@@ -48,7 +48,11 @@ export const nodeSettings = {
     ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 5)),
     [1, 200_000],
     {
-      defaults: { etcd: ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 3)) },
+      defaults: {
+        library: ({ electionTimeoutMs }) =>
+          electionTimeoutMs >= 2000 ? 250 : Math.min(100, Math.floor(electionTimeoutMs / 5)),
+        etcd: ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 3)),
+      },
       etcd: 'heartbeat-interval',
     },
   ),

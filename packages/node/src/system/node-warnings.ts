@@ -30,10 +30,15 @@ export function eventWarnings(id: NodeId): (event: NodeEvent) => void {
 
 /** Emits a warning each minute while the process is short of memory, until the node ends. */
 export function warnOfLowMemory(node: ClusterNode<unknown>): void {
-  if (parseObject(node, 'node').ended.aborted) return;
-  const message = node.platform.memory?.shortage()?.message;
-  if (message !== undefined) warn(`the process of ${node.id} may run out of memory: ${message}`);
-  setTimeout(warnOfLowMemory, message === undefined ? 1000 : againMs, node).unref();
+  let quietUntilMs = 0;
+  const check = (): void => {
+    const message = performance.now() < quietUntilMs ? undefined : node.platform.memory?.shortage()?.message;
+    if (message === undefined) return;
+    quietUntilMs = performance.now() + againMs;
+    warn(`the process of ${node.id} may run out of memory: ${message}`);
+  };
+  parseObject(node, 'node').every(1000, check);
+  check();
 }
 
 function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {

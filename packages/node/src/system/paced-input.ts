@@ -4,8 +4,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { scheduler as eventLoop } from 'node:timers/promises';
 import { Scheduler } from '../scheduler.js';
+import { guarded } from './listener-warning.js';
 import { memoryShare } from './process-memory.js';
 import { systemClock } from './system-clock.js';
+
+const runTask = guarded('a scheduled task', (task: () => void) => task());
 
 /**
  * The scheduler of all real platforms and sockets, because they share one thread.
@@ -16,7 +19,7 @@ import { systemClock } from './system-clock.js';
  */
 export const systemScheduler: Scheduler = new Scheduler(
   systemClock,
-  (callback) => void eventLoop.yield().then(callback),
+  (callback) => void eventLoop.yield().then(() => runTask(callback)),
 );
 
 /** Time between two turns of {@link anonymousScheduler}, and the most that new connections add to it, in milliseconds. */
@@ -30,7 +33,7 @@ let hasAccepted = false;
  */
 export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callback) => {
   nextTurn ??= pause().then(() => (nextTurn = undefined));
-  void nextTurn.then(() => eventLoop.yield()).then(callback);
+  void nextTurn.then(() => eventLoop.yield()).then(() => runTask(callback));
 });
 
 /**

@@ -15,7 +15,10 @@ let usableBytes: number | undefined;
 
 /** Returns the memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
 export function memoryLimit(): number {
-  return Math.min(process.constrainedMemory?.() || Number.POSITIVE_INFINITY, totalmem());
+  return Math.min(
+    process.constrainedMemory?.() || Number.POSITIVE_INFINITY,
+    totalmem() || Number.POSITIVE_INFINITY,
+  );
 }
 
 /** Returns the limit of the heap for long-lived objects, in bytes. Node.js derives its default from the memory limit. */
@@ -50,6 +53,17 @@ export function descriptorLimit(): number {
   }
 }
 
+/** Like `process.memoryUsage`, which fails without `/proc` or a free descriptor. The resident memory is then absent. */
+export function memoryUsage(): { rss?: number; heapTotal: number; heapUsed: number; external: number } {
+  try {
+    // Preferred, because Bun walks the whole heap for `getHeapStatistics`.
+    return process.memoryUsage();
+  } catch {
+    const heap = getHeapStatistics();
+    return { heapTotal: heap.total_heap_size, heapUsed: heap.used_heap_size, external: heap.external_memory };
+  }
+}
+
 /** Returns the gauge that all nodes of this process share. */
 export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;
@@ -67,8 +81,7 @@ export function processMemory(): MemoryGauge {
       return found.find((each) => each?.isExhausted) ?? found.find(Boolean);
     },
     collect() {
-      setFlagsFromString('--expose-gc');
-      runInNewContext('globalThis.gc?.()');
+      collectGarbage();
       liveBytes = oldGenerationBytes();
     },
   };
@@ -82,9 +95,20 @@ function meter(kind: string, limit: number, source: string, low: number, exhaust
     isLow = used / limit >= low - (isLow ? hysteresis : 0);
     isExhausted = used / limit >= exhausted - (isExhausted ? hysteresis : 0);
     if (!isLow) return undefined;
-    const message = `${kind} memory is at ${formatBytes(used)} of ${formatBytes(limit)}, the limit set by ${source}. Buffers outside the heap hold ${formatBytes(process.memoryUsage().external)}`;
+    const message = `${kind} memory is at ${formatBytes(used)} of ${formatBytes(limit)}, the limit set by ${source}. Buffers outside the heap hold ${formatBytes(memoryUsage().external)}`;
     return { isExhausted, message };
   };
+}
+
+/** Leaves V8's flag as it was, or the contexts and workers of the application would get a global `gc`. */
+function collectGarbage(): void {
+  const isExposed = runInNewContext('typeof gc') === 'function';
+  if (!isExposed) setFlagsFromString('--expose-gc');
+  try {
+    runInNewContext('globalThis.gc?.()');
+  } finally {
+    if (!isExposed) setFlagsFromString('--no-expose-gc');
+  }
 }
 
 function oldGenerationBytes(): number {
@@ -94,8 +118,7 @@ function oldGenerationBytes(): number {
 
 /** Returns the resident memory without mapped files, such as LMDB's, which the kernel can drop. */
 function residentBytes(): number {
-  // Not `getHeapStatistics`, for which Bun walks the whole heap.
-  const { heapTotal, external } = process.memoryUsage();
+  const { heapTotal, external } = memoryUsage();
   const allocated = heapTotal + external;
   try {
     const [, kibibytes] = /^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
+import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
@@ -113,11 +114,8 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
  */
 export async function openSystemPlatform(options: SystemPlatformOptions): Promise<SystemPlatform> {
   parseKnown(options, 'options', optionNames);
-  const { id, cluster, directory, listen, token, limits, heartbeatMs } = options;
-  if (typeof directory !== 'string' || directory === '')
-    throw new InvalidArgumentError(
-      `directory is ${describeValue(directory)}: set it to this node's data directory`,
-    );
+  const { id, cluster, listen, token, limits, heartbeatMs } = options;
+  const directory = parseDirectory(options.directory);
   // Events are kept until the node listens, because the storage reports what it found while it recovered.
   const early: PlatformEvent[] = [];
   let listener = (event: PlatformEvent): void => void early.push(event);
@@ -192,14 +190,21 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
   };
 }
 
+/** Returns an absolute path, because the application may change or delete its working directory later. */
+function parseDirectory(directory: string): string {
+  if (typeof directory === 'string' && directory !== '') return resolve(directory);
+  throw new InvalidArgumentError(
+    `directory is ${describeValue(directory)}: set it to this node's data directory`,
+  );
+}
+
 /** Returns a schedule whose code is loaded when it starts. */
 function backupSchedule(emit: (event: BackupEvent) => void): BackupSchedule {
   const schedule: BackupSchedule = {
     start: (node: ClusterNode<unknown>, directory) =>
-      void import('./backup/backup-schedule.js').then(
-        ({ runBackups }) => runBackups(node, directory, schedule, emit),
-        (error: unknown) => emit({ type: 'backupFailed', reason: describeThrown(error) }),
-      ),
+      void import('./backup/backup-schedule.js')
+        .then(({ runBackups }) => runBackups(node, resolve(directory), schedule, emit))
+        .catch((error: unknown) => emit({ type: 'backupFailed', reason: describeThrown(error) })),
   };
   return schedule;
 }

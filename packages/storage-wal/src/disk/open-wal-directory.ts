@@ -15,9 +15,6 @@ import { type DirectoryLock, lockDirectory } from './directory-lock.js';
 import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
 import { WatchedDirectory } from './watched-directory.js';
 
-/** After a power loss, the loss of the batches of this last period cannot be noticed. */
-const syncEndEveryMs = 1000;
-
 /**
  * Opens the storage in a directory, creating both if they do not exist.
  *
@@ -58,9 +55,9 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
 /** Returns a storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
 function locked(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock): WalStorage {
   const closeFiles = storage.close.bind(storage);
-  const timer = setInterval(() => void storage.syncLogEnd(), syncEndEveryMs).unref();
+  // After a power loss, the loss of the batches of the last second cannot be noticed.
+  directory.onCheck = () => void storage.syncLogEnd();
   const close = async () => {
-    clearInterval(timer);
     directory.stop();
     const isReported = directory.isLost;
     try {

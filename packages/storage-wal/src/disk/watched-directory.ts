@@ -41,6 +41,8 @@ export class WatchedDirectory implements FileSystem {
   readonly #lost = deferred<never>();
   /** Never resolves. Rejects with a {@link StorageLostError} when a file is lost. */
   readonly lost = this.#lost.promise;
+  /** Called once a second, so that other periodic work needs no timer. */
+  onCheck: (() => void) | undefined;
   readonly #directory: string;
   readonly #disk: FileSystem;
   readonly #lock: DirectoryLock;
@@ -149,6 +151,7 @@ export class WatchedDirectory implements FileSystem {
 
   /** The checks are synchronous, so that they never overlap with the storage's own changes of the known files. */
   #checkAll(): void {
+    this.onCheck?.();
     try {
       this.#checkLock();
       for (const [path, known] of this.#files) {

@@ -201,7 +201,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
       await saved;
     };
-    await node.close({ drain });
+    await node.close({ drain }).catch((error: unknown) => {
+      // The port for clients must not keep the process alive.
+      this.stop().catch(() => undefined);
+      throw error;
+    });
     await this.stop();
   }
 

@@ -258,7 +258,7 @@ export class Reads {
       staleMs === 0
         ? await node.read(run, { timeoutMs: leftMs, ...abort })
         : (await node.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, ...abort })).value;
-    return await node.retry(attempt, { timeoutMs, ...abort }).catch((error: unknown) => {
+    return await node.repeat(attempt, { timeoutMs, ...abort }).catch((error: unknown) => {
       // If the node has failed meanwhile, this throws the reason.
       this.#running();
       throw error;

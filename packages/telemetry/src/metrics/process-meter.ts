@@ -1,6 +1,6 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
 import { readdirSync } from 'node:fs';
-import { descriptorLimit, heapLimit, memoryLimit } from '@synod/node/internal';
+import { descriptorLimit, heapLimit, memoryLimit, memoryUsage } from '@synod/node/internal';
 import { Histogram, type MetricValues } from './format.js';
 
 /** Interval of the timer whose delay is measured, in milliseconds. */
@@ -16,7 +16,7 @@ export class ProcessMeter {
   values(): MetricValues {
     this.#timer ??= this.#probeEventLoop();
     const { user, system } = process.cpuUsage();
-    const { rss, heapUsed, external } = process.memoryUsage();
+    const { rss, heapUsed, external } = memoryUsage();
     return {
       process_cpu_seconds_total: (user + system) / 1e6,
       process_start_time_seconds: Math.round(performance.timeOrigin / 1000),

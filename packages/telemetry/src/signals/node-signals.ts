@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { NodeId } from '@synod/core';
 import type { ClusterNode, NodeEvent } from '@synod/node';
+import { guarded } from '@synod/node/internal';
 import type { Delay, DiskSignals, Finding, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { EventDocument } from '../documents/status-documents.js';
@@ -23,6 +24,7 @@ interface Observer {
 }
 
 const tickMs = 250;
+const sharedLateMs = 10;
 const ticksPerSample = 4;
 const halfOpenPortsMax = 256;
 /** Time for which a finding must be absent until it counts as ended, so that the log does not alternate. */
@@ -45,6 +47,8 @@ export class NodeSignals {
   readonly #links = new Map<NodeId, LinkMonitor>();
   readonly #beganAtMs = new Map<string, number>();
   readonly #timer: NodeJS.Timeout;
+  readonly #leaveNodeTick: (() => void) | undefined;
+  #tickedAtMs = 0;
   #ticks = 0;
   /** The problem that this node reports to its peers. */
   #report = '';
@@ -66,14 +70,23 @@ export class NodeSignals {
     node.onProgress(({ event }) => event.type === 'saved' && this.#saved(event.durationMs));
     this.#updateLinks();
     answerPings(node, (peer) => this.#links.get(peer));
-    this.#timer = setInterval(() => {
+    const tick = guarded(`the monitoring of ${node.id}`, () => {
+      this.#tickedAtMs = performance.now();
       this.#checkStall();
       this.#checkClock();
       if (this.#ticks++ % ticksPerSample !== 0) return;
       this.#sampleLinks();
       this.#sampleService();
       this.#sampleFindings();
-    }, tickMs).unref();
+    });
+    // Where the node wakes at this interval anyway, the timer fires only if the node's tick is late or has ended.
+    const isShared = node.idleTickMs === tickMs;
+    this.#timer = setInterval(tick, isShared ? tickMs + sharedLateMs : tickMs).unref();
+    const onNodeTick = (): void => {
+      this.#timer.refresh();
+      if (performance.now() - this.#tickedAtMs > sharedLateMs) tick();
+    };
+    this.#leaveNodeTick = isShared ? node.every(tickMs, onNodeTick) : undefined;
   }
 
   /** Records an event of the node. */
@@ -129,6 +142,7 @@ export class NodeSignals {
 
   /** Stops measuring. */
   close(): void {
+    this.#leaveNodeTick?.();
     clearInterval(this.#timer);
   }
 
@@ -194,7 +208,7 @@ export class NodeSignals {
     for (const [peer, link] of this.#links) {
       link.read(stats?.find((each) => each.peer === peer));
       void this.#ping(link).then((ms) => ms === undefined || this.onRoundTrip?.(peer, ms));
-      void link.probe();
+      link.probe().catch(() => undefined);
       const { silentMs, failure, refusal, probe } = link.document();
       losesPackets ||= probe?.result === 'unreachable';
       const reason =

@@ -30,8 +30,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('barrier-skipped', 'skips the read barrier once the node has caught up', {
     file: 'node/cluster-node.ts',
-    from: 'const { signal } = options;',
-    to: 'const { signal } = options; if (this.#hasCaughtUp) return Promise.resolve();',
+    from: 'const signal = options?.signal;',
+    to: 'const signal = options?.signal; if (this.#hasCaughtUp) return Promise.resolve();',
   }),
   inNode('close-without-handover', 'closes a leader without transferring the leadership', {
     file: 'node/leadership.ts',

@@ -17,7 +17,7 @@ import { type Backup, type BackupSummary, backupBytes } from './backup-format.js
  */
 export async function saveBackup(node: ClusterNode<unknown>, file: string): Promise<BackupSummary> {
   await checkAbsent(file);
-  const backup = await node.retry((timeoutMs) => takeBackup(node, { timeoutMs }));
+  const backup = await node.repeat((timeoutMs) => takeBackup(node, { timeoutMs }));
   return await writeBackupFile(file, backupBytes(backup));
 }
 

@@ -1,0 +1,31 @@
+/** Limits the wait for work that cannot be interrupted. */
+import { type Clock, type Effect, SynodError } from '@synod/core';
+import { onAbort } from '@synod/core/toolkit';
+import type { CallOptions } from './call-table.js';
+
+/**
+ * Settles like `work`, or rejects with `TIMED_OUT` or `ABORTED`. Work that follows the same signal reports its own error.
+ *
+ * @param error - What was waited for, the effect of giving up, and what to do after a timeout.
+ */
+export function limitWait<Value>(
+  clock: Clock,
+  work: Promise<Value>,
+  { timeoutMs = Number.POSITIVE_INFINITY, signal }: CallOptions,
+  { what, effect, advice }: { readonly what: string; readonly effect: Effect; readonly advice: string },
+): Promise<Value> {
+  const cancels: (() => void)[] = [];
+  return new Promise<Value>((resolve, reject) => {
+    const endAfter = (delayMs: number, code: string, message: string) =>
+      cancels.push(
+        clock.after(delayMs, () => reject(new SynodError({ code, message, effect, cause: signal?.reason }))),
+      );
+    const abort = () => endAfter(0, 'ABORTED', `${what} was aborted by its caller`);
+    if (Number.isFinite(timeoutMs)) endAfter(timeoutMs, 'TIMED_OUT', `${what} timed out: ${advice}`);
+    if (signal?.aborted === true) abort();
+    else cancels.push(onAbort(signal, abort));
+    work.then(resolve, reject);
+  }).finally(() => {
+    for (const cancel of cancels) cancel();
+  });
+}
