@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
 const putsPerTransaction = 100
@@ -21,6 +22,17 @@ func get() result {
 	client := connect()
 	return timed(func(number int) {
 		require(len(must(client.Get(ctx, key(number))).Kvs) == 1, "a key is missing")
+	})
+}
+
+// lock takes and releases locks that nobody else wants. All of them share one session.
+func lock() result {
+	session := must(concurrency.NewSession(connect()))
+	defer session.Close()
+	return timed(func(number int) {
+		mutex := concurrency.NewMutex(session, "locks/"+key(number))
+		check(mutex.Lock(ctx))
+		check(mutex.Unlock(ctx))
 	})
 }
 

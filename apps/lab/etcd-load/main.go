@@ -36,7 +36,7 @@ var (
 )
 
 var workloads = map[string]func() result{
-	"put": put, "get": get, "fill": fill, "count": countKeys, "leases": leases,
+	"put": put, "get": get, "lock": lock, "fill": fill, "count": countKeys, "leases": leases,
 	"kill": kill, "pause": pause,
 	"json-put": jsonPut, "json-get": jsonGet, "rest-put": restPut,
 }

@@ -47,12 +47,15 @@ it('the store does not load the runtime of machines', async () => {
     await store.close();`);
   expect(loaded).toContain('etcd-server');
   expect(loaded).not.toContain('msgpackr');
+  expect(loaded).not.toContain('paxos');
 });
 
 it('the store does not load the main entry point of its package, which has startEtcd', async () => {
   const urls = await filesLoadedBy('await (await synod.embed(node)).close();');
   expect(urls).toContain('/etcd-server/dist/host/embedded-store.js');
   expect(urls).not.toContain('/etcd-server/dist/index.js');
+  expect(urls).not.toContain('client-port');
+  expect(urls).not.toContain('/ws/wrapper.mjs');
 });
 
 it('a node works after the first one was opened under fake timers', async () => {

@@ -218,8 +218,8 @@ export class NodeObserver {
   }
 
   /** Returns the metrics in the text format of Prometheus. Durations are measured from the first call on. */
-  metrics(options: FormatOptions = { etcdNames: this.#options.program === 'etcd' }): Promise<string> {
-    return formatMetrics(this.metricValues(), options);
+  async metrics(options: FormatOptions = { etcdNames: this.#options.program === 'etcd' }): Promise<string> {
+    return await formatMetrics(this.metricValues(), options);
   }
 
   /**

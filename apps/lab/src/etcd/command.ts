@@ -12,6 +12,7 @@ import {
   measureGrowth,
   measureKeys,
   measureLeases,
+  measureLocks,
   measureSpeed,
   type SpeedOptions,
   speedParts,
@@ -32,8 +33,8 @@ export const command: Command = new Command('etcd')
   )
   .option(
     '--only <list>',
-    'measurements; "growth", "keys" and "leases" also exist and take minutes',
-    someOf([...speedParts, 'growth', 'keys', 'leases']),
+    'measurements; "locks", "growth", "keys" and "leases" also exist and take minutes',
+    someOf([...speedParts, 'locks', 'growth', 'keys', 'leases']),
     speedParts,
   )
   .option('--servers <list>', 'servers to measure', someOf(serverKinds), serverKinds)
@@ -54,6 +55,7 @@ async function run(flags: Flags): Promise<void> {
   const results = new Comparison();
   try {
     if (speedParts.some((part) => only.includes(part))) await measureSpeed(flags, results);
+    if (only.includes('locks')) await measureLocks(flags, results);
     if (only.includes('growth')) for (const kind of servers) await measureGrowth(kind, flags, results);
     if (only.includes('keys')) for (const kind of servers) await measureKeys(kind, flags, results);
     if (only.includes('leases')) for (const kind of servers) await measureLeases(kind, flags, results);

@@ -10,11 +10,21 @@ import type { LoadRunner, Timing } from './load.js';
 const program = fileURLToPath(new URL('./library-process.js', import.meta.url));
 
 /** Starts the processes. The caller stops them. */
-export async function startLibraryNodes(engine: EngineKind, directory: string): Promise<Subprocess[]> {
+export async function startLibraryNodes(
+  engine: EngineKind,
+  directory: string,
+  takesLocks = false,
+): Promise<Subprocess[]> {
   const peers: Record<string, string> = {};
   for (const id of nodeIds(3)) peers[id] = `ws://${await reserveAddress()}`;
   return Object.keys(peers).map((id) => {
-    const options: LibraryOptions = { id, engine, peers, directory: path.join(directory, `${engine}-${id}`) };
+    const options: LibraryOptions = {
+      takesLocks,
+      id,
+      engine,
+      peers,
+      directory: path.join(directory, `${engine}-${id}`),
+    };
     const env = { NODE_ENV: 'production', NODE_EXTRA_CA_CERTS: undefined };
     return new Subprocess([process.execPath, program, JSON.stringify(options)], { env });
   });

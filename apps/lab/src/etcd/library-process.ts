@@ -5,11 +5,13 @@
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { EngineKind } from '@synod/core';
-import { machine, open } from 'synod';
+import { embed, machine, open } from 'synod';
 import { type Load, timeRequests, value } from './load.js';
 
 /** The argument of the process, as JSON. */
 export interface LibraryOptions {
+  /** Whether the process takes locks of the embedded store. Otherwise it writes and reads a state machine. */
+  readonly takesLocks: boolean;
   readonly id: string;
   readonly engine: EngineKind;
   readonly directory: string;
@@ -23,11 +25,25 @@ const store = machine({
   },
 });
 
-const options: LibraryOptions = JSON.parse(process.argv[2] ?? '');
-const node = await open({ machine: store, ...options });
-const put = (key: string) => node.commands.put({ key, value });
-const get = (key: string) => node.read((state) => state.values.get(key));
+const { takesLocks, ...options }: LibraryOptions = JSON.parse(process.argv[2] ?? '');
+const { put, get } = await (takesLocks ? openLocks() : openValues());
 await get('connected');
+
+async function openValues() {
+  const node = await open({ machine: store, ...options });
+  return {
+    put: (key: string) => node.commands.put({ key, value }),
+    get: (key: string) => node.read((state) => state.values.get(key)),
+  };
+}
+
+async function openLocks() {
+  const { client } = await embed(options);
+  return {
+    put: async (name: string) => await (await client.lock(name)).release(),
+    get: (key: string) => client.keys('').get(key),
+  };
+}
 
 const server = createServer((request, response) => {
   (json(request) as Promise<Load>)

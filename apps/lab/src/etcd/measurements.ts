@@ -108,6 +108,25 @@ export async function measureSpeed(options: SpeedOptions, results: Comparison): 
   }
 }
 
+/** Compares an uncontended lock and its release through `embed` with the same in etcd's Go library on etcd. */
+export async function measureLocks(options: SpeedOptions, results: Comparison): Promise<void> {
+  const etcd = await EtcdCluster.start('etcd', options);
+  const targets = [targetOf(etcd, etcd.urls)];
+  try {
+    for (const kind of options.servers.filter((each) => each !== 'etcd')) {
+      const processes = await startLibraryNodes(kind, etcd.directory, true);
+      const urls: string[] = [];
+      targets.push({ kind, runner: runLibraryLoad, urls, processes });
+      for (const node of processes) urls.push(await libraryUrl(node));
+    }
+    const load = { title: 'locks taken and released', workload: 'lock', inFlight: 1, count: 600 };
+    await alternate(targets, [load], options.rounds, results);
+  } finally {
+    await Promise.all(targets.flatMap(({ processes }) => processes.map((each) => each.stop())));
+    await etcd.stop();
+  }
+}
+
 function targetOf(
   { kind, members }: EtcdCluster,
   urls: readonly string[],

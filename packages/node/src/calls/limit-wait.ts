@@ -3,6 +3,9 @@ import { type Clock, type Effect, SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
 import type { CallOptions } from './call-table.js';
 
+/** Time in which work can react to the signal itself, even if it waits for a batch, in milliseconds. */
+const abortGraceMs = 10;
+
 /**
  * Settles like `work`, or rejects with `TIMED_OUT` or `ABORTED`. Work that follows the same signal reports its own error.
  *
@@ -20,7 +23,7 @@ export function limitWait<Value>(
       cancels.push(
         clock.after(delayMs, () => reject(new SynodError({ code, message, effect, cause: signal?.reason }))),
       );
-    const abort = () => endAfter(0, 'ABORTED', `${what} was aborted by its caller`);
+    const abort = () => endAfter(abortGraceMs, 'ABORTED', `${what} was aborted by its caller`);
     if (Number.isFinite(timeoutMs)) endAfter(timeoutMs, 'TIMED_OUT', `${what} timed out: ${advice}`);
     if (signal?.aborted === true) abort();
     else cancels.push(onAbort(signal, abort));

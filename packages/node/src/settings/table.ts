@@ -33,7 +33,8 @@ export const nodeSettings = {
   engine: choice(['raft', 'paxos']),
   /**
    * Time without a message from the leader after which an election starts, in milliseconds; each node waits between once
-   * and twice this long. It must exceed the longest time for which the process blocks its event loop. When the leader's
+   * and twice this long. It must exceed the longest time for which the process blocks its event loop
+   * by two heartbeats. When the leader's
    * process dies or closes its node, the election does not wait for this time. Use the same value on all nodes.
    */
   electionTimeoutMs: integer(500, [30, 600_000], {

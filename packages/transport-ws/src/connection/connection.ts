@@ -292,6 +292,7 @@ export class Connection implements ExchangeLink {
     });
     this.exchange = new Exchange(this, this.#settings);
     this.outbox.tcp = this.tcp;
+    this.outbox.onSent = () => this.#heartbeat?.sent();
     this.#owner.onUp(this, peer);
   }
 
@@ -370,6 +371,7 @@ export class Heartbeat {
   readonly #callbacks: HeartbeatCallbacks;
   #bytesSeen: number;
   #silentPeriods = 0;
+  #sentMs = Number.NEGATIVE_INFINITY;
   #cancel: () => void;
 
   /**
@@ -386,6 +388,11 @@ export class Heartbeat {
     this.#cancel = clock.after(this.#periodMs, () => this.#period());
   }
 
+  /** Records that a frame was sent. Shortly before a heartbeat, it takes its place, which saves the peer a wake-up. */
+  sent(): void {
+    this.#sentMs = this.#clock.now();
+  }
+
   /** Stops the heartbeat. No callback is called afterwards. */
   stop(): void {
     this.#cancel();
@@ -400,7 +407,7 @@ export class Heartbeat {
       return;
     }
     this.#cancel = this.#clock.after(this.#periodMs, () => this.#period());
-    this.#callbacks.beat();
+    if (this.#clock.now() - this.#sentMs > this.#periodMs / 3) this.#callbacks.beat();
   }
 }
 

@@ -33,6 +33,8 @@ const forcedBytesMax = 1024 * 1024;
 export class Outbox {
   /** The TCP socket, once the connection is up. */
   tcp: { readonly destroyed: boolean; cork(): void; uncork(): void } | undefined;
+  /** Called for each frame that is written, once the connection is up. */
+  onSent: (() => void) | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
   readonly #counters: TransportCounters;
@@ -193,6 +195,7 @@ export class Outbox {
     if (batch === undefined) return;
     const payloads = lane === this.#lanes.calls ? 0 : batch.payloads;
     this.#counters.payloadsSent += payloads;
+    this.onSent?.();
     this.#counters.framesSent++;
     this.#counters.bytesSent += batch.frame.length;
     this.#socket.send(batch.frame, (error) => {

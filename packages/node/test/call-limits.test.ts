@@ -1,0 +1,98 @@
+/** Every call checks its arguments and keeps to its time limit and signal, whichever path it takes. */
+import { MemoryNodeStorage } from '@synod/core/memory';
+import { deferred } from '@synod/core/toolkit';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { CallOptions, ClusterNode } from '../src/index.js';
+import { engineNames } from './engines.js';
+import { ids, Nodes, stop } from './nodes.js';
+
+const command = Uint8Array.of(1);
+const never = () => new Promise<never>(() => {});
+type Call = (node: ClusterNode<unknown>, options: CallOptions) => Promise<unknown>;
+/** Calls that wait while no message arrives, with the effect of giving up. */
+const waiting: Record<string, readonly [Call, string]> = {
+  submit: [(node, options) => node.submit(command, options), 'unknown'],
+  retry: [(node, options) => node.retry(never, options), 'unknown'],
+  retriedRead: [(node, options) => node.retry(() => node.read(() => 0, options), options), 'none'],
+  barrier: [(node, options) => node.barrier(options), 'none'],
+  peerCall: [(node, options) => node.peers.call('n1', 'never', command, options), 'unknown'],
+};
+const calls: readonly Call[] = [
+  ...Object.values(waiting).map(([call]) => call),
+  (node, options) => node.readBounded(() => 0, { maxStalenessMs: Number.POSITIVE_INFINITY, ...options }),
+  (node, options) => node.ready(options),
+  (node, options) => node.waitForLeader(options),
+  (node, options) => node.takeSnapshot(options),
+  (node, options) => node.transferLeadership('n2', options),
+  (node, options) => node.members.list(options as object),
+];
+
+describe.each(engineNames)('%s', (engine) => {
+  async function cluster() {
+    const world = new Nodes(engine);
+    const started = await Promise.all(ids.map((id) => world.start(id)));
+    onTestFinished(() => stop(started));
+    const nodes = started.map(({ node }) => node);
+    await world.ended(Promise.all(nodes.map((node) => node.ready())));
+    for (const node of nodes) node.peers.handle('never', never);
+    const muteAll = () => {
+      for (const from of ids) for (const to of ids) if (from !== to) world.network.mute(from, to);
+    };
+    return { world, nodes, muteAll };
+  }
+
+  it('refuses wrong arguments on the leader and on followers, idle and busy', async () => {
+    const { world, nodes, muteAll } = await cluster();
+    muteAll();
+    for (const inFlight of [0, 8])
+      for (const node of nodes) {
+        for (let count = 0; count < inFlight; count++) node.submit(command).catch(() => undefined);
+        await world.pass(5);
+        await expect(node.submit('text' as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+        await expect(node.submit(new Uint8Array(2 ** 23))).rejects.toMatchObject({ code: 'TOO_LARGE' });
+        for (const call of calls) {
+          for (const wrong of [{ timeoutMs: Number.NaN }, { signal: 1 }, { timeout: 1 }])
+            await expect(call(node, wrong as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+          await expect(call(node, { signal: AbortSignal.abort() })).rejects.toMatchObject({
+            code: 'ABORTED',
+            effect: 'none',
+          });
+        }
+      }
+  });
+
+  it.each(Object.entries(waiting))(
+    'ends %s at its time limit and at its signal',
+    async (_, [call, effect]) => {
+      const { world, nodes, muteAll } = await cluster();
+      muteAll();
+      const [aborting, errors] = [new AbortController(), [] as unknown[]];
+      for (const node of nodes)
+        for (const options of [{ timeoutMs: 10 }, { signal: aborting.signal }])
+          call(node, options).catch((error: unknown) => errors.push(error));
+      await world.pass(10);
+      aborting.abort();
+      await world.pass(55);
+      expect(errors).toMatchObject(Array(6).fill({ effect }));
+    },
+  );
+
+  it('does not say that nothing ran when a handler gives a wrong answer', async () => {
+    const { world, nodes } = await cluster();
+    for (const node of nodes) node.peers.handle('wrong', () => undefined as never);
+    for (const node of nodes)
+      await expect(world.ended(node.peers.call('n1', 'wrong', command))).rejects.toMatchObject({
+        effect: 'unknown',
+      });
+  });
+
+  it('gives up closing on a disk that hangs, and closes when it answers', async () => {
+    const [world, disk] = [new Nodes(engine), deferred()];
+    const storage = Object.assign(new MemoryNodeStorage('1'.repeat(32)), { close: () => disk.promise });
+    const { node } = await world.start('n1', { founders: ['n1'], storage });
+    for (const closed of [node.close(), node.stop()].map((each) => each.catch((error: unknown) => error)))
+      expect(await world.ended(closed)).toMatchObject({ code: 'TIMED_OUT' });
+    disk.resolve();
+    await node.close();
+  });
+});
