@@ -43,15 +43,16 @@ const serveNames: readonly (keyof ServeOptions)[] = [
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
+  const Port = options?.serve === undefined ? undefined : await loadClientPort();
   const others = [...applicationOptionNames, 'serve', 'client'];
   const settings = parseSettings(options, 'store', { program: 'library', others });
   const { id, cluster = 'synod', serve, monitoring } = options;
   checkEffects({ ...options, clientListen: serve, clientCa: serve?.tls?.ca });
   const observer = new StoreObserver({ id, cluster, record: monitoring?.record, traces: monitoring?.traces });
   const port =
-    serve === undefined
+    serve === undefined || Port === undefined
       ? undefined
-      : new (await loadClientPort())(id, settings, parseServe(serve, id), observer);
+      : new Port(id, settings, parseServe(serve, id), observer);
   const host = new StoreHost({ id, settings, observer, port });
   let direct: DirectStore | undefined;
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic));

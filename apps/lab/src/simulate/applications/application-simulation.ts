@@ -76,7 +76,7 @@ export async function loadLibrary(planted: typeof synod | undefined): Promise<ty
   const library = planted ?? (await import('synod'));
   if (loaded.has(library)) return library;
   await Promise.allSettled([
-    library.embed(undefined as never),
+    library.embed({ serve: {} } as never),
     library.open(undefined as never),
     import('@synod/telemetry'),
   ]);
