@@ -90,8 +90,9 @@ describe.each(engineNames)('%s', (engine) => {
     const [world, disk] = [new Nodes(engine), deferred()];
     const storage = Object.assign(new MemoryNodeStorage('1'.repeat(32)), { close: () => disk.promise });
     const { node } = await world.start('n1', { founders: ['n1'], storage });
-    for (const closed of [node.close(), node.stop()].map((each) => each.catch((error: unknown) => error)))
-      expect(await world.ended(closed)).toMatchObject({ code: 'TIMED_OUT' });
+    const closed = Promise.allSettled([node.close(), node.stop()]);
+    world.clock.advance(15_000);
+    expect(await closed).toMatchObject(Array(2).fill({ reason: { code: 'TIMED_OUT' } }));
     disk.resolve();
     await node.close();
   });

@@ -13,6 +13,8 @@ async function busyLeader() {
   const kv = {
     machine,
     node: {
+      idleTickMs: 50,
+      stayAwake: () => {},
       id: 'n1',
       leader: 'n1',
       platform: { clock: { now: () => nowMs }, random: { uint32: () => 1 } },

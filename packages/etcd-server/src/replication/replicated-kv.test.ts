@@ -14,7 +14,8 @@ it('ends a write that a snapshot contains long before its deadline, and keeps on
     get appliedIndex() {
       return appliedIndex;
     },
-    retry: (attempt: (timeoutMs: number) => Promise<unknown>) => attempt(5000),
+    stayAwake: () => {},
+    repeat: (attempt: (timeoutMs: number) => Promise<unknown>) => attempt(5000),
     submit: async (command: Uint8Array) => submitted.push(command),
   } as unknown as ClusterNode<KvResult>;
   const [leader, follower] = [new KvStateMachine(), new KvStateMachine()];

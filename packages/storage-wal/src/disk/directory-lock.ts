@@ -82,7 +82,7 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     await file.write(`\n${JSON.stringify(own)}`);
     const { ino } = await file.stat();
     if (!isOwnedBy(path, ino, own)) throw lockedBy(undefined, directory);
-    if (socket !== undefined) await rm(socket, { force: true });
+    if (socket !== undefined) await rm(join(directory, 'lock.socket'), { force: true });
     const server = socket === undefined || kernelLock === 'taken' ? undefined : await listen(socket);
     return hold(path, file, folder, server, () => isOwnedBy(path, ino, own));
   } catch (error) {

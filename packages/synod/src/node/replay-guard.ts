@@ -4,7 +4,7 @@
  * records the digest of its state after each entry and compares it when the replay gets there. In development
  * the record also holds the state if it is small, which then replaces the result of a replay with edited handlers.
  */
-import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
+import { close, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, SynodError } from '@synod/core';
@@ -273,6 +273,7 @@ export function openReplayFile(directory: string): ReplayFile {
         // The log reports a full or failing disk.
       }
     },
-    close: () => closeSync(descriptor),
+    // An error here would have no caller.
+    close: () => close(descriptor, () => undefined),
   };
 }
