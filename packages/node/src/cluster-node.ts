@@ -228,7 +228,7 @@ export class ClusterNode<Result> {
 
   /**
    * Proposes a command on the leader, and resolves when it is committed and this node has applied it. Unlike
-   * {@link ClusterNode.submit}, it is not forwarded, and the option `prepare` does not apply.
+   * {@link ClusterNode.submit}, it is not forwarded, and the option `evaluate` does not apply.
    *
    * @param command - The command. Its bytes are copied.
    * @returns Position of the command in the log, and the result of the state machine.
@@ -606,7 +606,9 @@ export class ClusterNode<Result> {
     if (this.divergence !== undefined)
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
-    return (await this.#loop.propose(this.#options.prepare?.(command) ?? command, options)).index;
+    const applied =
+      this.#options.evaluate?.(command, options.freesSpace === true) ?? this.#loop.propose(command, options);
+    return (await applied).index;
   }
 
   #follow(event: NodeEvent['event']): void {

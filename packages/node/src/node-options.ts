@@ -71,10 +71,12 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   /** Ticks and an engine, for simulations. */
   readonly tuning?: NodeTuning | undefined;
   /**
-   * Runs on the leader before it proposes a submitted command, for example to add a timestamp. It may refuse the command
-   * by throwing a SynodError.
+   * Receives each submitted command on the leader, and proposes entries in its place with `propose`. It resolves with the
+   * last of them, or throws a SynodError. The bytes are valid only until it returns or first waits.
    */
-  readonly prepare?: ((command: Uint8Array) => Uint8Array) | undefined;
+  readonly evaluate?:
+    | ((command: Uint8Array, freesSpace: boolean) => Promise<{ readonly index: LogIndex }>)
+    | undefined;
   /** Wraps the engine to observe it, for recordings and traces. Called once. */
   readonly wrapEngine?:
     | (<Message extends EngineMessage>(
@@ -107,7 +109,7 @@ const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
   'joinNeedsAdd',
   'limits',
   'tuning',
-  'prepare',
+  'evaluate',
   'wrapEngine',
   'onSubmit',
   'onEvent',

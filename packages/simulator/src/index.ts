@@ -38,4 +38,5 @@ export {
   shrinkRuntime,
   simulate,
 } from './simulate.js';
+export type { NodeWorkload } from './workload-clients.js';
 export type { LogListener, RuntimeFinding, RuntimeRule } from './world.js';

@@ -9,13 +9,7 @@ import type {
   StateMachine,
 } from '@synod/core';
 import { parseFunction, parseInteger, parseKnown, parseObject } from '@synod/core/toolkit';
-import {
-  type BatchTotals,
-  type ClockGuarantee,
-  seedsIn,
-  Tally,
-  type Workload,
-} from '@synod/testing/simulation';
+import { type BatchTotals, type ClockGuarantee, seedsIn, Tally } from '@synod/testing/simulation';
 import { type RuntimeReport, runRuntime } from './run-runtime.js';
 import {
   describeRuntimeScript,
@@ -26,7 +20,7 @@ import {
   type RuntimeScript,
 } from './runtime-script.js';
 import { historyTooLong, type OpenStorage, type RuntimeSubject } from './runtime-subject.js';
-import { workloadClients } from './workload-clients.js';
+import { type NodeWorkload, workloadClients } from './workload-clients.js';
 
 /** What to simulate. */
 export interface SimulationOptions<
@@ -43,7 +37,7 @@ export interface SimulationOptions<
     readonly codec: MessageCodec<Message>;
   };
   /** The state machine, and what clients request. */
-  readonly workload: Workload<Machine, Input, Output>;
+  readonly workload: NodeWorkload<Machine, Input, Output>;
   /** Opens a node's storage on its simulated disk. Default: the write-ahead log of `@synod/storage-wal`. */
   readonly storage?: OpenStorage;
   /** First and last seed. Default 1 to 20. */

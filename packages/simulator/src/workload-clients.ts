@@ -2,6 +2,7 @@
  * Clients that send the requests of a user's workload to the real runtime, and retry each request until it is answered.
  */
 import { isSynodError, type LogIndex, type NodeId, type StateMachine } from '@synod/core';
+import type { Applied, ClusterNode } from '@synod/node';
 import {
   type ClientOperation,
   InspectedMachine,
@@ -10,6 +11,17 @@ import {
   type Workload,
 } from '@synod/testing/simulation';
 import type { ReportFailure, RuntimeClient, RuntimeWorkload } from './runtime-subject.js';
+
+/** A state machine and its clients, on real nodes. */
+export interface NodeWorkload<Machine extends StateMachine<Output>, Input, Output>
+  extends Workload<Machine, Input, Output> {
+  /** Replaces `node.propose`, for a leader that evaluates a command and proposes its changes. It is called on any node. */
+  propose?(
+    node: ClusterNode<Output>,
+    machine: Machine,
+    command: Uint8Array,
+  ): Promise<Omit<Applied<Output>, 'term'>>;
+}
 
 /** State of a client between its requests. */
 interface ClientState {
@@ -34,7 +46,7 @@ const finalCodes: readonly string[] = ['INVALID_ARGUMENT', 'TOO_LARGE'];
 
 /** Creates the workload of one run. */
 export function workloadClients<Machine extends StateMachine<Output>, Input, Output>(
-  workload: Workload<Machine, Input, Output>,
+  workload: NodeWorkload<Machine, Input, Output>,
   report: ReportFailure,
 ): RuntimeWorkload<Machine, Output> {
   const clients = new WorkloadClients(workload, report);
@@ -83,14 +95,14 @@ function compareState(
 class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
   answered = 0;
   readonly history: Operation<Input, Output>[] = [];
-  readonly #workload: Workload<Machine, Input, Output>;
+  readonly #workload: NodeWorkload<Machine, Input, Output>;
   readonly #report: ReportFailure;
   readonly #states = new Map<number, ClientState>();
   #lastNumber = 0;
   /** Highest index of a command that was answered. */
   #answeredIndex: LogIndex = 0;
 
-  constructor(workload: Workload<Machine, Input, Output>, report: ReportFailure) {
+  constructor(workload: NodeWorkload<Machine, Input, Output>, report: ReportFailure) {
     this.#workload = workload;
     this.#report = report;
   }
@@ -137,7 +149,11 @@ class WorkloadClients<Machine extends StateMachine<Output>, Input, Output> {
     command: Uint8Array,
   ): Promise<Output> {
     const timeoutMs = pick(client.random, [100, 1000, 5000]);
-    const { index, result } = await client.call(target, (node) => node.propose(command, { timeoutMs }));
+    const { index, result } = await client.call(
+      target,
+      (node, machine) =>
+        this.#workload.propose?.(node, machine, command) ?? node.propose(command, { timeoutMs }),
+    );
     this.#answeredIndex = Math.max(this.#answeredIndex, index);
     return result;
   }

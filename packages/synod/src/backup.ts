@@ -1,9 +1,8 @@
 /** Checks and restores the backups of `embed` and `open`, and recovers their quorum. The code is loaded at the first use. */
-import { DecodeError, type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
+import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseKnown, parseString } from '@synod/core/toolkit';
 import type { RestorableMachine } from '@synod/node';
 import type { Recovery } from '@synod/node/backup';
-import { beginEpoch } from './machine/epoch.js';
 
 /** Describes a backup. */
 export interface BackupInfo {
@@ -50,9 +49,6 @@ export interface RecoveryOptions {
   /** Changes nothing, and only checks and describes the directory. Default `false`. */
   readonly dryRun?: boolean | undefined;
 }
-
-/** The file with which {@link recoverQuorum} tells the next `open` to complete the recovery. */
-export const recoveryFile = 'recover-quorum';
 
 /**
  * Creates the directories of a new cluster from a backup of `embed` or `open`. This begins a new epoch: nodes of the old
@@ -103,18 +99,14 @@ export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery>
   const backups = await import('@synod/node/backup');
   const recovery = await backups.recoverQuorum(target);
   if (dryRun) return recovery;
-  const { applicationKind, exists, readMachineKind, storeKind, writeNewFile } = await import(
-    '@synod/node/internal'
-  );
+  const { applicationKind, readMachineKind, storeKind } = await import('@synod/node/internal');
   const kind = await readMachineKind(target.directory);
   if (kind === storeKind) return await backups.recoverQuorum({ ...target, machine: await emptyStore() });
   if (kind !== applicationKind)
     throw new InvalidArgumentError(
       `${target.directory} contains a state machine of your own: pass it to recoverQuorum of @synod/node/backup`,
     );
-  const file = `${target.directory}/${recoveryFile}`;
-  if (!(await exists(file))) await writeNewFile(file, []);
-  return recovery;
+  return await backups.recoverQuorum({ ...target, machine: await emptyMachine() });
 }
 
 /** Returns a state machine that can read a backup, and the version of the state once it has read it. */
@@ -127,21 +119,12 @@ async function machineFor(file: string): Promise<{ machine: RestorableMachine; v
     throw new InvalidArgumentError(
       `${file} contains a state machine of your own: pass it to @synod/node/backup`,
     );
-  const tree = new (await import('./state/state-tree.js')).StateTree();
-  // The part of the replicated data that can be interpreted without the application's code.
-  let root = { version: 0, index: 0 };
-  const machine: RestorableMachine = {
-    machineKind: 'synod',
-    snapshot: () => tree.snapshot(root),
-    beginEpoch: (first) => beginEpoch(tree, root, first),
-    restore: () =>
-      tree.restore((read) => {
-        if (Object.keys(root).some((name) => typeof Reflect.get(read, name) !== 'number'))
-          throw new DecodeError('it is not the state of a machine');
-        root = read as typeof root;
-      }),
-  };
-  return { machine, version: () => root.version };
+  const machine = await emptyMachine();
+  return { machine, version: () => machine.root.version };
+}
+
+async function emptyMachine() {
+  return new (await import('./machine/replicated-machine.js')).ReplicatedMachine();
 }
 
 async function emptyStore() {

@@ -8,7 +8,7 @@ export class CommandFailedError extends SynodError {
 
   /**
    * @param reason - What the handler threw, as text.
-   * @param cause - What the handler threw, if the command ran on this node.
+   * @param cause - A copy of what the handler threw. An error keeps its `name`, `message` and plain properties, but not its class.
    */
   constructor(command: string, reason: string, cause?: unknown) {
     super({ code: 'COMMAND_FAILED', message: `${command} failed: ${reason}`, cause });
@@ -24,11 +24,7 @@ export class InvalidInputError extends SynodError {
   }
 }
 
-/**
- * A handler is not deterministic: it is asynchronous, used a clock, random numbers, the time zone, the locale or the
- * environment, or had different effects when it was run twice. The state is unchanged on all nodes. In production, only
- * asynchronous handlers are refused. Code `NOT_DETERMINISTIC`.
- */
+/** A handler is asynchronous, so its changes would depend on timing. The state is unchanged. Code `NOT_DETERMINISTIC`. */
 export class NotDeterministicError extends SynodError {
   /** @param message - What was found, and what to use instead. */
   constructor(message: string) {

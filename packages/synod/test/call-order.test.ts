@@ -4,10 +4,10 @@ import { type EngineKind, isSynodError, Random, SynodError } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { expect, it } from 'vitest';
 import { machine } from '../src/index.js';
-import { stampRequest } from '../src/machine/log-format.js';
-import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
+import { decodeRequest } from '../src/machine/requests.js';
 import { OpenCalls } from '../src/node/open-calls.js';
 import { openCluster } from '../src/testing.js';
+import { replicas } from './support/replicas.js';
 
 const definition = {
   initial: { numbers: new Set<number>() },
@@ -25,21 +25,17 @@ const upTo = (length: number) => Array.from({ length }, (_, number) => number);
 function callsWithoutNetwork() {
   const clock = new ManualClock();
   const requests: { readonly refuse?: (error: SynodError) => void; readonly entry: Uint8Array }[] = [];
-  const stamp = { nowMs: 1, uptimeMs: 1, isChecked: false, version: 1 };
   const calls = new OpenCalls({
     id: 'n1',
     clock,
     token: 'process',
     version: 1,
     leader: () => 'n2',
-    send: (request) =>
-      new Promise((_, refuse) => requests.push({ refuse, entry: stampRequest(stamp, request).slice() })),
+    send: (request) => new Promise((_, refuse) => requests.push({ refuse, entry: request.slice() })),
     explain: () => '',
   });
-  const replicated = new ReplicatedMachine(list, {
-    opened: (token, session) => calls.opened(token, session),
-    answered: (session, call, outcome) => calls.answered(session, call, outcome),
-    timerFailed: () => undefined,
+  const replicated: ReturnType<typeof replicas> = replicas(list, {
+    noticed: (notice) => calls.noticed(notice, replicated.state.committed.root),
   });
   return { clock, requests, calls, replicated };
 }
@@ -50,7 +46,7 @@ it.each(upTo(20))(
     const random = new Random(seed);
     const { clock, requests, calls, replicated } = callsWithoutNetwork();
     const effects: string[] = [];
-    let [made, ended, index] = [0, 0, 0];
+    let [made, ended] = [0, 0];
     while (ended < 200) {
       for (let count = random.integer(0, 3); count > 0 && made < 200; count--) {
         const input = made++;
@@ -74,11 +70,11 @@ it.each(upTo(20))(
       if (request.refuse !== undefined && random.chance(0.1))
         request.refuse(new SynodError({ code: 'NOT_LEADER', message: '' }));
       else {
-        replicated.apply(++index, request.entry);
+        replicated.submit(decodeRequest(request.entry));
         if (random.chance(0.2)) requests.push({ entry: request.entry });
       }
     }
-    for (const { entry } of requests) replicated.apply(++index, entry);
+    for (const { entry } of requests) replicated.submit(decodeRequest(entry));
     const executed = replicated.state.read((state: typeof list.initial) => [...state.numbers]);
     const isExecuted = (number: number) =>
       effects[number] === 'done' || (effects[number] === 'unknown' && executed.includes(number));

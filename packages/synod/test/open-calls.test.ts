@@ -2,8 +2,11 @@
 import { SynodError } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import { decodeEntry, stampRequest } from '../src/machine/log-format.js';
+import { decodeRequest } from '../src/machine/requests.js';
+import type { SessionData } from '../src/machine/sessions.js';
 import { OpenCalls } from '../src/node/open-calls.js';
+
+const data: SessionData = { uptimeMs: 0, nodes: new Map(), clients: new Map(), keys: new Map() };
 
 function calls() {
   const clock = new ManualClock();
@@ -17,8 +20,7 @@ function calls() {
     version: 1,
     leader: () => leader.id,
     send: (bytes) => {
-      const stamp = { nowMs: 0, uptimeMs: 0, version: 1 };
-      const { request } = decodeEntry(stampRequest(stamp, bytes));
+      const request = decodeRequest(bytes);
       sent.push(request.type === 'calls' ? request.calls.map(({ number }) => number) : []);
       return new Promise((_, refuse) => refusers.push(refuse));
     },
@@ -38,41 +40,38 @@ describe('an open call', () => {
     const result = call();
     await turn();
     expect(sent).toEqual([[]]);
-    open.opened('process', 7);
+    open.noticed(['opened', 7, 'process'], data);
     await turn();
     open.leaderChanged('n3');
     await turn();
     expect(sent).toEqual([[], [1], [1]]);
-    open.answered(7, 1, { type: 'done', result: 5 });
+    open.noticed(['answered', 7, 1, { result: 5 }], data);
     await expect(result).resolves.toBe(5);
   });
 
   it('shares a request with the other calls of the turn', async () => {
     const { sent, open, call } = calls();
-    open.opened('process', 7);
+    open.noticed(['opened', 7, 'process'], data);
     const results = [call(), call(), Promise.resolve().then(call)];
     await turn();
     expect(sent).toEqual([[1, 2, 3]]);
-    for (const number of [3, 1, 2]) open.answered(7, number, { type: 'done', result: number });
+    for (const number of [3, 1, 2]) open.noticed(['answered', 7, number, { result: number }], data);
     await expect(Promise.all(results)).resolves.toEqual([1, 2, 3]);
   });
 
   it('finds its answer in a snapshot', async () => {
     const { open, call } = calls();
-    open.opened('process', 7);
+    open.noticed(['opened', 7, 'process'], data);
     const [first, second] = [call(), call()];
-    const answers = new Map<unknown, { result: unknown } | { code: string }>([
-      [1, { result: 'kept' }],
-      [2, { code: 'COMMAND_FAILED' }],
-    ]);
-    open.restored((session) => (session === 7 ? answers : undefined));
+    const requests = new Map().set(2, [0, [1, 'kept', -2, { code: 'COMMAND_FAILED', message: 'no' }]]);
+    open.restored({ ...data, nodes: new Map().set('n1', { id: 7, requests }) });
     await expect(first).resolves.toBe('kept');
     await expect(second).rejects.toMatchObject({ code: 'COMMAND_FAILED', effect: 'none' });
   });
 
   it('never takes effect if all attempts were refused, even if a refusal arrives twice', async () => {
     const { clock, leader, open, call, refusers } = calls();
-    open.opened('process', 7);
+    open.noticed(['opened', 7, 'process'], data);
     const result = call();
     await turn();
     leader.id = undefined;

@@ -1,10 +1,8 @@
 /** Entries of the log on several replicas: repeated calls, sessions, snapshots and digests. */
 import { describe, expect, it } from 'vitest';
 import { machine } from '../src/index.js';
-import { encodeRequest, type LogRequest, stampRequest } from '../src/machine/log-format.js';
-import type { Outcome } from '../src/machine/machine-state.js';
-import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
-import type { Skipped } from '../src/machine/sessions.js';
+import { readOutcomes } from '../src/machine/sessions.js';
+import { copyReplica, replicas } from './support/replicas.js';
 
 const adding = (factor: number) =>
   machine({
@@ -18,25 +16,22 @@ const adding = (factor: number) =>
   });
 
 function replica(factor = 1) {
-  const outcomes: [session: number, call: number, outcome: Outcome | Skipped][] = [];
-  const replicated = new ReplicatedMachine(adding(factor), {
-    opened: () => undefined,
-    answered: (...answer) => outcomes.push(answer),
-    restored: () => undefined,
-    timerFailed: () => undefined,
-    changed: () => undefined,
+  const outcomes: unknown[][] = [];
+  const { state, submit: apply } = replicas(adding(factor), {
+    noticed: ([type, session, last]) => {
+      if (type === 'stored')
+        readOutcomes(replicated.root, session, last, (...answer) => outcomes.push([session, ...answer]));
+      else if (type !== 'opened') outcomes.push([session, type]);
+    },
   });
-  let index = 0;
-  const apply = (request: LogRequest) => {
-    const stamp = { nowMs: 1000, uptimeMs: 1000, version: 1 };
-    replicated.apply(++index, stampRequest(stamp, encodeRequest(request)).slice());
-  };
+  const replicated = state.committed;
   const add = (session: number, number: number, lowest: number, after = 0) =>
     apply({
       type: 'calls',
       session,
       lowest,
       after,
+      isResent: false,
       calls: [{ number, name: 'add', input: 5, key: undefined }],
     });
   return { replicated, outcomes, apply, add };
@@ -58,13 +53,13 @@ describe('a session', () => {
     // A late copy of a call whose answer was received, and is not kept any more.
     add(1, 4, 4);
     add(1, 1, 1);
-    expect(outcomes.map(([, call, outcome]) => [call, outcome])).toEqual([
-      [1, { type: 'early' }],
-      [1, { type: 'done', result: 5 }],
-      [2, { type: 'done', result: 10 }],
-      [4, { type: 'done', result: 15 }],
+    expect(outcomes).toEqual([
+      [1, 'early'],
+      [1, 1, { result: 5 }],
+      [1, 2, { result: 10 }],
+      [1, 4, { result: 15 }],
     ]);
-    expect([...(replicated.sessions.answersOf(1)?.keys() ?? [])]).toEqual([4]);
+    expect([...(replicated.root.nodes.get('n1')?.requests.keys() ?? [])]).toEqual([4]);
   });
 
   it('ends when another process of the node opens one', () => {
@@ -74,11 +69,11 @@ describe('a session', () => {
     add(1, 1, 1);
     apply({ ...open, token: 'second' });
     add(1, 2, 1);
-    add(4, 1, 1);
-    expect(outcomes.map(([session, , outcome]) => [session, outcome.type])).toEqual([
-      [1, 'done'],
+    add(2, 1, 1);
+    expect(outcomes).toEqual([
+      [1, 1, { result: 5 }],
       [1, 'replaced'],
-      [4, 'done'],
+      [2, 1, { result: 10 }],
     ]);
   });
 });
@@ -91,19 +86,16 @@ describe('the digest', () => {
     return made;
   };
 
-  it('is equal for equal handlers, also after a snapshot', () => {
+  it('is equal for equal changes, also after a snapshot', () => {
     const [left, right] = [run(1), run(1)];
     expect(left.replicated.digest()).toBe(right.replicated.digest());
-    const restored = replica();
-    const restore = restored.replicated.restore();
-    for (const piece of left.replicated.snapshot()) restore.write(piece);
-    restore.finish();
-    expect(restored.replicated.digest()).toBe(right.replicated.digest());
-    for (const { add } of [restored, right]) add(1, 4, 4);
-    expect(restored.replicated.digest()).toBe(right.replicated.digest());
+    const restored = copyReplica(left.replicated);
+    expect(restored.digest()).toBe(right.replicated.digest());
+    for (const entry of right.add(1, 4, 4).log) restored.apply(0, entry);
+    expect(restored.digest()).toBe(right.replicated.digest());
   });
 
-  it('differs when a node runs other handlers', () => {
+  it('differs for other changes', () => {
     expect(run(1).replicated.digest()).not.toBe(run(2).replicated.digest());
   });
 });

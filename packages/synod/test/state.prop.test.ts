@@ -10,15 +10,16 @@ import { digestOf } from '../src/state/digest.js';
 import { copyPlain, isSameData, plainSize } from '../src/state/plain-data.js';
 import { StateTree } from '../src/state/state-tree.js';
 import { Transaction } from '../src/state/transaction.js';
+import { WorkingTree } from '../src/state/working-tree.js';
 import { changeRandomly, describeData, newState } from './support/random-changes.js';
 
 type State = ReturnType<typeof newState>;
 
 /** Runs a handler in a transaction and returns what it returns. */
 function change<Value>(tree: StateTree, state: Container, handler: (state: State) => Value): Value {
-  const transaction = new Transaction();
+  const transaction = new Transaction(new WorkingTree());
   const value = transaction.run(state, (view) => handler(view as State));
-  for (const edit of transaction.settle()) edit.applyTo(tree);
+  for (const edit of transaction.settle().drafts.flatMap((draft) => draft.changes())) tree.apply(edit);
   transaction.close();
   return value;
 }
@@ -51,7 +52,7 @@ describe('a transaction', () => {
       fc.property(seeds, (seed) => {
         const state = newState();
         const before = describeData(state);
-        const transaction = new Transaction();
+        const transaction = new Transaction(new WorkingTree());
         changeRandomly(transaction.view(state) as State, new Random(seed), 20);
         transaction.settle();
         expect(describeData(state)).toBe(before);

@@ -63,18 +63,16 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(await node.read(isHeld)).toBe(false);
   });
 
-  it.each([
-    ['handler', 0, 2],
-    ['initial state', 1, 1],
-  ])('a node with another %s stops answering', async (_, unused, step) => {
-    const counter = (initial: number, by: number) =>
-      machine({ initial: { total: 0, initial }, commands: { add: (state) => (state.total += by) } });
+  it('a node whose state is damaged stops answering, until a restart has rebuilt it', async () => {
+    const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
     const { start, pass } = manualCluster(engine, ids);
     const [right, , wrong] = await Promise.all([
-      start('n1', counter(0, 1)),
-      start('n2', counter(0, 1)),
-      start('n3', counter(unused, step)),
+      start('n1', counter),
+      start('n2', counter),
+      start('n3', counter),
     ]);
+    const damage = ({ replica }: typeof wrong) => replica.tree.set(replica.root, 'damage', 1);
+    damage(wrong);
     await pass(3000);
     await right.commands.add();
     const values = wrong.watch(() => 0);
@@ -95,14 +93,15 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(await right.commands.add()).toBe(2);
 
     await wrong.stop();
-    const restarted = await start('n3', counter(unused, step));
+    const restarted = await start('n3', counter);
+    damage(restarted);
     const answers = Promise.allSettled([restarted.read(({ total }) => total), restarted.commands.add()]);
     await pass(1500);
     expect(await answers).toMatchObject(
       [1, 2].map(() => ({ reason: { code: 'STATE_DIVERGED', effect: 'none', message: remedy } })),
     );
     await restarted.stop();
-    const total = (await start('n3', counter(0, 1))).read((state) => state.total);
+    const total = (await start('n3', counter)).read((state) => state.total);
     await pass(1500);
     expect(await total).toBe(2);
   });

@@ -8,15 +8,14 @@ import { machine } from '../src/index.js';
 import { MachineState } from '../src/machine/machine-state.js';
 import { encode } from '../src/state/codec.js';
 import { copyPlain } from '../src/state/plain-data.js';
+import { copyReplica, replicas } from './support/replicas.js';
 
 /** Runs a handler, and returns its last outcome and the state, which must be the same after a snapshot. */
 function run<State extends object>(initial: State, change: (state: State) => unknown, times = 1) {
   const made = machine({ initial, commands: { change: (state) => [change(state)] } });
-  const [first, second] = [new MachineState(made, () => undefined), new MachineState(made, () => undefined)];
-  const outcomes = Array.from({ length: times }, () => first.execute('change', undefined));
-  const restore = second.restore(() => undefined);
-  for (const piece of first.snapshot()) restore.write(piece);
-  restore.finish();
+  const { state: first, execute } = replicas(made);
+  const outcomes = Array.from({ length: times }, () => execute('change'));
+  const second = new MachineState(made, copyReplica(first.committed));
   const state = first.read((all: State) => all);
   expect(second.read((all) => all)).toEqual(state);
   return { state, ...outcomes.at(-1) };
@@ -217,10 +216,7 @@ it.each(['input', 'JSON', 'value', 'key'] as const)(
       };
       const escaped = JSON.stringify(path).replaceAll('o', '\\u006f');
       const input = { path: { input: path, JSON: escaped, value: '', key: '' }[source] };
-      const outcome = new MachineState(machine({ initial, commands: { set } }), () => undefined).execute(
-        'set',
-        input,
-      );
+      const outcome = replicas(machine({ initial, commands: { set } })).execute('set', input);
       expect([path, outcome.type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
     }
   },

@@ -73,7 +73,10 @@ it('a node without the active version stops, and says what to do', async () => {
   await cluster.stop('n1');
   const { previous: _, ...withoutPrevious } = second;
   const other = await cluster.start('n1', { ...withoutPrevious, previous: undefined });
-  await expect(other.failed).rejects.toThrow(/the machine of version 1 as "previous"/);
+  expect(await other.commands.add('a')).toBe(2);
+  await cluster.stop('n1');
+  const tooNew = await cluster.start('n1', { ...second, version: 3, previous: undefined });
+  await expect(tooNew.failed).rejects.toThrow(/the machine of version 2 as "previous"/);
 });
 
 it('keys that are new in a version get their initial values by default', async () => {
@@ -117,14 +120,14 @@ it('a new cluster begins with the newest version', async () => {
 });
 
 it.each(['raft', 'paxos'] as const)(
-  'with %s, a migration under load gets the state of its trial, and waits for a node that was rolled back',
+  'with %s, a migration under load runs once, and waits for a node that was rolled back',
   async (engine) => {
-    const seen = new Set<unknown>();
+    const seen: unknown[] = [];
     const recording = machine({
       previous: first,
       initial: first.initial,
       migrate: (old) => {
-        seen.add(old.counts.a);
+        seen.push(old.counts.a);
         return old;
       },
       commands: { ...first.commands, isNew: () => true },
@@ -151,6 +154,6 @@ it.each(['raft', 'paxos'] as const)(
     await last;
     expect(Math.max(...(await Promise.all(calls)))).toBe(200);
     expect(await commands.isNew()).toBe(true);
-    expect(seen.size).toBe(1);
+    expect(seen.length).toBe(1);
   },
 );

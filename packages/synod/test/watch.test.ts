@@ -8,6 +8,7 @@ import { MachineState } from '../src/machine/machine-state.js';
 import { Queries, Query } from '../src/node/query.js';
 import { openCluster } from '../src/testing.js';
 import { manualCluster } from './support/manual-cluster.js';
+import { replicas } from './support/replicas.js';
 
 const initial = {
   count: 0,
@@ -131,22 +132,21 @@ const changes: readonly ((state: State) => unknown)[] = [
 
 it('every kind of change outdates every kind of query that it affects', () => {
   for (const change of changes) {
-    const state = new MachineState(
+    const { state, execute } = replicas(
       machine({ initial, commands: { change: (draft) => void change(draft) } }),
-      () => 0,
     );
     const queries = new Queries(state, new ManualClock());
     const all = selects.map((select) => new Query(select));
     const values = () => all.map((query) => queries.run(query, { readyMs: 0 }).value);
     values();
-    expect(state.execute('change', undefined).type).toBe('done');
+    expect(execute('change', undefined).type).toBe('done');
     expect(values(), `${change}`).toEqual(selects.map((select) => state.read(select)));
   }
 });
 
 it('an expensive query pauses, so that it takes at most a fifth of the time', () => {
   const clock = new ManualClock();
-  const queries = new Queries(new MachineState(store, () => undefined), clock);
+  const queries = new Queries(new MachineState(store), clock);
   const [query, pace] = [new Query(() => void clock.advance(10)), { readyMs: 0 }];
   for (let run = 0; run < 100; run++) {
     clock.advance(Math.max(0, pace.readyMs - clock.now()));

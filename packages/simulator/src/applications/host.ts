@@ -79,8 +79,6 @@ export class Host extends Machine {
   diskFault: 'hung' | 'full' | 'empty' | undefined;
   /** Virtual time at which the last pause ends, in milliseconds. */
   pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** The content of the file in which a machine records its last entry. */
-  replayText = '';
 
   constructor(id: NodeId, isNode: boolean, world: World, random: Random) {
     super(id, world, random, {

@@ -1,4 +1,4 @@
-/** What `embed` and `open` get in place of the operating system: their platform, their client port and their files. */
+/** What `embed` and `open` get in place of the operating system: their platform and their client port. */
 import type { NodeId } from '@synod/core';
 import { EngineRecorder } from '@synod/core/recording';
 import type { KvStateMachine, SimulatePort } from '@synod/etcd-server/internal';
@@ -51,14 +51,6 @@ export function replaceSystem(globals: Globals, deployment: Deployment, recordin
       return process.port;
     },
     watchStore: (machine: KvStateMachine) => deployment.history.watch(machine),
-    openReplayFile: () => ({
-      path: 'replay.json',
-      text: process.host.replayText,
-      write: (text: string) => {
-        process.host.replayText = text;
-      },
-      close: () => undefined,
-    }),
   });
   const get = () => {
     const process = runningProcess(deployment.world);

@@ -22,7 +22,7 @@ export type Result =
   | ReturnType<() => void>
   | (object & { then?: never });
 
-/** Context of a handler: everything that it may use besides the state and its input. It is the same on every node. */
+/** Context of a handler. */
 export interface HandlerContext {
   /**
    * Time in milliseconds since 1970, from the leader's clock. It never goes back, and changes of the system time have no
@@ -42,13 +42,13 @@ export interface HandlerContext {
   /** 0 until the cluster is restored from a backup, and greater after each restore. Consumers of events need it. */
   readonly epoch: number;
   /**
-   * Returns a pseudorandom number from 0 (included) to 1 (excluded). The numbers are predictable. Generate secrets such
-   * as session tokens outside the handler, and pass them as input.
+   * Returns a pseudorandom number from 0 (included) to 1 (excluded). The numbers are predictable, so that tests
+   * repeat. For secrets such as session tokens, use `node:crypto`.
    */
   random(): number;
   /**
-   * Writes a line, formatted as by `console.log`, to the `log` of the machine. It cannot change the outcome. Each node
-   * writes the line, and writes it again when it replays the command after a restart.
+   * Writes a line, formatted as by `console.log`, to the `log` of the machine. Only the leader writes it, also
+   * for a run that has no effect.
    */
   log(...values: unknown[]): void;
 }
@@ -59,7 +59,7 @@ export interface LogLine {
   readonly handler: string;
   /** The `now` of the handler's context. */
   readonly now: number;
-  /** The `index` of the handler's context, by which the copies of a line can be recognized. */
+  /** The `index` of the handler's context. */
   readonly index: number;
   /** The values, formatted. */
   readonly message: string;
@@ -144,23 +144,23 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
   /** Validators of the inputs of views. */
   readonly viewSchemas?: CommandSchemas<NoInfer<Views>>;
   /**
-   * Number of this version. Raise it whenever a handler changes: nodes execute old commands again when they restart,
-   * and must then use the old handlers. Default: the version of `previous` plus 1, or 1 without `previous`.
+   * Number of this version. Raise it when the form or meaning of the data changes. A new or edited handler needs no
+   * new version. Default: the version of `previous` plus 1, or 1 without `previous`.
    */
   readonly version?: number;
   /**
-   * The previous version of the machine. It stays active until all nodes have the new version. Do not remove it right
-   * after the upgrade: nodes need it as long as any log contains its commands.
+   * The previous version of the machine. It stays active until all nodes have the new version. After that, it is
+   * needed only to open old backups.
    */
   readonly previous?: Machine<Old, unknown>;
   /**
-   * Converts the state of the previous version. Must be deterministic. Default: keeps the old state, and adds any new
+   * Converts the state of the previous version. It runs on the leader. Default: keeps the old state, and adds any new
    * keys with their initial values.
    */
   readonly migrate?: (old: Old) => State;
   /**
-   * Receives the lines that handlers write with `log` of their context. It may use clocks, files and the environment, and
-   * may differ between nodes. Its errors are ignored. Default: prints the time, the handler and the message.
+   * Receives the lines that handlers write with `log` of their context. It runs on the leader.
+   * Its errors are ignored. Default: prints the time, the handler and the message.
    */
   readonly log?: (line: LogLine) => void;
 }
@@ -220,8 +220,8 @@ export type Calls<Commands> = {
 };
 
 /**
- * Defines a state machine. Its handlers run on every node and must be deterministic: use the context instead of clocks
- * and random numbers, and do not use variables outside of the state.
+ * Defines a state machine. Its handlers run on the leader, and all nodes apply their changes. A handler is synchronous
+ * and does no I/O, because it may run again without effect.
  *
  * @throws InvalidArgumentError when a part is missing or of a wrong type.
  *

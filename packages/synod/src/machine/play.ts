@@ -2,10 +2,12 @@
 
 import type { SynodError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
-import { copyPlain } from '../state/plain-data.js';
-import { runChecked } from './determinism.js';
+import { Evaluator } from './evaluator.js';
+import { encodeEntry } from './log-format.js';
 import { type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';
+import { errorOf, type Outcome } from './outcome.js';
+import type { Request } from './requests.js';
 import { validateInputNow } from './validate-input.js';
 
 /** Functions that execute the commands of a machine immediately. */
@@ -34,9 +36,7 @@ export interface Played<State, Commands> {
 }
 
 /**
- * Runs a machine in memory. The clock starts at 2000-01-01 and moves only when you call `advance`. Handlers are
- * checked: using the platform's clock, random numbers, time zone, locale or environment throws an error, and each handler runs twice to check that its
- * effects are the same.
+ * Runs a machine in memory. The context's clock starts at 2000-01-01 and moves only when you call `advance`.
  *
  * @example
  * ```ts
@@ -47,25 +47,27 @@ export interface Played<State, Commands> {
  * ```
  */
 export function play<State, Commands>(machine: Machine<State, Commands>): Played<State, Commands> {
-  let failure: SynodError | undefined;
-  const state = new MachineState(parseMachine(machine), (error) => {
-    failure ??= error;
-  });
-  state.checks = { run: (data, run) => runChecked(data, run, { isQuiet: false, isStrict: false }) };
-  const pass = (ms: number) => {
-    const uptimeMs = state.uptimeMs + ms;
-    state.advance({ nowMs: Date.UTC(2000, 0, 1) + uptimeMs, uptimeMs, version: machine.version });
-    const error = failure;
-    failure = undefined;
-    if (error !== undefined) throw error;
+  const state = new MachineState(parseMachine(machine));
+  const { versions, committed } = state;
+  const failures: SynodError[] = [];
+  const view = new Evaluator({ versions, committed, timerFailed: (error) => failures.push(error) }, 1);
+  const run = (request: Request, uptimeMs = committed.root.uptimeMs): Outcome | undefined => {
+    const { entries, isComplete, outcome } = view.evaluate(request, {
+      nowMs: Date.UTC(2000, 0, 1) + uptimeMs,
+      uptimeMs,
+    });
+    for (const entry of entries) committed.apply(0, encodeEntry(entry));
+    if (failures.length > 0) throw failures.splice(0)[0];
+    return isComplete ? outcome : run(request);
   };
+  run({ type: 'tick' });
   const commands = Object.keys(machine.commands as object).map((name) => [
     name,
     (input: unknown) => {
-      pass(0);
-      const outcome = state.execute(name, validateInputNow(machine, name, input));
-      if (outcome.type === 'failed') throw outcome.error;
-      return copyPlain(outcome.result, 'the result');
+      const command = { name, input: validateInputNow(machine, name, input), key: undefined };
+      const outcome = run({ type: 'direct', command });
+      if (outcome !== undefined && 'code' in outcome) throw errorOf(name, outcome);
+      return outcome?.result;
     },
   ]);
   return {
@@ -74,10 +76,10 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
       return state.read((view) => view) as State;
     },
     advance(ms) {
-      const endMs = state.uptimeMs + parseInteger(ms, 'ms', 0);
-      for (let next = state.nextTimerMs; next !== undefined && next <= endMs; next = state.nextTimerMs)
-        pass(Math.max(0, next - state.uptimeMs));
-      pass(endMs - state.uptimeMs);
+      const endMs = committed.root.uptimeMs + parseInteger(ms, 'ms', 0);
+      for (let next = view.timers.nextMs; next !== undefined && next <= endMs; next = view.timers.nextMs)
+        run({ type: 'tick' }, next);
+      run({ type: 'tick' }, endMs);
     },
   };
 }

@@ -1,128 +1,127 @@
-/** Applies the commands of the log to the state of a machine, and reports the outcome of each call. */
-import {
-  DecodeError,
-  type LogIndex,
-  type StateMachine,
-  type StateMachineRestore,
-  type SynodError,
-} from '@synod/core';
-import { type Command, decodeEntry, type LogRequest } from './log-format.js';
-import type { Machine } from './machine.js';
-import { MachineState, type Outcome } from './machine-state.js';
-import { ClientSessions, KeptResults, Sessions, type Skipped } from './sessions.js';
+/** The committed data of a machine. It changes only by the entries of the log, and no code of the application runs here. */
+import type { LogIndex, StateMachine, StateMachineRestore } from '@synod/core';
+import { applyChanges } from '../state/changes.js';
+import { digestOf } from '../state/digest.js';
+import { StateTree } from '../state/state-tree.js';
+import { decodeBody, decodeEntry, otherFormat } from './log-format.js';
+import type { MigrationAttempt } from './requests.js';
+import type { Notice, SessionData } from './sessions.js';
+import type { TimerRecord } from './timers.js';
 
-/** Receives events about the calls made on any node. Its methods must not throw. */
+/** The replicated data. */
+export interface Root extends SessionData, Record<string, unknown> {
+  state: Record<string, unknown>;
+  /** Version of the machine that the state belongs to; 0 until the first entry has written the initial state. */
+  version: number;
+  /** Number of handlers that have run. */
+  index: number;
+  /** The token that a leader got last. */
+  leaderToken?: number;
+  /** Identifies the last restore or recovery. */
+  epoch?: number;
+  nowMs: number;
+  uptimeMs: number;
+  readonly timers: Map<string, TimerRecord>;
+  migration?: MigrationAttempt | undefined;
+  /** Id of the last entry that took effect. */
+  readonly head: number;
+  /** The parts of an incomplete body. They are kept here, because a snapshot can fall between them. */
+  readonly parts: Uint8Array[];
+}
+
+/** Receives what happens to the data. Its methods must not throw. */
 export interface MachineListener {
-  /** The process with this token opened a session. */
-  opened?(token: string, session: number): void;
-  /** A call was executed, or a request of the session was skipped. */
-  answered?(session: number, call: number, outcome: Outcome | Skipped): void;
+  /** An entry has a notice for the callers on some node. */
+  noticed?(notice: Notice): void;
   /** The state was replaced by a snapshot, which may contain the outcomes of pending calls. */
   restored?(): void;
-  /** The handler of a timer threw. */
-  timerFailed(error: SynodError): void;
-  /** A command was applied. */
+  /** Changes were applied, or a snapshot was restored. */
   changed?(): void;
-  /** An entry was applied completely. Unlike the other methods, this one may throw to stop the node. */
-  applied?(index: LogIndex): void;
 }
 
 /** The state machine that runs on each node. */
-export class ReplicatedMachine implements StateMachine<Outcome | undefined> {
+export class ReplicatedMachine implements StateMachine<boolean> {
   readonly readsCommandsInPlace = true;
   readonly hasLazySnapshots = true;
   readonly machineKind = 'synod';
-  /** The state. */
-  readonly state: MachineState;
+  readonly tree = new StateTree();
+  /** A snapshot replaces this object. */
+  root: Root = {
+    state: {},
+    version: 0,
+    index: 0,
+    nowMs: 0,
+    uptimeMs: 0,
+    timers: new Map(),
+    nodes: new Map(),
+    clients: new Map(),
+    keys: new Map(),
+    head: 0,
+    parts: [],
+  };
   /** Log index of the entry that is being applied, or was applied last. */
   index: LogIndex = 0;
+  /** The leader's working view. It applies its own changes and returns their notices. Any other changes end it. */
+  view: { commit(id: number): readonly Notice[] | undefined } | undefined;
   readonly #listener: MachineListener;
-  #runtime: ReturnType<typeof runtimeOf>;
 
-  constructor(machine: Machine<unknown, unknown>, listener: MachineListener) {
-    this.state = new MachineState(machine, (error) => listener.timerFailed(error));
+  constructor(listener: MachineListener = {}) {
     this.#listener = listener;
-    this.#runtime = runtimeOf(this.state);
+    // From now on each change updates the digest, so no comparison has to hash a large state.
+    digestOf(this.root);
   }
 
-  /** The sessions of the nodes. */
-  get sessions(): Sessions {
-    return this.#runtime.sessions;
-  }
-
-  /** Applies an entry. If the entry is a command without a session or asks for a token, returns its outcome. */
-  apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
-    let outcome: Outcome | undefined;
+  /** Applies an entry. Returns `false` if it is void, because it was computed from another state. */
+  apply(index: LogIndex, bytes: Uint8Array): boolean {
+    const { root, tree } = this;
+    const { previous, id, isFirst, isLast, part } = decodeEntry(bytes);
     this.index = index;
-    try {
-      const { stamp, request } = decodeEntry(entry);
-      // Upgrade before any timer fires, so that the migration gets the same state on which the leader tested it.
-      if (request.type === 'upgrade' && request.index === this.state.index)
-        this.state.upgrade(request.version);
-      const { uptimeMs } = this.state;
-      this.state.advance(stamp);
-      this.#runtime.clients.expire(uptimeMs, this.state.uptimeMs);
-      this.#runtime.kept.expire(uptimeMs, this.state.uptimeMs);
-      outcome = this.#handle(index, request);
-    } catch (error) {
-      // Skip an entry that cannot be decoded. This is deterministic, because decoding fails on every node.
-      if (!(error instanceof DecodeError)) throw error;
-    } finally {
-      this.state.saveIndex();
-      this.#listener.changed?.();
+    if (previous !== root.head) return false;
+    tree.set(root, 'head', id);
+    if (isFirst) tree.splice(root.parts, 0, root.parts.length, []);
+    if (!isLast) {
+      tree.splice(root.parts, root.parts.length, 0, [new Uint8Array(part)]);
+      return true;
     }
-    this.#listener.applied?.(index);
-    return outcome;
+    const notices =
+      this.view?.commit(id) ?? this.#applyBody(isFirst ? part : Buffer.concat([...root.parts, part]));
+    tree.splice(root.parts, 0, root.parts.length, []);
+    for (const notice of notices) this.#listener.noticed?.(notice);
+    this.#listener.changed?.();
+    return true;
   }
 
   digest(): number {
-    return this.state.digest;
+    return digestOf(this.root);
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return this.state.snapshot();
+    return this.tree.snapshot(this.root);
   }
 
   restore(): StateMachineRestore {
-    return this.state.restore(() => {
-      this.#runtime = runtimeOf(this.state);
+    return this.tree.restore((root) => {
+      if (!('head' in root)) throw otherFormat('the snapshot');
+      this.root = root as Root;
+      this.view = undefined;
       this.#listener.restored?.();
       this.#listener.changed?.();
     });
   }
 
+  /** Continues `context.index` and the tokens of leader tasks from `first`, and invalidates the positions of events. */
   beginEpoch(first: number): void {
-    this.state.beginEpoch(first);
+    const { root, tree } = this;
+    tree.set(root, 'index', Math.max(root.index + 1, first));
+    tree.set(root, 'epoch', root.index);
+    // No task of the old epoch is current any more.
+    tree.delete(root, 'leaderToken');
   }
 
-  #handle(index: LogIndex, request: LogRequest): Outcome | undefined {
-    if (request.type === 'direct') return this.#execute(request.command);
-    if (request.type === 'lead') return { type: 'done', result: this.state.issueLeaderToken() };
-    if (request.type === 'open') {
-      const session = this.sessions.open(request, index);
-      this.#listener.opened?.(request.token, session);
-    } else if (request.type === 'calls')
-      this.sessions.execute(
-        request,
-        (command) => this.#execute(command),
-        (call, outcome) => this.#listener.answered?.(request.session, call, outcome),
-      );
-    return undefined;
+  #applyBody(body: Uint8Array): readonly Notice[] {
+    const [tokens, notices] = decodeBody(body);
+    this.view = undefined;
+    applyChanges(this.tree, this.root, tokens);
+    return notices;
   }
-
-  #execute(command: Command): Outcome {
-    const { name, input, key, client } = command;
-    const { state } = this;
-    if (key === undefined && client === undefined) return state.execute(name, input);
-    const run = () => state.execute(name, input);
-    const runOnce = key === undefined ? run : () => this.#runtime.kept.execute(command, state.uptimeMs, run);
-    return client === undefined
-      ? runOnce()
-      : this.#runtime.clients.execute(name, client, state.uptimeMs, runOnce);
-  }
-}
-
-function runtimeOf({ tree, runtime }: MachineState) {
-  const sessions = new Sessions(tree, runtime);
-  return { sessions, clients: new ClientSessions(tree, runtime), kept: new KeptResults(tree, runtime) };
 }

@@ -2,23 +2,18 @@
 import { format } from 'node:util';
 import { InvalidArgumentError, Random } from '@synod/core';
 import { describeAsyncValue, timerDelayMsMax } from '@synod/core/toolkit';
+import { warn } from '@synod/node/internal';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
-import type { Draft } from '../state/draft.js';
 import { copyPlain } from '../state/plain-data.js';
-import { Transaction } from '../state/transaction.js';
-import type { LogLine } from './machine.js';
-import { unwatched } from './platform-watch.js';
-import type { Handler } from './versions.js';
+import { type Edits, Transaction } from '../state/transaction.js';
+import type { WorkingTree } from '../state/working-tree.js';
+import type { HandlerContext, LogLine } from './machine.js';
+import { type Failure, failureOf } from './outcome.js';
+import type { TimerRecord } from './timers.js';
 
-/** A timer that waits. */
-export interface TimerRecord {
-  readonly name: string;
-  readonly input: unknown;
-  readonly dueMs: number;
-  /** Number of times in a row that the handler has thrown. */
-  readonly failures: number;
-}
+/** A handler of a command or timer. */
+export type Handler = (state: unknown, input: unknown, context: object) => unknown;
 
 /** A timer that a handler starts or cancels. */
 interface TimerChange {
@@ -31,7 +26,7 @@ interface TimerChange {
 /** Effects of a handler, which are not applied yet. */
 export interface HandlerEffects {
   readonly result: unknown;
-  readonly edits: readonly Draft[];
+  readonly edits: Edits;
   readonly timers: readonly TimerChange[];
 }
 
@@ -44,31 +39,15 @@ export interface HandlerRun {
   readonly index: number;
   /** The timer that fires, if the handler is not a command. */
   readonly timer: TimerRecord | undefined;
-  readonly root: { readonly nowMs: number; readonly leaderToken?: number; readonly epoch?: number };
+  readonly context: Pick<HandlerContext, 'now' | 'leaderToken' | 'epoch'>;
   /** The timers that the handler may start. */
   readonly timers: ReadonlyMap<string, unknown>;
   readonly log: (line: LogLine) => void;
 }
 
-/** A way to run handlers, with or without checks. */
-export interface HandlerChecks {
-  /** Runs a handler whose effects will be applied. */
-  run(state: Container, run: HandlerRun): HandlerEffects;
-  /** Tries a call before it is sent, and throws to refuse it. */
-  rehearse?(state: Container, run: HandlerRun): void;
-}
-
-/**
- * Runs a handler.
- *
- * @param state - The state, which stays as it is.
- * @throws whatever the handler throws; {@link NotDeterministicError} when it is asynchronous; and PlainDataError.
- */
-export function runHandler(
-  state: Container,
-  run: HandlerRun,
-  transaction = new Transaction(),
-): HandlerEffects {
+/** Runs a handler, and leaves the state as it is. Fails if the handler throws, is asynchronous, or stores what is not plain data. */
+export function runHandler(tree: WorkingTree, state: Container, run: HandlerRun): HandlerEffects | Failure {
+  const transaction = new Transaction(tree);
   const { name, handler, input } = run;
   const timers: TimerChange[] = [];
   try {
@@ -80,15 +59,34 @@ export function runHandler(
           'call, and pass its result as input',
       );
     return { result: copyPlain(value, `the result of ${name}`), edits: transaction.settle(), timers };
+  } catch (cause) {
+    // Before the transaction ends, because the error may contain parts of the state.
+    return failureOf(cause);
   } finally {
     transaction.close();
+  }
+}
+
+/** Runs code of the application, in which the functions that end the process throw instead. */
+export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
+  const { exit, abort, kill } = process;
+  const refuse = () => {
+    const message = `${nameOf()} has called process.exit, abort or kill, which would end one leader after another: throw an error instead`;
+    warn(message);
+    throw new Error(message);
+  };
+  Object.assign(process, { exit: refuse, abort: refuse, kill: refuse });
+  try {
+    return run();
+  } finally {
+    Object.assign(process, { exit, abort, kill });
   }
 }
 
 /** Returns the context of one run of a handler. All its properties are its own, so that a handler can spread it. */
 function contextOf(run: HandlerRun, changes: TimerChange[]): object {
   const { index, timer } = run;
-  const { nowMs: now, leaderToken = 0, epoch = 0 } = run.root;
+  const { now, leaderToken, epoch } = run.context;
   let random: Random | undefined;
   const after = (ms: number, name: string, input: unknown) =>
     void changes.push(changeOf(run, name, input, parseDelay(ms, name)));
@@ -105,14 +103,13 @@ function contextOf(run: HandlerRun, changes: TimerChange[]): object {
       random ??= new Random(index);
       return random.float();
     },
-    log: (...values: unknown[]) =>
-      unwatched(() => {
-        try {
-          run.log({ handler: run.name, now, index, message: format(...values) });
-        } catch {
-          // A logger can fail on one node only, so its error must not reach the handler.
-        }
-      }),
+    log: (...values: unknown[]) => {
+      try {
+        run.log({ handler: run.name, now, index, message: format(...values) });
+      } catch {
+        // A broken logger must not fail the call.
+      }
+    },
   };
 }
 

@@ -1,17 +1,17 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
-import { type EngineKind, InvalidArgumentError, type LogIndex, type Random, SynodError } from '@synod/core';
+import { type EngineKind, InvalidArgumentError, type Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/toolkit';
+import type { ClusterNode } from '@synod/node';
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import type { Workload } from '@synod/simulator';
-import { NotDeterministicError } from '../errors.js';
+import type { NodeWorkload } from '@synod/simulator';
+import { Proposer } from '../node/proposer.js';
 import { parseEngine } from '../options.js';
-import { runChecked } from './determinism.js';
-import { encodeRequest, stampRequest } from './log-format.js';
+import { decode, encode } from '../state/codec.js';
+import { Evaluator, type EvaluatorParts } from './evaluator.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
-import type { Outcome } from './machine-state.js';
-import { checkVariables, findProcessValue, OuterCaches, outerVariables } from './outer-variables.js';
-import { holdWrappers } from './platform-watch.js';
+import { MachineState } from './machine-state.js';
+import { errorOf } from './outcome.js';
 import { ReplicatedMachine } from './replicated-machine.js';
 import { validateInputNow } from './validate-input.js';
 import { Versions } from './versions.js';
@@ -76,8 +76,8 @@ const lateTimersMax = 1000;
 /**
  * Runs clients and a cluster with crashes, partitions, lost messages and restored snapshots, many times faster than
  * real time. After every command, all nodes must have the same state, and each command must have been executed once. A
- * command may throw any error except a TypeError or ReferenceError. It must also pass the checks for determinism and
- * plain data.
+ * command may throw any error except a TypeError or ReferenceError. A seed repeats its run only if the handlers take
+ * time and random numbers from their context.
  *
  * Needs the package `@synod/simulator`, which is not installed with `synod`: `npm install --save-dev @synod/simulator`.
  *
@@ -109,30 +109,20 @@ export async function simulate<State, Commands>(
   if (first === undefined)
     throw new InvalidArgumentError('commands is empty: list at least one command for clients to call');
   checkMigrations(machine);
-  const variables = await outerVariables(machine);
-  const caches = new OuterCaches(variables);
   let newest: SimulatedMachine | undefined;
-  let isInputReal = false;
-  const workload: Workload<SimulatedMachine, Request, Outcome | undefined> = {
-    createMachine: () => new SimulatedMachine(machine, caches),
+  const workload: NodeWorkload<SimulatedMachine, Request, boolean> = {
+    createMachine: () => new SimulatedMachine(machine),
     next: ({ client, sequence, random }): Request => {
       const { name, draw } = inputs[random.integer(0, inputs.length)] ?? first;
       const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
       const input = validateInputNow(machine, name, draw(random));
-      isInputReal ||= findProcessValue(input) !== undefined;
       return { name, input, key: `${client}/${sequence}`, atMs };
     },
-    encode: ({ name, input, key, atMs }) => {
-      const request = encodeRequest({ type: 'direct', command: { name, input, key } });
-      const stamp = {
-        nowMs: Date.UTC(2000, 0, 1) + atMs,
-        uptimeMs: atMs,
-        version: machine.version,
-      };
-      return stampRequest(stamp, request).slice();
-    },
+    encode,
+    propose: (node, simulated, request) => simulated.propose(node, decode(request) as Request),
     withoutAnswer: 'repeat',
     check: (simulated) => {
+      if (simulated.root.version === 0) return undefined;
       newest = simulated;
       return (
         simulated.mistake?.message ?? (check && simulated.state.read((state) => problemOf(check, state)))
@@ -142,15 +132,11 @@ export async function simulate<State, Commands>(
   const { simulate: runSimulation } = await importSimulator(() => import('@synod/simulator'));
   const run = { workload, seconds, seeds };
   const engine = parseEngine(options.engine);
-  const release = holdWrappers();
   const report = await (engine === 'raft'
     ? runSimulation({ ...run, engine: { create: createRaftEngine, codec: raftMessageCodec } })
-    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } })
-  ).finally(release);
+    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } }));
   if (report.failure !== undefined) throw new Error(report.explanation);
   newest?.fireTimers();
-  checkVariables(variables, await outerVariables(machine));
-  checkValues([machine.initial, isInputReal ? undefined : newest?.state.read((state) => state)]);
   return { runs: report.seeds, answered: report.answered };
 }
 
@@ -175,18 +161,14 @@ function problemOf<State>(check: (state: State) => unknown, state: State): strin
 function checkMigrations(machine: Machine<unknown, unknown>): void {
   const versions = new Versions(machine);
   for (let older = machine.previous; older !== undefined; older = older.previous) {
-    const problem = versions.migrationProblem(older.initial, older.version, machine.version, true);
-    if (problem !== undefined)
-      throw new Error(`the migration from version ${older.version} fails: ${problem}`);
+    try {
+      versions.migrate(older.initial, older.version, machine.version);
+    } catch (cause) {
+      throw new Error(`the migration from version ${older.version} fails: ${describeThrown(cause)}`, {
+        cause,
+      });
+    }
   }
-}
-
-function checkValues(states: unknown): void {
-  const value = findProcessValue(states);
-  if (value === undefined) return;
-  throw new NotDeterministicError(
-    `the state contains ${value}, which differs between the nodes: it comes from initial or from a variable outside of the state. Pass it as input`,
-  );
 }
 
 /** Loads an entry point of `@synod/simulator`, or throws {@link SimulatorMissingError}. */
@@ -199,39 +181,43 @@ export async function importSimulator<Module>(load: () => Promise<Module>): Prom
   }
 }
 
-/**
- * Records the first error that indicates a bug in a handler. Comparing replicas would not reveal it, because the
- * handler fails in the same way on all of them.
- */
+/** A replica that evaluates commands while it leads, and records the first error that indicates a bug in a handler. */
 class SimulatedMachine extends ReplicatedMachine {
   mistake: SynodError | undefined;
+  readonly state: MachineState;
+  readonly #parts: EvaluatorParts;
+  #proposer: Proposer | undefined;
+  #atMs = 0;
 
-  constructor(machine: Machine<unknown, unknown>, caches: OuterCaches) {
-    super(machine, {
-      timerFailed: (error) => {
-        this.mistake ??= error;
-      },
-    });
-    this.state.checks = {
-      run: (data, run) => runChecked(data, run, { isQuiet: true, isStrict: true }, caches),
+  constructor(machine: Machine<unknown, unknown>) {
+    super();
+    this.state = new MachineState(machine, this);
+    const timerFailed = (error: SynodError) => {
+      this.mistake ??= error;
     };
+    this.#parts = { versions: this.state.versions, committed: this, timerFailed };
+  }
+
+  async propose(node: ClusterNode<boolean>, { atMs, ...command }: Request) {
+    this.#atMs = atMs;
+    this.#proposer ??= new Proposer(node, { ...this.#parts, stamp: () => stampAt(this.#atMs) });
+    const { index, outcome } = await this.#proposer.submit({ type: 'direct', command }, false);
+    const error = outcome !== undefined && 'code' in outcome ? errorOf(command.name, outcome) : undefined;
+    if (error !== undefined && isMistake(error)) this.mistake ??= error;
+    return { index, result: true };
   }
 
   /** Fires the timers whose delay is longer than a simulation, and throws the first mistake. */
   fireTimers(): void {
-    const { state } = this;
-    for (let count = 0; count < lateTimersMax && state.nextTimerMs !== undefined; count++) {
-      const { nextTimerMs: uptimeMs, version } = state;
-      state.advance({ nowMs: state.nowMs + uptimeMs - state.uptimeMs, uptimeMs, version });
-      if (this.mistake !== undefined) throw this.mistake;
-    }
+    const view = new Evaluator(this.#parts, 1);
+    for (let count = 0; count < lateTimersMax && view.timers.nextMs !== undefined; count++)
+      view.evaluate({ type: 'tick' }, stampAt(view.timers.nextMs));
+    if (this.mistake !== undefined) throw this.mistake;
   }
+}
 
-  override apply(index: LogIndex, entry: Uint8Array): Outcome | undefined {
-    const outcome = super.apply(index, entry);
-    if (outcome?.type === 'failed' && isMistake(outcome.error)) this.mistake ??= outcome.error;
-    return outcome;
-  }
+function stampAt(uptimeMs: number) {
+  return { nowMs: Date.UTC(2000, 0, 1) + uptimeMs, uptimeMs };
 }
 
 function isMistake({ code, cause }: SynodError): boolean {

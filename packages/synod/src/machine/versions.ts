@@ -1,13 +1,10 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { SynodError } from '@synod/core';
-import { describeAsyncValue, describeThrown } from '@synod/core/toolkit';
+import { describeAsyncValue } from '@synod/core/toolkit';
 import { guardBuiltIns, noticeData } from '../state/built-ins.js';
-import { copyPlain, isSameData } from '../state/plain-data.js';
+import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
-import { type Watch, watchPlatform } from './platform-watch.js';
-
-/** A handler of a command or timer. */
-export type Handler = (state: unknown, input: unknown, context: object) => unknown;
+import { type Handler, withoutExit } from './run-handler.js';
 
 /** One version of a machine. */
 export interface MachineVersion {
@@ -31,12 +28,12 @@ export class Versions {
   }
 
   /**
-   * Returns a version.
+   * Returns a version. For 0, the version of a state that has not begun, it is the newest.
    *
    * @throws SynodError `VERSION_MISSING` when this node does not have it. That stops the node.
    */
   get(number: number): MachineVersion {
-    const version = this.#versions.find((each) => each.number === number);
+    const version = number === 0 ? this.newest : this.#versions.find((each) => each.number === number);
     if (version !== undefined) return version;
     const numbers = this.#versions.map((each) => each.number).join(', ');
     const remedy =
@@ -52,11 +49,13 @@ export class Versions {
    * @throws whatever the user's function throws.
    */
   migrate(state: unknown, from: number, to: number): Record<string, unknown> {
+    this.get(from);
     let migrated = copyPlain(state, 'the state') as Record<string, unknown>;
     for (const { number, machine } of this.#versions) {
       if (number <= from || number > to) continue;
       const { initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
-      const next: unknown = guardBuiltIns(() => migrate(noticeData(migrated) as never));
+      const run = () => guardBuiltIns(() => migrate(noticeData(migrated) as never));
+      const next: unknown = withoutExit(() => 'migrate', run);
       if (
         typeof next !== 'object' ||
         next === null ||
@@ -70,20 +69,6 @@ export class Versions {
       migrated = copyPlain(next, `the state of version ${number}`) as Record<string, unknown>;
     }
     return migrated;
-  }
-
-  /** Returns why a migration to a version would fail, or `undefined`. If `isChecked`, the migration runs twice. */
-  migrationProblem(state: unknown, from: number, to: number, isChecked: boolean): string | undefined {
-    // Only this trial is watched: a mistake that is found on one node during the real migration would stop that node.
-    const watch: Watch = { isQuiet: true, isStrict: false };
-    const trial = () => watchPlatform(watch, () => this.migrate(state, from, to));
-    try {
-      const migrated = trial();
-      if (!isChecked || isSameData(migrated, trial())) return watch.mistake?.message;
-      return 'migrate returned a different result when it was run again: do not use random numbers or variables outside of the state';
-    } catch (error) {
-      return describeThrown(error);
-    }
   }
 }
 

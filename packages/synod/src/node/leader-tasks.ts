@@ -1,26 +1,19 @@
-/**
- * What the leader does besides consensus: it adds a timestamp to each request, fires timers, upgrades the machine, and
- * runs the tasks of the application.
- */
-import { type Clock, type StorageSpace, SynodError } from '@synod/core';
+/** What the leader does besides consensus: it keeps the time, evaluates requests, fires timers, and runs the application's tasks. */
+import type { Clock, StorageSpace } from '@synod/core';
 import { describeThrown, sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/internal';
-import { encodeRequest, type LogRequest, stampRequest } from '../machine/log-format.js';
-import type { Machine } from '../machine/machine.js';
-import type { MachineState, Stamp } from '../machine/machine-state.js';
-import type { ReplicatedMachine } from '../machine/replicated-machine.js';
+import type { EvaluatorParts } from '../machine/evaluator.js';
+import type { Request, Stamp } from '../machine/requests.js';
 import type { LeaderTask } from './node.js';
+import { type Proposed, Proposer } from './proposer.js';
 
 /** Dependencies that the node provides to the leader's tasks. */
-export interface LeaderParts {
-  readonly machine: Machine<unknown, unknown>;
+export interface LeaderParts extends EvaluatorParts {
   readonly clock: Clock;
   readonly space?: StorageSpace | undefined;
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
-  /** Whether handlers are checked for determinism. */
-  readonly isChecked: boolean;
 }
 
 /**
@@ -34,51 +27,44 @@ const tickEveryMs = 1000;
  * so a timer that repeats forever cannot block them.
  */
 const timerReserveMin = 3 / 8;
-/** Interval at which the leader checks whether all members have a newer version, in milliseconds. */
-const upgradeCheckMs = 200;
-/** Time after which a migration that failed is tried again, in milliseconds. */
-const upgradeAgainMs = 30_000;
 /** Delay before a task that failed runs again, in milliseconds. It doubles with each failure. */
 const retryMs = 100;
 const retryMsMax = 10_000;
 
-const migrating = new SynodError({
-  code: 'NOT_READY',
-  message: 'the state is being migrated',
-  retryable: true,
-});
-
 /** The tasks of a node, from its election until it no longer leads. */
 export class LeaderTasks {
   readonly #parts: LeaderParts;
-  readonly #node: ClusterNode<unknown>;
-  readonly #machine: ReplicatedMachine;
+  readonly #proposer: Proposer;
   readonly #time: LeaderTime;
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
-  #isMigrating = false;
   #isTicking = true;
   #token: Promise<number> | undefined;
-  readonly #ending = new AbortController();
 
-  constructor(parts: LeaderParts, node: ClusterNode<unknown>, machine: ReplicatedMachine) {
+  constructor(parts: LeaderParts, node: ClusterNode<unknown>) {
     this.#parts = parts;
-    this.#node = node;
-    this.#machine = machine;
-    this.#time = new LeaderTime(parts, machine.state);
-    this.changed();
-    void this.#upgradeWhenPossible();
+    this.#time = new LeaderTime(parts);
+    this.#proposer = new Proposer(node, {
+      ...parts,
+      stamp: () => this.#time.stamp(),
+      evaluated: () => this.changed(),
+    });
   }
 
-  /** Returns a request as it is proposed. Throws a SynodError if it is refused. */
-  prepare(request: Uint8Array): Uint8Array {
-    if (this.#isMigrating) throw migrating;
-    return stampRequest(this.#time.stamp(), request);
+  /** The replicated time of day. */
+  get nowMs(): number {
+    return this.#time.stamp().nowMs;
   }
 
-  /** Must be called when a command was applied or a snapshot restored. */
+  /** The leader's own requests are accepted on a full disk, because a timer, a task or a new version may be what deletes data. */
+  submit(request: Request, freesSpace = true, bytes = 0): Promise<Proposed> {
+    return this.#proposer.submit(request, freesSpace, bytes);
+  }
+
+  /** Must be called when an entry was applied or a snapshot restored. */
   changed(): void {
-    if (this.#time.catchUp() || this.#machine.state.nextTimerMs !== this.#timer?.atMs) this.#planTick();
+    this.#proposer.check();
+    if (this.#time.catchUp() || this.#proposer.nextTimerMs !== this.#timer?.atMs) this.#planTick();
   }
 
   /** Runs a task of the application until it has succeeded or the signal is aborted. Never rejects. */
@@ -103,13 +89,13 @@ export class LeaderTasks {
   /** Ends all tasks. */
   stop(): void {
     this.#timer?.stop();
-    this.#ending.abort();
+    this.#proposer.stop();
   }
 
   /** Returns the fencing token of this leadership, once it is committed. After a failure, the next call tries again. */
   #issueToken(): Promise<number> {
-    this.#token ??= this.#submit({ type: 'lead' }).then(
-      ({ result }) => (result as { readonly result: number }).result,
+    this.#token ??= this.submit({ type: 'lead' }).then(
+      ({ outcome }) => (outcome as { readonly result: number }).result,
       (error: unknown) => {
         this.#token = undefined;
         throw error;
@@ -121,7 +107,7 @@ export class LeaderTasks {
   #planTick(isRepeated = false): void {
     this.#timer?.stop();
     this.#timer = undefined;
-    const atMs = this.#machine.state.nextTimerMs;
+    const atMs = this.#proposer.nextTimerMs;
     if (atMs === undefined || !this.#isTicking) return;
     const delayMs = isRepeated ? tickEveryMs : Math.min(this.#time.until(atMs), tickEveryMs);
     const stop = this.#parts.clock.after(delayMs, () => {
@@ -129,60 +115,9 @@ export class LeaderTasks {
       const isDue = this.#time.stamp().uptimeMs >= atMs;
       this.#planTick(isDue);
       const mayUseReserve = isDue && (this.#parts.space?.reserveLeft ?? 1) > timerReserveMin;
-      this.#submit({ type: 'tick' }, mayUseReserve).catch(() => undefined);
+      this.submit({ type: 'tick' }, mayUseReserve).catch(() => undefined);
     });
     this.#timer = { atMs, stop };
-  }
-
-  async #upgradeWhenPossible(): Promise<void> {
-    const { state } = this.#machine;
-    const { signal } = this.#ending;
-    let problem: string | undefined;
-    // The active version can still change to an older one, until this node has applied its log.
-    while (!signal.aborted && this.#parts.machine.previous !== undefined) {
-      await sleep(this.#parts.clock, problem === undefined ? upgradeCheckMs : upgradeAgainMs, signal);
-      if (signal.aborted || state.version === state.newestVersion) continue;
-      const found = await this.#upgrade().catch(() => problem);
-      if (found !== undefined && found !== problem) warn(found);
-      problem = found;
-    }
-  }
-
-  /**
-   * Upgrades the machine if all members have a newer version. A migration that throws would stop all nodes, so the
-   * leader first does a trial run. The state must not change between the trial and the upgrade, so other requests are
-   * refused meanwhile and retried by their senders. Returns why the migration is not possible.
-   */
-  async #upgrade(): Promise<string | undefined> {
-    const { state } = this.#machine;
-    if (this.#commonVersion() <= state.version) return undefined;
-    const applied = this.#submit({ type: 'tick' });
-    this.#isMigrating = true;
-    try {
-      await applied;
-    } finally {
-      this.#isMigrating = false;
-    }
-    const version = this.#commonVersion();
-    if (this.#ending.signal.aborted || version <= state.version) return undefined;
-    const problem = state.migrationProblem(version, this.#parts.isChecked);
-    if (problem !== undefined)
-      return `the state cannot be migrated to version ${version}, so version ${state.version} stays active: ${problem}`;
-    await this.#submit({ type: 'upgrade', version, index: state.index });
-    return undefined;
-  }
-
-  #commonVersion(): number {
-    const { members } = this.#node.status().engine.membership;
-    return Math.min(
-      this.#machine.sessions.versionOf(members.map(({ id }) => id)),
-      this.#machine.state.newestVersion,
-    );
-  }
-
-  /** These requests are accepted on a full disk, because a timer, a task or a new version may be what deletes data. */
-  async #submit(request: LogRequest, freesSpace = true): Promise<{ readonly result: unknown }> {
-    return await this.#node.propose(this.prepare(encodeRequest(request)), { freesSpace });
   }
 }
 
@@ -215,7 +150,6 @@ const graceMs = 1000;
  */
 class LeaderTime {
   readonly #parts: LeaderParts;
-  readonly #state: MachineState;
   #startMs = 0;
   #startNowMs = 0;
   #startUptimeMs = 0;
@@ -223,20 +157,19 @@ class LeaderTime {
   /** Highest uptime that this leader has used: its starting value, or the uptime in its latest timestamp. */
   #lastUptimeMs = 0;
 
-  constructor(parts: LeaderParts, state: MachineState) {
+  constructor(parts: LeaderParts) {
     this.#parts = parts;
-    this.#state = state;
     this.#begin();
   }
 
   /** Starts the clock from the replicated time. */
   #begin(): void {
     this.#startMs = this.#parts.clock.now();
-    this.#startNowMs = Math.max(this.#state.nowMs, this.#parts.timeOfDay());
-    this.#startUptimeMs = this.#state.uptimeMs;
-    this.#lastUptimeMs = this.#state.uptimeMs;
+    this.#startNowMs = Math.max(this.#parts.committed.root.nowMs, this.#parts.timeOfDay());
+    this.#startUptimeMs = this.#parts.committed.root.uptimeMs;
+    this.#lastUptimeMs = this.#parts.committed.root.uptimeMs;
     // A new cluster has no timers to extend.
-    this.#graceMs = this.#state.uptimeMs === 0 ? 0 : graceMs;
+    this.#graceMs = this.#parts.committed.root.uptimeMs === 0 ? 0 : graceMs;
   }
 
   /**
@@ -246,7 +179,7 @@ class LeaderTime {
    * @returns Whether the clock was resynchronized.
    */
   catchUp(): boolean {
-    if (this.#state.uptimeMs <= this.#lastUptimeMs) return false;
+    if (this.#parts.committed.root.uptimeMs <= this.#lastUptimeMs) return false;
     this.#begin();
     return true;
   }
@@ -258,7 +191,6 @@ class LeaderTime {
     return {
       nowMs: Math.floor(this.#startNowMs + elapsedMs),
       uptimeMs: this.#lastUptimeMs,
-      version: this.#state.newestVersion,
     };
   }
 

@@ -15,25 +15,26 @@ import {
 import { warn, withAdvice } from '@synod/node/internal';
 import type { ExplainDocument, NodeObserver, NodeStatusDocument, RecordingRange } from '@synod/telemetry';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
-import { NodeChecks } from '../machine/determinism.js';
 import type { EventLog, LoggedEvent } from '../machine/event-log.js';
+import { HandlerGuard } from '../machine/handler-guard.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
+import { MachineState } from '../machine/machine-state.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
+import { decodeRequest } from '../machine/requests.js';
 import { validateInput } from '../machine/validate-input.js';
 import { parseCallOptions } from '../options.js';
 import { type LeaderParts, LeaderTasks } from './leader-tasks.js';
+import { Migrations } from './migrations.js';
 import { Monitoring } from './monitoring.js';
 import type { EventOptions, LeaderTask, Node, ReadOptions, WatchOptions } from './node.js';
 import { OpenCalls } from './open-calls.js';
 import { Reads } from './reads.js';
-import type { ReplayGuard } from './replay-guard.js';
 
 /** The machine, and the options of the node that runs it. */
-export interface NodeParts<State, Commands> extends Omit<LeaderParts, 'clock'> {
+export interface NodeParts<State, Commands> extends Pick<LeaderParts, 'timeOfDay'> {
   readonly machine: Machine<State, Commands>;
-  readonly replay?: ReplayGuard;
   readonly monitoring?: MonitoringOptions | undefined;
-  readonly node: Omit<NodeOptions<unknown>, 'machine' | 'prepare'>;
+  readonly node: Omit<NodeOptions<unknown>, 'machine' | 'evaluate'>;
 }
 
 /** Implements {@link Node}. */
@@ -43,10 +44,14 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly failed: Promise<never>;
   readonly #parts: NodeParts<State, Commands>;
   readonly #machine: ReplicatedMachine;
+  readonly #state: MachineState;
+  /** Random string that identifies this process. */
+  readonly #token: string;
   readonly #calls: OpenCalls;
   readonly #reads: Reads;
   readonly #monitoring: Monitoring;
   #node: ClusterNode<unknown> | undefined;
+  #guard: HandlerGuard | undefined;
   #server: ClientServer | undefined;
   #reject: (error: unknown) => void = () => undefined;
   /** Present while this node leads. */
@@ -62,20 +67,18 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const { clock, random } = platform;
     this.id = id;
     this.#parts = parts;
-    this.#machine = new ReplicatedMachine(parts.machine, {
-      opened: (token, session) => this.#calls.opened(token, session),
-      answered: (session, call, outcome) => this.#calls.answered(session, call, outcome),
-      restored: () => this.#calls.restored((session) => this.#machine.sessions.answersOf(session)),
-      timerFailed: (error) => warn(`${error.message}. Its changes were dropped`),
+    this.#token = [id, random.uint48(), random.uint48()].join('-');
+    this.#machine = new ReplicatedMachine({
+      noticed: (notice) => this.#calls.noticed(notice, this.#machine.root),
+      restored: () => this.#calls.restored(this.#machine.root),
       changed: () => this.#changed(),
-      applied: (index) => this.#checkReplay(index),
     });
-    this.#reads = new Reads(this.#machine.state, () => this.#running(), platform);
-    if (parts.isChecked) this.#machine.state.checks = new NodeChecks(warn);
+    this.#state = new MachineState(parts.machine, this.#machine);
+    this.#reads = new Reads(this.#state, () => this.#running(), platform);
     this.#calls = new OpenCalls({
       id,
       clock,
-      token: [id, random.uint48(), random.uint48()].join('-'),
+      token: this.#token,
       version: parts.machine.version,
       freeingCommands: parts.machine.freeingCommands,
       leader: () => this.leader,
@@ -95,7 +98,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   get version(): number {
-    return this.#machine.state.version;
+    return this.#state.version;
   }
 
   get isReady(): boolean {
@@ -120,6 +123,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     node.ended.addEventListener('abort', () => this.#ended(node));
     node.whileLeading((signal) => this.#lead(node, signal));
     this.#calls.leaderChanged(node.leader);
+    node.ready().then(
+      () => this.#checkVersion(node),
+      () => undefined,
+    );
+    if (this.#parts.machine.previous !== undefined)
+      void new Migrations(node, this.#state, this.#token).run(() => this.#tasks);
     return node;
   }
 
@@ -192,16 +201,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#stopTasks();
     this.#tasks?.stopTicks();
-    const drain = async () => {
-      const { replay } = this.#parts;
-      await this.#calls.drain();
-      if (node.knownPeers().length > 0) await replay?.awaitLastEntries(node);
-      const saved = replay?.snapshot(node);
-      // Later entries are not in the snapshot, so nobody may see their effects here.
-      this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
-      await saved;
-    };
-    await node.close({ drain }).catch((error: unknown) => {
+    await node.close({ drain: () => this.#calls.drain() }).catch((error: unknown) => {
       // The port for clients must not keep the process alive.
       this.stop().catch(() => undefined);
       throw error;
@@ -220,12 +220,19 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   async #openNode(): Promise<ClusterNode<unknown>> {
     const { node: options, monitoring } = this.#parts;
-    return await openNode({
+    const node = await openNode({
       ...options,
       ...(monitoring && (await this.#monitoring.start(monitoring, options))),
       machine: this.#machine,
-      prepare: (request) => this.#prepare(request),
+      evaluate: (request, freesSpace) => this.#evaluate(request, freesSpace),
     });
+    try {
+      this.#guard = new HandlerGuard(node, this.#parts.timeOfDay);
+      return node;
+    } catch (error) {
+      await node.stop();
+      throw error;
+    }
   }
 
   #callsOf({ commands }: Machine<State, Commands>): Calls<Commands> {
@@ -242,7 +249,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   #call(name: string, given: unknown, options: CallOptions | undefined): Promise<unknown> {
     const { timeoutMs, signal, key } = parseCallOptions(options);
-    const input = this.#machine.state.rehearse(name, validateInput(this.#parts.machine, name, given));
+    const input = validateInput(this.#parts.machine, name, given);
     const command = { name, input, key };
     if (!this.#monitoring.isOn) return this.#calls.call(command, timeoutMs, signal);
     let index: LogIndex | undefined;
@@ -272,15 +279,19 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#opened();
   }
 
-  #prepare(request: Uint8Array): Uint8Array {
+  #evaluate(request: Uint8Array, freesSpace: boolean): Promise<{ readonly index: LogIndex }> {
     if (this.#tasks === undefined) throw new NotLeaderError(`${this.id} is not the leader`, undefined);
-    return this.#tasks.prepare(request);
+    return this.#tasks.submit(decodeRequest(request), freesSpace, request.length);
   }
 
   #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
     if (this.#isClosed) return;
     const { clock, storage } = node.platform;
-    const tasks = new LeaderTasks({ ...this.#parts, clock, space: storage.space }, node, this.#machine);
+    const { versions, committed } = this.#state;
+    const timerFailed = ({ message }: Error) =>
+      warn(`${message}. It has changed nothing, and runs again later`);
+    const parts = { ...this.#parts, versions, committed, clock, timerFailed };
+    const tasks = new LeaderTasks({ ...parts, guard: this.#guard, space: storage.space }, node);
     this.#tasks = tasks;
     if (this.#isClosing) tasks.stopTicks();
     signal.addEventListener('abort', () => {
@@ -304,16 +315,19 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #changed(): void {
+    if (this.#node?.hasCaughtUp) this.#checkVersion(this.#node);
     this.#reads.changed();
     this.#tasks?.changed();
   }
 
-  #checkReplay(index: number): void {
-    const error = this.#parts.replay?.applied(index, this.#machine);
-    if (error === undefined) return;
-    this.#fail(error);
-    // Also stops the node, so that it never takes a snapshot of this state.
-    throw error;
+  /** Stops a node that lacks the active version, so that it never leads. The versions of older entries do not matter. */
+  #checkVersion(node: ClusterNode<unknown>): void {
+    try {
+      this.#state.versions.get(this.#machine.root.version);
+    } catch (error) {
+      this.#fail(error as SynodError);
+      node.stop().catch(() => undefined);
+    }
   }
 
   #ended(node: ClusterNode<unknown>): void {
@@ -339,7 +353,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #end(error: SynodError): void {
     this.#isClosed = true;
     this.#stopTasks();
-    this.#parts.replay?.close(error.code === 'STATE_DIVERGED');
+    this.#guard?.close();
     this.#calls.end(error);
     this.#tasks?.stop();
     this.#tasks = undefined;

@@ -11,9 +11,9 @@ import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { isOverLimit } from '@synod/node/internal';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
-import { type Command, encodeRequest, type NumberedCommand } from '../machine/log-format.js';
-import type { Outcome } from '../machine/machine-state.js';
-import { type Answer, outcomeOf, type Skipped } from '../machine/sessions.js';
+import { errorOf, type Outcome } from '../machine/outcome.js';
+import { type Command, encodeRequest, type NumberedCommand } from '../machine/requests.js';
+import { type Notice, outcomeOf, readOutcomes, type SessionData } from '../machine/sessions.js';
 import { copyPlain } from '../state/plain-data.js';
 
 /** Functions that the calls need. */
@@ -153,48 +153,37 @@ export class OpenCalls {
     this.#resend();
   }
 
-  /** A session was opened. */
-  opened(token: string, session: number): void {
-    if (token !== this.#parts.token || session === this.#session) return;
-    this.#session = session;
-    this.#resend();
-  }
-
-  /** A call was applied or skipped. */
-  answered(session: number, number: number, outcome: Outcome | Skipped): void {
-    if (session !== this.#session) return;
-    if (outcome.type === 'early') {
-      this.#isStalled ||= this.#calls.size > 0;
-      return;
+  /** An entry with a notice was applied to the data. */
+  noticed(notice: Notice, data: SessionData): void {
+    const [type, session] = notice;
+    if (type === 'opened' && notice[2] === this.#parts.token && session !== this.#session) {
+      this.#session = session;
+      this.#resend();
     }
-    if (outcome.type === 'replaced') {
+    if (session !== this.#session) return;
+    if (type === 'stored') readOutcomes(data, session, notice[2], this.#answered);
+    else if (type === 'answered') this.#answered(notice[2], outcomeOf(data, notice[3]));
+    else if (type === 'early') this.#isStalled ||= this.#calls.size > 0;
+    else if (type === 'replaced') {
       this.#session = undefined;
       for (const [open, { attempts }] of this.#calls) if (attempts > 0) this.#endUnknown(open);
-      return;
     }
+  }
+
+  /** The data was replaced by a snapshot. Settles the calls whose answers are in it. */
+  restored(data: SessionData): void {
+    if (this.#session !== undefined) readOutcomes(data, this.#session, undefined, this.#answered);
+  }
+
+  readonly #answered = (number: number, outcome: Outcome): void => {
     this.#silentChecks = 0;
     this.#silentChecksMax = silentChecksMin;
     const call = this.#take(number);
     call?.onApplied?.();
-    if (outcome.type === 'failed') call?.reject(outcome.error);
+    if ('code' in outcome) call?.reject(errorOf(call.name, outcome));
     // Return a copy, because the original result is part of the replicated state.
     else call?.resolve(copyPlain(outcome.result, 'the result'));
-  }
-
-  /**
-   * The state was replaced by a snapshot. Settles the calls whose answers are in it.
-   *
-   * @param answersOf - Returns the answers of a session; `undefined` if that session was replaced.
-   */
-  restored(answersOf: (session: number) => ReadonlyMap<unknown, Answer> | undefined): void {
-    const session = this.#session;
-    if (session === undefined) return;
-    const answers = answersOf(session);
-    for (const [number, { name }] of [...this.#calls]) {
-      const answer = answers?.get(number);
-      if (answer !== undefined) this.answered(session, number, outcomeOf(name, answer));
-    }
-  }
+  };
 
   /** Waits for the open calls. New calls are accepted only at first, so that all accepted calls have time to finish. */
   async drain(): Promise<void> {
@@ -287,7 +276,8 @@ export class OpenCalls {
     let after = first.number - 1;
     while (after >= this.#lowest && !this.#calls.has(after)) after--;
     if (after < this.#lowest) after = 0;
-    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, calls });
+    const isResent = first.batch !== undefined;
+    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, isResent, calls });
     for (const call of calls) {
       call.attempts++;
       call.batch = calls;

@@ -1,25 +1,25 @@
 /** Implements `open`: a machine on the real disk and network. */
+
+import { InvalidArgumentError } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   applicationOptionNames,
   checkEffects,
   parseSettings,
   prepareApplicationNode,
-  simulated,
   warn,
   warnOfLowMemory,
 } from '@synod/node/internal';
 import type { ApplicationOptions } from '@synod/node/system';
 import type { ServeOptions } from '../clients/client-server.js';
 import { type Machine, parseMachine } from '../machine/machine.js';
+import { copyPlain } from '../state/plain-data.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
-import { completeRecovery } from './pending-recovery.js';
-import { openReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
 
 /** Options of {@link open}. */
 export interface OpenOptions<State, Commands, Views = unknown> extends ApplicationOptions {
-  /** The state machine. All nodes must run the same one. */
+  /** The state machine. The handlers of the leader decide. */
   readonly machine: Machine<State, Commands, Views>;
   /**
    * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
@@ -37,29 +37,20 @@ export async function openMachine<State, Commands, Views>(
 ): Promise<Node<State, Commands>> {
   const others = ['machine', ...applicationOptionNames, 'serve', 'connectionsMax'];
   const settings = parseSettings(options, 'node', { program: 'library', others });
-  const { machine, serve, id, directory, monitoring } = options;
+  const { machine, serve, id, monitoring } = options;
   const given = { connectionsMax: options.connectionsMax };
   const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });
   const { backupDirectory, backupIntervalMs, backupsKept } = options;
   checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
-  parseMachine(machine);
-  const setup = setupOf(machine);
-  const isChecked = process.env.NODE_ENV !== 'production';
-  await completeRecovery(directory, machine, settings, isChecked);
+  copyPlain(parseMachine(machine).initial, 'initial');
+  if (settings.skipCommands?.length)
+    throw new InvalidArgumentError(
+      'skipCommands is set, but the log of a machine holds changes, which cannot be skipped: leave it out',
+    );
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
-  const openFile = simulated<typeof openReplayFile>('openReplayFile') ?? openReplayFile;
-  const replay = new ReplayGuard(setup, openFile(directory), isChecked);
-  const node = new MachineNode({
-    machine,
-    replay,
-    monitoring,
-    timeOfDay: Date.now,
-    isChecked,
-    node: prepared,
-  });
+  const node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
   const opened = await node.open();
   warnOfLowMemory(opened);
-  if (isChecked) replay.snapshotOften(opened);
   node.failed.catch(({ message }: Error) => {
     const advice =
       opened.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';

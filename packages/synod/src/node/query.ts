@@ -66,14 +66,14 @@ export class Queries {
   readonly #untracked = new Set<Query>();
   /** Containers that any query has ever read. Changes of other containers need no look at the queries. */
   readonly #watched = new WeakSet<Container>();
-  /** A part of the tree, to notice when a snapshot has replaced the tree. */
-  #runtime: object;
+  /** The root, to notice when a snapshot has replaced the tree. */
+  #root: object;
 
   constructor(state: MachineState, clock: Clock) {
     this.#state = state;
     this.#clock = clock;
-    this.#runtime = state.runtime;
-    state.tree.onChange = (container, key) => this.#changed(container, key);
+    this.#root = state.committed.root;
+    state.committed.tree.onChange = (container, key) => this.#changed(container, key);
   }
 
   /** Returns the result of a query for the present state. If the query has to run, its pause is added to `pace`. */
@@ -108,8 +108,8 @@ export class Queries {
 
   /** Must be called when an entry was applied or a snapshot restored. */
   applied(): void {
-    const isRestored = this.#runtime !== this.#state.runtime;
-    this.#runtime = this.#state.runtime;
+    const isRestored = this.#root !== this.#state.committed.root;
+    this.#root = this.#state.committed.root;
     for (const query of isRestored ? this.#current : this.#untracked) this.outdate(query);
   }
 

@@ -1,5 +1,5 @@
 /** Reads, watches and event streams of one node. */
-import { type Clock, type Defer, InvalidArgumentError, isSynodError, type SynodError } from '@synod/core';
+import { type Clock, type Defer, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeValue, onAbort, parseFunction, parseKnown } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { StaleError } from '../errors.js';
@@ -252,7 +252,14 @@ export class Reads {
     signal: AbortSignal | undefined,
   ): Promise<() => Value> {
     const node = this.#running();
-    const run = () => outcomeOf(query);
+    const run = () => {
+      if (this.#state.committed.root.version > 0) return outcomeOf(query);
+      throw new SynodError({
+        code: 'NOT_READY',
+        message: 'the initial state is not written yet',
+        retryable: true,
+      });
+    };
     const abort = signal === undefined ? {} : { signal };
     const attempt = async (leftMs: number) =>
       staleMs === 0

@@ -8,7 +8,6 @@ import { parseSettings } from '@synod/node/internal';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
-import { memoryReplayFile, ReplayGuard, setupOf } from './replay-guard.js';
 
 /**
  * Options of {@link openCluster}. Here, the election timeout is 50 ms by default, and a snapshot is taken every 100
@@ -108,7 +107,6 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   readonly #ids: readonly NodeId[];
   readonly #network = new MemoryNetwork();
   readonly #storages = new Map<NodeId, MemoryNodeStorage>();
-  readonly #replays = new Map<NodeId, string>();
   /** Number of storages so far. */
   #disks = 0;
   readonly #nodes = new Map<NodeId, MachineNode<State, Commands>>();
@@ -128,7 +126,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   }
 
   async open(): Promise<void> {
-    await Promise.all(this.#ids.map(async (id) => (await this.#start(id, this.#newDisk(id))).opened.ready()));
+    await Promise.all(this.#ids.map(async (id) => (await this.#start(id, this.#newDisk())).opened.ready()));
   }
 
   node(id: NodeId): MachineNode<State, Commands> {
@@ -163,7 +161,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     if (this.#storages.has(id)) throw new InvalidArgumentError(`node ${id} already exists: use a new id`);
     const [member] = this.nodes;
     if (member === undefined) throw new InvalidArgumentError('no node is running: start one first');
-    const { node } = await this.#start(id, this.#newDisk(id));
+    const { node } = await this.#start(id, this.#newDisk());
     await member.members.add(id);
     return node;
   }
@@ -171,7 +169,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
   wipe(id: NodeId): void {
     if (!this.#storages.has(id) || this.#nodes.has(id))
       throw new InvalidArgumentError(`${id} cannot be wiped: pass the id of a stopped node`);
-    this.#storages.set(id, this.#newDisk(id));
+    this.#storages.set(id, this.#newDisk());
   }
 
   isolate(...ids: readonly NodeId[]): void {
@@ -197,8 +195,6 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     const node = new MachineNode({
       machine: parseMachine(machine),
       timeOfDay: Date.now,
-      isChecked: true,
-      replay: new ReplayGuard(setupOf(machine), memoryReplayFile(this.#replays, id), true),
       node: {
         id,
         platform: memoryPlatform(id, this.#network, storage),
@@ -211,8 +207,7 @@ class MemoryCluster<State, Commands> implements TestCluster<State, Commands> {
     return { node, opened };
   }
 
-  #newDisk(id: NodeId): MemoryNodeStorage {
-    this.#replays.delete(id);
+  #newDisk(): MemoryNodeStorage {
     return new MemoryNodeStorage(String(++this.#disks).padStart(32, '0'));
   }
 }

@@ -1,11 +1,11 @@
 /**
  * Keeps the built-in objects of JavaScript out of reach of a handler. A handler that uses its input as a key, as in
- * `state.lists[a][b] = c`, could otherwise be made to change a global prototype on every node.
+ * `state.lists[a][b] = c`, could otherwise be made to change a global prototype.
  *
  * The proxies of the state lead to no built-in object, but strings, dates, the input and local objects do. A key leads
  * from them to a method, and the methods are frozen. Only `constructor` and `__proto__` lead further, to the types and
  * their prototypes, which must stay changeable for the application. Comparing these takes longer than many handlers, so
- * it is done only if a handler gets a text with one of the two names. That is the same on every node.
+ * it is done only if a handler gets a text with one of the two names.
  */
 import { PlainDataError } from './plain-data.js';
 

@@ -42,6 +42,16 @@ export function valueAt(container: Keyed, key: Key): unknown {
   return Object.hasOwn(container, name) ? container[name] : undefined;
 }
 
+/** Returns the value of a key, or the element at a position. */
+export function childAt(container: Container, key: Key): unknown {
+  return Array.isArray(container) ? container[startOf(container) + Number(key)] : valueAt(container, key);
+}
+
+/** Returns a copy of the elements of an array, or of the keys of another container. */
+export function membersOf(container: Container): readonly unknown[] {
+  return Array.isArray(container) ? container.slice(startOf(container)) : [...keysOf(container)];
+}
+
 /** Sets the value of a key. */
 export function setKey(container: Keyed, key: Key, value: unknown): void {
   if (container instanceof Map) container.set(key, value);

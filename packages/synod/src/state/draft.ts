@@ -5,13 +5,22 @@
 import { SynodError } from '@synod/core';
 import { noticeText, readOnly } from './built-ins.js';
 import { type Container, isContainer, type Key } from './container.js';
-import { isSameData } from './plain-data.js';
-import type { StateTree } from './state-tree.js';
+import { type CopyListener, isSameData } from './plain-data.js';
+import type { Change } from './state-tree.js';
+
+/** Where a container is in the state. */
+export interface Place {
+  readonly container: Container;
+  /** `undefined` for the container on which a transaction runs. */
+  readonly parent: Place | undefined;
+  /** Its key in the parent, or the position at which it was seen. */
+  readonly key: Key;
+}
 
 /** The transaction, as its drafts see it. */
-export interface DraftOwner {
+export interface DraftOwner extends CopyListener {
   /** Returns the proxy of a container of the state, whose values have the given nesting depth. */
-  view(container: Container, depth: number): object;
+  view(container: Container, depth: number, parent: Place, key: Key): object;
   /** Returns the value that a handler sees in place of a value that it has stored itself. */
   viewNew(value: unknown): unknown;
   /** Prepares a value that a handler stores, and returns what to store. */
@@ -34,9 +43,13 @@ export class StateAccessError extends SynodError {
 export const draftKey = Symbol('draft');
 
 /** A container with the changes of one handler. */
-export abstract class Draft<Base extends Container = Container> {
+export abstract class Draft<Base extends Container = Container> implements Place {
   abstract readonly proxy: object;
   // `declare` omits the definitions of these fields, which are slow in a class that has several subclasses.
+  declare readonly container: Base;
+  declare parent: Place | undefined;
+  declare key: Key;
+  /** The content of the container in the working view. */
   declare readonly base: Base;
   /**
    * Nesting depth of this container's values; `undefined` for a container that the handler has stored. Such a container
@@ -47,7 +60,10 @@ export abstract class Draft<Base extends Container = Container> {
   /** Dates and byte arrays cannot have proxies, so the handler gets copies. They are kept by their originals. */
   declare protected copies: Map<unknown, { readonly key: Key; readonly copy: Date | Uint8Array }> | undefined;
 
-  constructor(base: Base, owner: DraftOwner, depth: number | undefined) {
+  constructor(container: Base, base: Base, owner: DraftOwner, depth: number | undefined) {
+    this.container = container;
+    this.parent = undefined;
+    this.key = undefined;
     this.base = base;
     this.owner = owner;
     this.depth = depth;
@@ -56,10 +72,10 @@ export abstract class Draft<Base extends Container = Container> {
 
   /** Copies the values that were written, so that nothing else refers to them. Returns whether there are changes. */
   abstract settle(): boolean;
-  /** Returns whether another run on the same state made the same changes to the same container. */
-  abstract equals(other: Draft | undefined): boolean;
-  /** Applies the changes. */
-  abstract applyTo(tree: StateTree): void;
+  /** Returns the changes, once they are settled. All positions refer to the array as it was before them. */
+  abstract changes(): readonly Change[];
+  /** Whether the changes delete all old keys of a map or set. */
+  abstract readonly isCleared: boolean;
 
   defineProperty(): never {
     throw new StateAccessError('the state was changed by defineProperty: assign the value instead');
@@ -74,10 +90,10 @@ export abstract class Draft<Base extends Container = Container> {
   }
 
   /** Returns what a handler sees in place of a value of the base. */
-  protected view(value: unknown, key: Key): unknown {
+  protected view(value: unknown, key: Key, position = key): unknown {
     if (typeof value !== 'object' || value === null) return noticeText(value);
     if (this.depth === undefined) return this.owner.viewNew(value);
-    if (isContainer(value)) return this.owner.view(value, this.depth + 1);
+    if (isContainer(value)) return this.owner.view(value, this.depth + 1, this, position);
     const copy =
       this.copies?.get(value)?.copy ??
       (value instanceof Date ? new Date(value) : new Uint8Array(value as Uint8Array));

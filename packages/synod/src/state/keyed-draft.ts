@@ -2,8 +2,8 @@
 import { noticeText, readOnly } from './built-ins.js';
 import { deleteKey, hasKey, type Key, type Keyed, keysOf, setKey, valueAt } from './container.js';
 import { Draft, draftKey, draftMethod, proxyTarget, shallowCopy } from './draft.js';
-import { checkKey, checkName, copyPlain, copyScalar, isSameData } from './plain-data.js';
-import type { StateTree } from './state-tree.js';
+import { checkKey, checkName, copyPlain, copyScalar } from './plain-data.js';
+import type { Change } from './state-tree.js';
 
 const deleted: unique symbol = Symbol('deleted');
 /**
@@ -21,6 +21,7 @@ abstract class KeyedDraft extends Draft<Keyed> {
   #moved: Set<Key> | undefined;
   /** Number of keys that were added, minus the number that were deleted. */
   #growth = 0;
+  isCleared = false;
 
   /** Number of keys of a map or set. */
   get size(): number {
@@ -94,22 +95,21 @@ abstract class KeyedDraft extends Draft<Keyed> {
     if (values === undefined) return false;
     // Faster than a loop over the entries, which creates an array for each.
     values.forEach((value, key) => {
-      const copy = value === deleted ? value : copyPlain(value, 'the state', this.depth);
+      const copy = value === deleted ? value : copyPlain(value, 'the state', this.depth, this.owner);
       if (!Object.is(copy, value)) values.set(key, copy);
     });
     return values.size > 0;
   }
 
-  equals(other: Draft | undefined): boolean {
-    if (!(other instanceof KeyedDraft) || other.base !== this.base) return false;
-    return isSameData([this.#values, this.#moved], [other.#values, other.#moved]);
-  }
-
-  applyTo(tree: StateTree): void {
+  changes(): readonly Change[] {
+    const { container } = this;
+    const changes: Change[] = [];
     this.#values?.forEach((value, key) => {
-      if (value === deleted || this.#moved?.has(key) === true) tree.delete(this.base, key);
-      if (value !== deleted) tree.set(this.base, key, value);
+      if (value === deleted || this.#moved?.has(key) === true)
+        changes.push({ type: 'delete', container, key, value: undefined });
+      if (value !== deleted) changes.push({ type: 'set', container, key, value });
     });
+    return changes;
   }
 
   #has(key: Key): boolean {
@@ -163,7 +163,7 @@ export class ObjectDraft extends KeyedDraft implements ProxyHandler<object> {
 
 /** Draft of a map or set. Its proxy passes an `instanceof` check for Map or Set. */
 export class CollectionDraft extends KeyedDraft implements ProxyHandler<object> {
-  readonly proxy: object = new Proxy(this.base instanceof Map ? targets.map : targets.set, this);
+  readonly proxy: object = new Proxy(this.container instanceof Map ? targets.map : targets.set, this);
 
   get(target: object, name: string | symbol): unknown {
     if (name === draftKey) return this;
@@ -209,6 +209,7 @@ const methods: Readonly<Record<string, Method>> = {
   },
   clear(draft) {
     for (const key of draft.keys()) draft.remove(key);
+    draft.isCleared = true;
   },
   forEach(draft, [visit, self]: readonly unknown[]) {
     for (const key of draft.keys())

@@ -6,8 +6,8 @@
 import { readOnly } from './built-ins.js';
 import { startOf } from './container.js';
 import { Draft, draftKey, draftMethod, proxyTarget, StateAccessError } from './draft.js';
-import { copyPlain, isSameData } from './plain-data.js';
-import type { StateTree } from './state-tree.js';
+import { copyPlain } from './plain-data.js';
+import type { Change } from './state-tree.js';
 
 /**
  * Maximum number of elements that one assignment adds. A huge array index in a command's input could otherwise use up
@@ -29,8 +29,10 @@ const target = proxyTarget([]);
 /** An array as a handler sees it, with the changes that are not applied yet. */
 export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> {
   readonly proxy: object = new Proxy(target, this);
+  readonly isCleared = false;
+  readonly #start = startOf(this.base);
   /** The first slot of the base that is kept, and the slot after the last. */
-  #from = startOf(this.base);
+  #from = this.#start;
   #to = this.depth === undefined ? 0 : this.base.length;
   /** New elements within that range, by slot. */
   #replaced: Map<number, unknown> | undefined;
@@ -128,7 +130,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     if (this.depth === undefined) return false;
     const stored = (element: unknown) => {
       const value = element instanceof Inserted ? element.value : this.changedCopy(element);
-      return value === undefined ? element : copyPlain(value, 'the state', this.depth);
+      return value === undefined ? element : copyPlain(value, 'the state', this.depth, this.owner);
     };
     this.copies?.forEach(({ key }, original) => {
       if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
@@ -139,29 +141,25 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       else replaced.delete(slot);
     });
     this.#tail = this.#tail.map(stored);
-    const isWhole = this.#from === startOf(this.base) && this.#to === this.base.length;
+    const isWhole = this.#from === this.#start && this.#to === this.base.length;
     return !isWhole || this.#tail.length > 0 || this.#replaced !== undefined;
   }
 
-  equals(other: Draft | undefined): boolean {
-    if (!(other instanceof ListDraft) || other.base !== this.base) return false;
-    const old = new Set(this.base.slice(this.#to));
-    // An old element is compared by identity, because it may have changes of its own.
-    const isSame = (element: unknown, at: number) =>
-      old.has(element) ? Object.is(element, other.#tail[at]) : isSameData(element, other.#tail[at]);
-    const shape = (draft: ListDraft) => [draft.#from, draft.#to, draft.#replaced, draft.length];
-    return isSameData(shape(this), shape(other)) && this.#tail.every(isSame);
-  }
-
-  applyTo(tree: StateTree): void {
-    const [base, tail, start] = [this.base, this.#tail, startOf(this.base)];
-    this.#replaced?.forEach((element, slot) => void tree.splice(base, slot - start, 1, [element]));
+  changes(): readonly Change[] {
+    const [base, tail, start] = [this.base, this.#tail, this.#start];
+    const changes: Change[] = [];
+    const splice = (position: number, count: number, value: readonly unknown[]) => {
+      if (count + value.length > 0)
+        changes.push({ type: 'splice', container: this.container, position, count, value });
+    };
+    this.#replaced?.forEach((element, slot) => void splice(slot - start, 1, [element]));
     // The last elements may have been moved into the tail only because something before them has changed.
     let [end, kept] = [base.length, tail.length];
     while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1]))
       [end, kept] = [end - 1, kept - 1];
-    tree.splice(base, this.#to - start, end - this.#to, tail.slice(0, kept));
-    tree.splice(base, 0, this.#from - start, []);
+    splice(this.#to - start, end - this.#to, tail.slice(0, kept));
+    splice(0, this.#from - start, []);
+    return changes;
   }
 
   /** Returns the element to store for a value of the handler. */
@@ -179,7 +177,9 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
   #viewAt(position: number): unknown {
     const slot = this.#from + position;
     const element = this.#elementAt(slot);
-    return element instanceof Inserted ? this.owner.viewNew(element.value) : this.view(element, slot);
+    return element instanceof Inserted
+      ? this.owner.viewNew(element.value)
+      : this.view(element, slot, slot - this.#start);
   }
 
   /** Extends the tail so that it contains the elements from a position on, and returns it. */

@@ -16,6 +16,11 @@ export class PlainDataError extends SynodError {
   }
 }
 
+/** Is told of each object that is copied. */
+export interface CopyListener {
+  copied(original: object, copy: unknown): void;
+}
+
 /** Maximum depth of nested containers. */
 const depthMax = 500;
 /** Maximum size of a bigint in bytes, because its conversion to text takes more than linear time. */
@@ -32,9 +37,9 @@ const allowed =
  * @param depth - Nesting depth at which the copy will be stored.
  * @throws {@link PlainDataError} when it contains anything but plain data.
  */
-export function copyPlain(value: unknown, subject: string, depth = 0): unknown {
+export function copyPlain(value: unknown, subject: string, depth = 0, listener?: CopyListener): unknown {
   try {
-    return copy(value, depth);
+    return copy(value, depth, listener);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     const path = error.path
@@ -125,16 +130,22 @@ class Refusal extends Error {
   readonly path: Key[] = [];
 }
 
-function copy(value: unknown, depth: number): unknown {
+function copy(value: unknown, depth: number, listener?: CopyListener): unknown {
   if (isScalar(value)) return copyScalar(value);
   if (typeof value !== 'object' || value === null) throw new Refusal(`is ${describe(value)}: ${allowed}`);
   if (depth > depthMax)
     throw new Refusal(`contains itself or is nested more than ${depthMax} levels deep: ${allowed}`);
+  const made = copyObject(value, depth, listener);
+  listener?.copied(value, made);
+  return made;
+}
+
+function copyObject(value: object, depth: number, listener?: CopyListener): unknown {
   const prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === null || isPlainPrototype(prototype)) {
     const object: Record<string, unknown> = {};
     for (const name of Object.keys(value))
-      object[checkName(name)] = copyPart(name, (value as typeof object)[name], depth);
+      object[checkName(name)] = copyPart(name, (value as typeof object)[name], depth, listener);
     return object;
   }
   // Subclasses are refused, because the copy would lack their methods.
@@ -142,7 +153,7 @@ function copy(value: unknown, depth: number): unknown {
   if (type === 'Array' && Array.isArray(value)) {
     const list: unknown[] = [];
     for (let slot = startOf(value), end = value.length; slot < end; slot++)
-      list.push(copyPart(list.length, value[slot], depth));
+      list.push(copyPart(list.length, value[slot], depth, listener));
     return list;
   }
   if (type === 'Uint8Array' && isBytes(value)) return new Uint8Array(value);
@@ -153,13 +164,14 @@ function copy(value: unknown, depth: number): unknown {
   if (isBuiltIn && type === 'Date') return new Date((value as Date).getTime());
   if (!isBuiltIn || type !== 'Map') throw new Refusal(`is ${describe(value)}: ${allowed}`);
   const map = new Map<Key, unknown>();
-  for (const [key, part] of value as Map<Key, unknown>) map.set(checkKey(key), copyPart(key, part, depth));
+  for (const [key, part] of value as Map<Key, unknown>)
+    map.set(checkKey(key), copyPart(key, part, depth, listener));
   return map;
 }
 
-function copyPart(key: Key, value: unknown, depth: number): unknown {
+function copyPart(key: Key, value: unknown, depth: number, listener?: CopyListener): unknown {
   try {
-    return copy(value, depth + 1);
+    return copy(value, depth + 1, listener);
   } catch (error) {
     if (error instanceof Refusal) error.path.unshift(key);
     throw error;

@@ -14,9 +14,8 @@ import {
   isContainer,
   type Key,
   type Keyed,
-  keysOf,
+  membersOf,
   setKey,
-  startOf,
   valueAt,
 } from './container.js';
 import { beforeSet, beforeSplice, digestOf } from './digest.js';
@@ -51,8 +50,7 @@ export class Capture {
 
   /** Returns the keys that an object or map had, or the elements of an array or set. */
   members(container: Container): readonly unknown[] {
-    const kept = this.#members.get(container);
-    return kept ?? (Array.isArray(container) ? container.slice(startOf(container)) : [...keysOf(container)]);
+    return this.#members.get(container) ?? membersOf(container);
   }
 
   /** Returns the value that a key had. */

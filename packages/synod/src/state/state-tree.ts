@@ -4,6 +4,17 @@ import { type Container, deleteKey, hasKey, type Key, type Keyed, setKey, splice
 import { beforeDelete, beforeSet, beforeSplice } from './digest.js';
 import { Capture, StateReader, writeState } from './snapshot-format.js';
 
+/** A change of one container. */
+export type Change =
+  | { readonly type: 'set' | 'delete'; readonly container: Keyed; readonly key: Key; readonly value: unknown }
+  | {
+      readonly type: 'splice';
+      readonly container: unknown[];
+      readonly position: number;
+      readonly count: number;
+      readonly value: readonly unknown[];
+    };
+
 /**
  * Maximum number of snapshots that are written at the same time. At the limit, a new snapshot cancels the oldest, which
  * was probably abandoned: the tree is not notified when a reader stops early.
@@ -16,6 +27,13 @@ export class StateTree {
   #captures: readonly Capture[] = [];
   /** Called at each change. The key is `undefined` if any part of the container may have changed. */
   onChange: ((container: Container, key: Key) => void) | undefined;
+
+  /** Applies a change. */
+  apply(change: Change): void {
+    if (change.type === 'splice') this.splice(change.container, change.position, change.count, change.value);
+    else if (change.type === 'set') this.set(change.container, change.key, change.value);
+    else this.delete(change.container, change.key);
+  }
 
   /** Sets the value of a key. The value must not be used anywhere else. */
   set(container: Keyed, key: Key, value: unknown): void {

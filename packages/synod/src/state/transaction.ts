@@ -4,32 +4,39 @@
  * leaves no trace, not even in the order of keys.
  */
 import { guardBuiltIns, noticeData } from './built-ins.js';
-import type { Container, Key } from './container.js';
-import { type Draft, type DraftOwner, draftKey, StateAccessError } from './draft.js';
+import type { Container, Key, Keyed } from './container.js';
+import { type Draft, type DraftOwner, draftKey, type Place, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 import { checkName, copyPlain, isPlainPrototype } from './plain-data.js';
+import type { WorkingTree } from './working-tree.js';
 
 /** Is told what a query reads. The key is `undefined` if the query depends on the whole container. */
 export type ReadListener = (container: Container, key: Key) => void;
+
+/** The changes of a transaction, which are not applied yet. */
+export interface Edits {
+  readonly drafts: readonly Draft[];
+  /** The new containers that are copies of old ones, perhaps with changes. */
+  readonly origins: ReadonlyMap<unknown, Place> | undefined;
+}
 
 /** Changes of one handler, or the view of one query. */
 export class Transaction implements DraftOwner {
   readonly #drafts: Draft[] = [];
   /** The drafts, indexed by container. Built only when there are many. */
   #draftsByBase: Map<Container, Draft> | undefined;
-  readonly #isReadOnly: boolean;
+  readonly #tree: WorkingTree | undefined;
   readonly #onRead: ReadListener | undefined;
   #isOpen = true;
   /** The empty objects that the handler has stored. They inherit nothing until the transaction ends. */
   #dictionaries: object[] | undefined;
-  /** Number of times that the state was accessed. */
-  accesses = 0;
+  #origins: Map<unknown, Place> | undefined;
 
-  /** @param isReadOnly - Whether writing throws. Default `false`. */
-  constructor(isReadOnly = false, onRead?: ReadListener) {
+  /** @param tree - The view on which a handler runs. A query has none: it reads committed data, and writing throws. */
+  constructor(tree?: WorkingTree, onRead?: ReadListener) {
     this.#onRead = onRead;
-    this.#isReadOnly = isReadOnly;
+    this.#tree = tree;
   }
 
   /**
@@ -55,8 +62,16 @@ export class Transaction implements DraftOwner {
     }
   }
 
-  view(container: Container, depth = 1): object {
-    return this.#draft(container, depth).proxy;
+  view(container: Container, depth = 1, parent?: Place, key?: Key): object {
+    const draft = this.#draft(container, depth);
+    draft.parent = parent;
+    draft.key ??= key;
+    return draft.proxy;
+  }
+
+  copied(original: object, copy: unknown): void {
+    const draft = draftOf(original);
+    if (draft?.depth !== undefined) this.#origins = (this.#origins ?? new Map()).set(copy, draft);
   }
 
   viewNew(value: unknown): unknown {
@@ -73,7 +88,6 @@ export class Transaction implements DraftOwner {
 
   checkReadable(container?: Container, key?: Key): void {
     if (container !== undefined) this.#onRead?.(container, key);
-    this.accesses++;
     if (this.#isOpen) return;
     throw new StateAccessError(
       'the state was used after its handler had returned: return what you need from the handler instead of keeping a reference',
@@ -82,7 +96,7 @@ export class Transaction implements DraftOwner {
 
   checkWritable(): void {
     this.checkReadable();
-    if (this.#isReadOnly)
+    if (this.#tree === undefined)
       throw new StateAccessError('a query changed the state: only commands and timers can change it');
   }
 
@@ -91,11 +105,11 @@ export class Transaction implements DraftOwner {
    *
    * @throws PlainDataError when the handler wrote anything but plain data. Nothing has changed then.
    */
-  settle(): readonly Draft[] {
+  settle(): Edits {
     const edits: Draft[] = [];
     // Copying can create drafts of further containers. They are visited too, and have no changes.
     for (const draft of this.#drafts) if (draft.settle()) edits.push(draft);
-    return edits;
+    return { drafts: edits, origins: this.#origins };
   }
 
   /** Ends the transaction. If the handler kept a proxy, using that proxy now throws. */
@@ -104,11 +118,6 @@ export class Transaction implements DraftOwner {
     if (this.#dictionaries === undefined) return;
     for (const object of this.#dictionaries) Reflect.setPrototypeOf(object, Object.prototype);
     if (storing === this) storing = undefined;
-  }
-
-  /** Lets the proxies of a transaction whose changes were dropped work again. */
-  reopen(): void {
-    this.#isOpen = true;
   }
 
   /**
@@ -133,16 +142,18 @@ export class Transaction implements DraftOwner {
     const known = this.#draftsByBase?.get(base);
     if (known !== undefined) return known;
     if (this.#draftsByBase === undefined)
-      for (const each of this.#drafts) if (each.base === base) return each;
+      for (const each of this.#drafts) if (each.container === base) return each;
+    const current = this.#tree?.current(base) ?? base;
     let draft: Draft;
     if (Array.isArray(base)) {
       this.checkReadable(base);
-      draft = new ListDraft(base, this, depth);
-    } else if (base instanceof Map || base instanceof Set) draft = new CollectionDraft(base, this, depth);
-    else draft = new ObjectDraft(base, this, depth);
+      draft = new ListDraft(base, current as unknown[], this, depth);
+    } else if (base instanceof Map || base instanceof Set)
+      draft = new CollectionDraft(base, current as Keyed, this, depth);
+    else draft = new ObjectDraft(base, current as Keyed, this, depth);
     this.#drafts.push(draft);
     if (this.#drafts.length === draftsListMax)
-      this.#draftsByBase = new Map(this.#drafts.map((each) => [each.base, each]));
+      this.#draftsByBase = new Map(this.#drafts.map((each) => [each.container, each]));
     else this.#draftsByBase?.set(base, draft);
     return draft;
   }

@@ -5,6 +5,7 @@ import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memor
 import { memoryPlatform } from '@synod/node';
 import { onTestFinished } from 'vitest';
 import type { Machine } from '../../src/index.js';
+import type { ReplicatedMachine } from '../../src/machine/replicated-machine.js';
 import { MachineNode } from '../../src/node/machine-node.js';
 
 /** Creates the cluster. Its nodes are stopped when the test ends. */
@@ -22,12 +23,11 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
       const node = new MachineNode({
         machine,
         timeOfDay: () => 1e12 + clock.now(),
-        isChecked: true,
         node: { id, founders, engine, platform: { ...memoryPlatform(id, network, storage), clock } },
       });
-      await node.open();
+      const { machine: replica } = await node.open();
       onTestFinished(() => node.stop());
-      return node;
+      return Object.assign(node, { replica: replica as ReplicatedMachine });
     },
     async pass(ms: number) {
       for (let passed = 0; passed < ms; passed += 10) {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { TimerQueue } from './machine-state.js';
+import { TimerQueue } from './timers.js';
 
 it('orders timers by due time and then by their last start, also after the heap was rebuilt', () => {
   const timer = fc.record({ id: fc.nat(20).map(String), atMs: fc.nat(2) });

@@ -1,0 +1,334 @@
+/**
+ * Runs handlers on the leader's working view, and turns their changes and results into entries. Each entry names its
+ * predecessor, and takes effect only directly after it. So an entry that was computed from a state that never came
+ * about is void, whatever happens to leaders and their logs.
+ */
+import type { SynodError } from '@synod/core';
+import { ChangeWriter } from '../state/change-writer.js';
+import { type Container, childAt } from '../state/container.js';
+import { digestOf } from '../state/digest.js';
+import { copyPlain, plainSize } from '../state/plain-data.js';
+import type { Change } from '../state/state-tree.js';
+import { Transaction } from '../state/transaction.js';
+import { WorkingTree } from '../state/working-tree.js';
+import type { HandlerGuard } from './handler-guard.js';
+import { type Entry, encodeBody } from './log-format.js';
+import { errorOf, type Outcome } from './outcome.js';
+import type { ReplicatedMachine, Root } from './replicated-machine.js';
+import type { Command, Request, Stamp } from './requests.js';
+import { type HandlerRun, runHandler } from './run-handler.js';
+import { type Notice, Sessions } from './sessions.js';
+import { type TimerRecord, Timers, timerId } from './timers.js';
+import type { MachineVersion, Versions } from './versions.js';
+
+/** What an evaluator works with. */
+export interface EvaluatorParts {
+  readonly versions: Versions;
+  readonly committed: ReplicatedMachine;
+  /** Maximum size of the body in one entry. Default 512 KiB. */
+  readonly partBytes?: number;
+  /** Absent in tests, where handlers have no time limit. */
+  readonly guard?: HandlerGuard | undefined;
+  /** Called when a timer has failed. Its changes are dropped, and it runs again later. */
+  timerFailed(error: SynodError): void;
+}
+
+/** One step of a request. */
+export interface Evaluation {
+  readonly entries: readonly Entry[];
+  /** If `false`, the request must be evaluated again: timers came first, or it has used up its time or size. */
+  readonly isComplete: boolean;
+  /** Outcome of a request without a session. It counts only once the entries have taken effect. */
+  readonly outcome?: Outcome | undefined;
+}
+
+/** What a step collects. */
+interface Step {
+  /** A draft of the root, for sessions and timers. Each handler has its own transaction, so a throw drops only its changes. */
+  readonly root: Root;
+  readonly state: Container;
+  readonly context: HandlerRun['context'];
+  readonly writer: ChangeWriter;
+  readonly notices: Notice[];
+  readonly names: Set<string>;
+  outcome?: Outcome;
+}
+
+/** Maximum size of the changes and the result of one handler, and the size after which a step ends. In bytes. */
+const handlerBytesMax = 64 * 1024 * 1024;
+const stepBytesMax = 1024 * 1024;
+/** Depth of the root, which leaves results and inputs their full nesting depth inside of sessions and timers. */
+const rootDepth = -10;
+/** Uptime after a change of the leader in which timers, and the calls of reconnecting clients, may be repetitions. */
+const suspectTimersMs = 2000;
+const suspectClientsMs = 10_000;
+/** The first failure of a timer is reported, and then one of this many: at most about one in ten minutes. */
+const failuresPerReport = 64;
+
+/** One working view. It must be dropped when one of its entries fails, and when a method throws. */
+export class Evaluator {
+  readonly timers: Timers;
+  /** Time of day until which the state must stay as it is, for a migration. */
+  frozenUntilMs: number;
+  readonly #parts: EvaluatorParts;
+  readonly #tree = new WorkingTree();
+  readonly #active: MachineVersion;
+  readonly #sessions: Sessions;
+  /** The steps in flight, by the id of their last entry. */
+  readonly #inFlight = new Map<
+    number,
+    { readonly changes: readonly Change[]; readonly notices: readonly Notice[] }
+  >();
+  /** Uptime that the previous leader has recorded last. */
+  readonly #inheritedMs: number;
+  /** Uptime of the last request that an earlier leader may have run. */
+  #repeatedMs: number;
+  #head: number;
+  #nextId: number;
+  #index: number;
+
+  /**
+   * @param firstId - A random number. With a counter, the entry of one view could follow that of another.
+   * @throws SynodError `VERSION_MISSING` when this node does not have the active version.
+   */
+  constructor(parts: EvaluatorParts, firstId: number) {
+    const { root } = parts.committed;
+    this.#parts = parts;
+    this.#active = parts.versions.get(root.version);
+    this.#sessions = new Sessions(root);
+    this.timers = new Timers(root.timers);
+    this.frozenUntilMs = root.migration?.untilMs ?? 0;
+    this.#inheritedMs = root.version === 0 ? Number.NEGATIVE_INFINITY : root.uptimeMs;
+    this.#repeatedMs = this.#inheritedMs;
+    this.#head = root.head;
+    this.#nextId = firstId;
+    this.#index = root.index;
+    parts.committed.view = this;
+  }
+
+  /** Advances the time, which never goes back. Then runs the timers that are due or, if there are none, the request. */
+  evaluate(request: Request, stamp: Stamp): Evaluation {
+    if (request.type === 'upgrade') return this.#upgrade(request);
+    const writer = new ChangeWriter(this.#tree, this.#parts.committed.root);
+    if (this.#field('version') === 0)
+      this.#edit(writer, (root) =>
+        Object.assign(root, {
+          state: copyPlain(this.#active.machine.initial, 'initial'),
+          version: this.#active.number,
+        }),
+      );
+    const { step, isComplete } = this.#edit(writer, (root) => {
+      if (stamp.nowMs > root.nowMs) root.nowMs = stamp.nowMs;
+      if (stamp.uptimeMs > root.uptimeMs) {
+        this.#sessions.expire(root, root.uptimeMs, stamp.uptimeMs);
+        root.uptimeMs = stamp.uptimeMs;
+      }
+      const context = { now: root.nowMs, leaderToken: root.leaderToken ?? 0, epoch: root.epoch ?? 0 };
+      const step: Step = {
+        root,
+        state: this.#field('state'),
+        context,
+        writer,
+        notices: [],
+        names: new Set(),
+      };
+      const isComplete = this.#handle(step, request);
+      if (root.index !== this.#index) root.index = this.#index;
+      return { step, isComplete };
+    });
+    const { names, notices, outcome } = step;
+    const entries = this.#chain([...names].join(', '), encodeBody(writer.tokens, notices));
+    this.#inFlight.set(this.#head, { changes: writer.changes, notices });
+    return { entries, isComplete, outcome };
+  }
+
+  /** Applies the changes of an entry, and returns its notices; `undefined` if the view does not contain them. */
+  commit(id: number): readonly Notice[] | undefined {
+    const step = this.#inFlight.get(id);
+    this.#inFlight.delete(id);
+    if (step !== undefined) this.#tree.commit(step.changes, this.#parts.committed.tree);
+    return step?.notices;
+  }
+
+  /** The new state does not enter this view, so the view ends when the state is applied. */
+  #upgrade({ version, index, body }: Extract<Request, { type: 'upgrade' }>): Evaluation {
+    if (index !== this.#index) return { entries: this.#chain('', encodeBody([], [])), isComplete: true };
+    this.frozenUntilMs = Number.POSITIVE_INFINITY;
+    return { entries: this.#chain(`upgrade to version ${version}`, body), isComplete: true };
+  }
+
+  /** Returns whether the request is complete. */
+  #handle(step: Step, request: Request): boolean {
+    const { root, names, notices } = step;
+    if (request.type === 'migration') {
+      names.add(request.attempt === undefined ? 'end a migration' : 'begin a migration');
+      root.migration = request.attempt;
+      this.frozenUntilMs = request.attempt?.untilMs ?? 0;
+    } else if (this.timers.due(root) !== undefined) return this.#fireTimers(step) && request.type === 'tick';
+    else if (request.type === 'calls') return this.#call(step, request);
+    else if (request.type === 'direct')
+      this.#sessions.executeOnce(root, request.command, () => {
+        step.outcome = this.#execute(step, request.command);
+        return step.outcome;
+      });
+    else if (request.type === 'open') {
+      names.add(`open a session for ${request.node}`);
+      notices.push(['opened', this.#sessions.open(root, request), request.token]);
+    } else if (request.type === 'lead') {
+      names.add('issue a token to the leader');
+      root.leaderToken = ++this.#index;
+      step.outcome = { result: this.#index };
+    }
+    return true;
+  }
+
+  #call(step: Step, request: Extract<Request, { type: 'calls' }>): boolean {
+    const { guard } = this.#parts;
+    const { root, notices } = step;
+    const areClientsSuspect = root.uptimeMs < this.#inheritedMs + suspectClientsMs;
+    const isSuspect =
+      request.isResent ||
+      request.calls.some(
+        ({ name, client }) => (client !== undefined && areClientsSuspect) || guard?.suspects(name),
+      );
+    if (request.isResent) this.#repeatedMs = root.uptimeMs;
+    const execute = (command: Command, number: number) => {
+      const { name, client } = command;
+      return (
+        guard?.begin(name, client?.token ?? request.session, client?.number ?? number) ??
+        this.#execute(step, command)
+      );
+    };
+    const run = () => this.#sessions.execute(root, request, notices, execute, () => this.#isFull(step));
+    return guard?.run(isSuspect, run) ?? run();
+  }
+
+  #execute(step: Step, { name, input }: Command): Outcome {
+    const { commands, number } = this.#active;
+    const { newest } = this.#parts.versions;
+    const handler = commands.get(name);
+    step.names.add(name);
+    if (handler !== undefined) return this.#run(step, name, handler, input);
+    const message = newest.commands.has(name)
+      ? `${name} is a command of version ${newest.number}, but version ${number} is active: start all members with the new version`
+      : `the leader has no command ${JSON.stringify(name)}, only ${[...commands.keys()].join(', ')}: deploy a new command to all nodes before you call it`;
+    return { code: 'UNKNOWN_COMMAND', message };
+  }
+
+  /** Fires timers that are due. Returns whether none is left. */
+  #fireTimers(step: Step): boolean {
+    const { guard } = this.#parts;
+    const isSuspect = (timer: TimerRecord | undefined) =>
+      timer !== undefined &&
+      (timer.stops !== undefined ||
+        timer.dueMs <= this.#repeatedMs + suspectTimersMs ||
+        guard?.suspects(`the timer ${timer.name}`) === true);
+    let due = this.timers.due(step.root);
+    const areSuspects = isSuspect(due?.[1]);
+    const run = () => {
+      for (; due !== undefined; due = this.timers.due(step.root)) {
+        if (this.#isFull(step) || (!areSuspects && isSuspect(due[1]))) return false;
+        this.#fire(step, ...due);
+      }
+      return true;
+    };
+    return guard?.run(areSuspects, run) ?? run();
+  }
+
+  #fire(step: Step, id: string, timer: TimerRecord): void {
+    const { guard, timerFailed } = this.#parts;
+    const { name, input, dueMs, failures, stops } = timer;
+    const subject = `the timer ${name}`;
+    step.names.add(subject);
+    const isInherited = stops !== undefined && dueMs <= this.#inheritedMs + suspectTimersMs;
+    // A timer that was postponed before, and was due when the last leader ended, has probably ended it.
+    const hasStopped = guard?.begin(subject, digestOf(id), dueMs) !== undefined || (isInherited && stops > 0);
+    // Other timers with the same handler probably have the same fault.
+    if (hasStopped || guard?.hasJustStopped(subject) || isInherited)
+      return this.timers.postpone(step.root, id, timer, (stops ?? 0) + Number(hasStopped));
+    const handler = this.#active.timers.get(name);
+    this.timers.set(step.root, id, undefined);
+    const outcome: Outcome =
+      handler === undefined
+        ? { code: 'UNKNOWN_COMMAND', message: `${subject} is due, but the leader has no handler for it` }
+        : this.#run(step, name, handler, copyPlain(input, 'the input'), timer);
+    if ('result' in outcome) return;
+    this.timers.retry(step.root, id, timer);
+    if (failures % failuresPerReport === 0) timerFailed(errorOf(subject, outcome));
+  }
+
+  /** Runs a handler, and adds its effects to the step. */
+  #run(
+    step: Step,
+    name: string,
+    handler: HandlerRun['handler'],
+    input: unknown,
+    timer?: TimerRecord,
+  ): Outcome {
+    const { root, state, context, writer } = step;
+    const { log } = this.#parts.versions.newest.machine;
+    const index = ++this.#index;
+    const effects = runHandler(this.#tree, state, {
+      name,
+      handler,
+      input,
+      index,
+      timer,
+      log,
+      context,
+      timers: this.#active.timers,
+    });
+    if ('code' in effects) return effects;
+    const { result, edits, timers } = effects;
+    const tooLarge = writer.write(edits, plainSize(result) + plainSize(timers), handlerBytesMax);
+    if (tooLarge !== undefined) {
+      const message = `the changes and the result of ${name} have ${tooLarge} bytes: at most ${handlerBytesMax} are allowed, so split the work into smaller calls`;
+      return { code: 'TOO_LARGE', message };
+    }
+    for (const { name, input, ms } of timers)
+      this.timers.set(
+        root,
+        timerId(name, input),
+        ms === undefined ? undefined : { name, input, dueMs: root.uptimeMs + ms, failures: 0 },
+      );
+    return { result };
+  }
+
+  #isFull({ names, writer }: Step): boolean {
+    return names.size > 0 && (writer.bytes >= stepBytesMax || this.#parts.guard?.hasTime() === false);
+  }
+
+  #field<Name extends 'state' | 'version'>(name: Name): Root[Name] {
+    return childAt(this.#tree.current(this.#parts.committed.root), name) as Root[Name];
+  }
+
+  #edit<Value>(writer: ChangeWriter, change: (root: Root) => Value): Value {
+    const transaction = new Transaction(this.#tree);
+    try {
+      const value = change(transaction.view(this.#parts.committed.root, rootDepth) as Root);
+      writer.write(transaction.settle());
+      return value;
+    } finally {
+      transaction.close();
+    }
+  }
+
+  /** Cuts a body into the next entries of the chain. */
+  #chain(label: string, body: Uint8Array): readonly Entry[] {
+    const { partBytes = 512 * 1024 } = this.#parts;
+    const entries: Entry[] = [];
+    for (let start = 0; start < body.length; start += partBytes) {
+      const [previous, end] = [this.#head, start + partBytes];
+      this.#head = this.#nextId++;
+      entries.push({
+        previous,
+        id: this.#head,
+        label,
+        isFirst: start === 0,
+        isLast: end >= body.length,
+        part: body.subarray(start, end),
+      });
+    }
+    return entries;
+  }
+}

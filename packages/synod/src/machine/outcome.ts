@@ -1,0 +1,77 @@
+/** The outcome of a call, and the form in which an error travels from the leader to the caller's node. */
+import { type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import { CommandFailedError, NotDeterministicError } from '../errors.js';
+import { StateAccessError } from '../state/draft.js';
+import { copyPlain, PlainDataError, plainSize } from '../state/plain-data.js';
+
+/** Outcome of a call, as plain data. */
+export type Outcome = { readonly result: unknown } | Failure;
+
+/** An error as plain data. */
+export interface Failure {
+  readonly code: string;
+  /** For a handler that threw, only the reason. */
+  readonly message: string;
+  readonly effect?: Effect;
+  /** What a handler threw: the properties of an Error, or any other value. */
+  readonly thrown?: { readonly error: Readonly<Record<string, unknown>> } | { readonly value: unknown };
+}
+
+/** The errors that describe a call itself. Other SynodErrors of a handler are wrapped: their effect is not that of the call. */
+const ownErrors = new Map<string, new (message: string) => SynodError>([
+  ['NOT_PLAIN_DATA', PlainDataError],
+  ['STATE_ACCESS', StateAccessError],
+  ['NOT_DETERMINISTIC', NotDeterministicError],
+  ['INVALID_ARGUMENT', InvalidArgumentError],
+]);
+/** Errors that indicate a bug. They keep their class and stack. */
+const bugs = [TypeError, ReferenceError, RangeError, SyntaxError];
+/** Maximum size of the message and of each property of an error, in bytes. */
+const propertyBytesMax = 64 * 1024;
+
+/** Converts what a handler has thrown. Properties that are too large or not plain data are left out. */
+export function failureOf(cause: unknown): Failure {
+  const message = describeThrown(cause).slice(0, propertyBytesMax).toWellFormed();
+  for (const [code, type] of ownErrors) if (cause instanceof type) return { code, message };
+  const code = 'COMMAND_FAILED';
+  if (!(cause instanceof Error)) return { code, message, thrown: { value: copyOf(() => cause) } };
+  const names = [
+    ...Object.keys(cause),
+    'message',
+    ...(bugs.some((type) => cause instanceof type) ? ['stack'] : []),
+  ];
+  const error: Record<string, unknown> = {};
+  for (const name of names)
+    Object.assign(
+      error,
+      copyOf(() => ({ [name]: Reflect.get(cause, name) })),
+    );
+  error.name = copyOf(() => (cause.name === 'Error' ? cause.constructor.name : cause.name));
+  return { code, message, thrown: { error } };
+}
+
+/** Returns the error for the caller of a command. It shares nothing with the failure. */
+export function errorOf(command: string, { code, message, effect = 'none', thrown }: Failure): SynodError {
+  const Own = ownErrors.get(code);
+  if (Own !== undefined) return new Own(message);
+  if (thrown === undefined)
+    return new SynodError({ code, message, effect, retryable: code === 'OVERLOADED' });
+  if ('value' in thrown)
+    return new CommandFailedError(command, message, copyPlain(thrown.value, 'the error'));
+  const Type = bugs.find(({ name }) => name === thrown.error.name) ?? Error;
+  return new CommandFailedError(
+    command,
+    message,
+    Object.assign(new Type(), copyPlain(thrown.error, 'the error')),
+  );
+}
+
+function copyOf(read: () => unknown): unknown {
+  try {
+    const copy = copyPlain(read(), 'the error');
+    return plainSize(copy) <= propertyBytesMax ? copy : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Migrates the state once all members have a newer version. A migration has no time limit, so it can cost its node the
+ * leadership. The node therefore commits an attempt first. A successor that finds the attempt leaves the state unchanged
+ * for a while, and the node takes the leadership back to propose its result. No other node tries while that process may
+ * still hang or be down, so a faulty migration stops one node at a time.
+ */
+import { describeThrown, sleep } from '@synod/core/toolkit';
+import type { ClusterNode } from '@synod/node';
+import { warn } from '@synod/node/internal';
+import { encodeBody } from '../machine/log-format.js';
+import type { MachineState } from '../machine/machine-state.js';
+import type { Request } from '../machine/requests.js';
+import { operations } from '../state/changes.js';
+import type { LeaderTasks } from './leader-tasks.js';
+
+/** Interval of the checks, and the time after which a migration that threw is tried again. In milliseconds. */
+const checkMs = 200;
+const againMs = 30_000;
+/** Longest wait after attempts whose process has ended, in milliseconds. */
+const againMsMax = 10 * 60_000;
+/** Time for which calls wait for a first attempt, in milliseconds. It is below their default time limit. */
+const frozenMs = 8000;
+
+/** The migrations of one process. */
+export class Migrations {
+  readonly #node: ClusterNode<unknown>;
+  readonly #state: MachineState;
+  readonly #token: string;
+  /** The result of the last run. It is valid until a handler runs. */
+  #upgrade: Extract<Request, { type: 'upgrade' }> | undefined;
+  #durationMs = 0;
+  #againMs = Number.NEGATIVE_INFINITY;
+  #problem: string | undefined;
+
+  /** @param token - Identifies this process. */
+  constructor(node: ClusterNode<unknown>, state: MachineState, token: string) {
+    this.#node = node;
+    this.#state = state;
+    this.#token = token;
+  }
+
+  /** Runs until the newest version is active or the node has ended. Never rejects. */
+  async run(leading: () => LeaderTasks | undefined): Promise<void> {
+    const { id, ended, members, platform } = this.#node;
+    const { committed, versions } = this.#state;
+    while (!ended.aborted && committed.root.version < versions.newest.number) {
+      const tasks = leading();
+      if (tasks !== undefined) await this.#migrate(tasks).catch(() => undefined);
+      else if (committed.root.migration?.token === this.#token && this.#node.state === 'running')
+        await members.transferLeadership(id).catch(() => undefined);
+      await sleep(platform.clock, checkMs, ended);
+    }
+  }
+
+  async #migrate(tasks: LeaderTasks): Promise<void> {
+    const { committed } = this.#state;
+    const isOwn = () => committed.root.migration?.token === this.#token;
+    if (!isOwn() && this.#nextVersion() === undefined) return;
+    await this.#node.barrier();
+    if (!isOwn() && !this.#mayBegin(tasks.nowMs)) return;
+    const crashes = (committed.root.migration?.crashes ?? -1) + (isOwn() ? 0 : 1);
+    const untilMs = tasks.nowMs + frozenMs + 2 * this.#durationMs;
+    await tasks.submit({
+      type: 'migration',
+      attempt: { node: this.#node.id, token: this.#token, untilMs, crashes },
+    });
+    const version = this.#nextVersion();
+    if (this.#upgrade?.index !== committed.root.index || this.#upgrade.version !== version)
+      this.#upgrade = version === undefined ? undefined : this.#compute(version);
+    await Promise.all([
+      tasks.submit({ type: 'migration', attempt: undefined }),
+      this.#upgrade && tasks.submit(this.#upgrade),
+    ]);
+  }
+
+  #mayBegin(nowMs: number): boolean {
+    const { migration, nodes } = this.#state.committed.root;
+    if (migration === undefined) return true;
+    const { node, token, untilMs, crashes } = migration;
+    if (nowMs < untilMs) return false;
+    const isBack = nodes.get(node)?.token !== token || !this.#members().includes(node);
+    this.#warn(
+      isBack
+        ? `the process of ${node} ended in migrate, which is tried again later`
+        : `migrate has not returned on ${node}: restart or remove that node if it hangs or is down`,
+    );
+    return isBack && nowMs >= untilMs + Math.min(againMs * (2 ** crashes - 1), againMsMax);
+  }
+
+  #compute(version: number): Extract<Request, { type: 'upgrade' }> | undefined {
+    const { clock } = this.#node.platform;
+    const { root } = this.#state.committed;
+    const startMs = clock.now();
+    try {
+      const state = this.#state.versions.migrate(root.state, root.version, version);
+      const body = encodeBody([operations.set, 0, 'state', state, operations.set, 0, 'version', version], []);
+      this.#durationMs = Math.ceil(clock.now() - startMs);
+      return { type: 'upgrade', version, index: root.index, body };
+    } catch (error) {
+      this.#warn(describeThrown(error));
+      this.#againMs = clock.now() + againMs;
+      return undefined;
+    }
+  }
+
+  /** Returns the newest version that all members have, if the state should be migrated to it now. */
+  #nextVersion(): number | undefined {
+    const { committed, versions } = this.#state;
+    const version = Math.min(
+      versions.newest.number,
+      ...this.#members().map((id) => committed.root.nodes.get(id)?.version ?? 0),
+    );
+    return version > this.#state.version && this.#node.platform.clock.now() >= this.#againMs
+      ? version
+      : undefined;
+  }
+
+  #members(): readonly string[] {
+    return this.#node.status().engine.membership.members.map(({ id }) => id);
+  }
+
+  #warn(problem: string): void {
+    const { version, versions } = this.#state;
+    if (problem !== this.#problem)
+      warn(
+        `the state cannot be migrated to version ${versions.newest.number}, so version ${version} stays active: ${problem}`,
+      );
+    this.#problem = problem;
+  }
+}

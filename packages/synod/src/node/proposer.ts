@@ -1,0 +1,216 @@
+/** Evaluates the requests that reach the leader in their order, and keeps several of the resulting entries in flight. */
+import { isSynodError, type LogIndex, StorageFullError, SynodError } from '@synod/core';
+import { describeThrown, sleep } from '@synod/core/toolkit';
+import { type ClusterNode, NotLeaderError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { Evaluator, type EvaluatorParts } from '../machine/evaluator.js';
+import { sliceMs } from '../machine/handler-guard.js';
+import { type Entry, encodeEntry } from '../machine/log-format.js';
+import type { Outcome } from '../machine/outcome.js';
+import type { Request, Stamp } from '../machine/requests.js';
+
+/** What a proposer works with. */
+export interface ProposerParts extends EvaluatorParts {
+  /** Returns the time for a request. */
+  stamp(): Stamp;
+  /** Called when the timers of the working view may have changed. */
+  evaluated?(): void;
+}
+
+/** A request whose entries have all taken effect. */
+export interface Proposed {
+  readonly index: LogIndex;
+  readonly outcome: Outcome | undefined;
+}
+
+/** A request whose last entry has not been proposed yet. */
+interface Job {
+  readonly request: Request;
+  readonly bytes: number;
+  readonly freesSpace: boolean;
+  readonly resolve: (proposed: Proposed) => void;
+  readonly reject: (error: unknown) => void;
+  /** It is the same for all steps, so that timers which keep becoming due cannot delay the request forever. */
+  stamp?: Stamp;
+  /** What is left of its current step. */
+  entries: Entry[];
+  isComplete: boolean;
+  outcome?: Outcome | undefined;
+  /** Whether a step before the last was proposed, so that some of its calls may take effect although it fails. */
+  isPartial: boolean;
+}
+
+/** Limits on the entries in flight and on the waiting requests, and what each counts besides its data. In bytes. */
+const inFlightBytesMax = 4 * 1024 * 1024;
+const waitingBytesMax = 64 * 1024 * 1024;
+const overheadBytes = 1024;
+/** Time limit of an entry that is one of several parts, and the pause before a view is replaced. In milliseconds. */
+const partTimeoutMs = 60_000;
+const pauseMs = 10;
+
+const notReady = (message: string) => new SynodError({ code: 'NOT_READY', message, retryable: true });
+const outdated = notReady('the leader has evaluated the call on an outdated state');
+const migrating = notReady('the state is being migrated');
+
+/** The proposer of one leadership. When it drops its working view, the requests fail, and their nodes send them again. */
+export class Proposer {
+  readonly #node: ClusterNode<unknown>;
+  readonly #parts: ProposerParts;
+  readonly #jobs: Job[] = [];
+  #view: Evaluator | undefined;
+  #isOpening = false;
+  #isStopped = false;
+  #waitingBytes = 0;
+  #inFlightBytes = 0;
+  /** Time spent on evaluations since other work could run last, in milliseconds. */
+  #busyMs = 0;
+
+  constructor(node: ClusterNode<unknown>, parts: ProposerParts) {
+    this.#node = node;
+    this.#parts = parts;
+    void this.#openView(false);
+  }
+
+  /** Uptime at which the next timer fires; `undefined` if there is no timer or no view. */
+  get nextTimerMs(): number | undefined {
+    return this.#view?.timers.nextMs;
+  }
+
+  /** Resolves when all entries of a request have taken effect here. The `effect` of an error says whether any may. */
+  submit(request: Request, freesSpace: boolean, size = 0): Promise<Proposed> {
+    return new Promise((resolve, reject) => {
+      if (!this.#isLeading) throw this.#notLeader();
+      if (this.#waitingBytes > waitingBytesMax)
+        throw new OverloadedError(`${this.#jobs.length} requests wait for the leader's handlers`);
+      const bytes = size + overheadBytes;
+      this.#waitingBytes += bytes;
+      this.#jobs.push({
+        request,
+        bytes,
+        freesSpace,
+        resolve,
+        reject,
+        entries: [],
+        isComplete: false,
+        isPartial: false,
+      });
+      if (this.#view === undefined) void this.#openView(false);
+      else if (this.#jobs.length === 1) this.#advance();
+    });
+  }
+
+  /** Drops the view if the committed state has changed in a way that it does not know. */
+  check(): void {
+    if (this.#view !== undefined && this.#view !== this.#parts.committed.view) this.#dropView(outdated);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#dropView(this.#notLeader());
+  }
+
+  get #isLeading(): boolean {
+    return !this.#isStopped && this.#node.isLeader && !this.#node.ended.aborted;
+  }
+
+  /** Waits for the entries of earlier views. That is not needed for safety, but new entries would be void. */
+  async #openView(pauses: boolean): Promise<void> {
+    if (this.#isOpening || !this.#isLeading) return;
+    const { clock, random } = this.#node.platform;
+    this.#isOpening = true;
+    try {
+      if (pauses) await sleep(clock, pauseMs);
+      while (this.#inFlightBytes > 0) await sleep(clock, pauseMs);
+      await this.#node.read(() => undefined);
+      if (!this.#isLeading) throw this.#notLeader();
+      this.#view = new Evaluator(this.#parts, random.uint48());
+      this.#isOpening = false;
+      this.#advance();
+    } catch (error) {
+      this.#isOpening = false;
+      this.#dropView(error);
+    }
+  }
+
+  #advance(): void {
+    this.check();
+    try {
+      for (
+        let [job] = this.#jobs;
+        job && this.#view && this.#inFlightBytes < inFlightBytesMax;
+        [job] = this.#jobs
+      ) {
+        const entry = job.entries.shift();
+        if (entry !== undefined) this.#propose(this.#view, job, entry);
+        else if (this.#busyMs < sliceMs) this.#evaluate(this.#view, job);
+        else break;
+      }
+    } catch (error) {
+      this.#dropView(error);
+    }
+    this.#parts.evaluated?.();
+  }
+
+  #evaluate(view: Evaluator, job: Job): void {
+    const { clock, defer, storage } = this.#node.platform;
+    const { request } = job;
+    job.stamp ??= this.#parts.stamp();
+    // Checked here too, because a refused entry would cost the view.
+    if (storage.space?.isFull && !job.freesSpace)
+      return fail(this.#take(job), new StorageFullError('a proposal'));
+    if (job.stamp.nowMs < view.frozenUntilMs && request.type !== 'migration')
+      return fail(this.#take(job), migrating);
+    const startMs = clock.now();
+    const { entries, isComplete, outcome } = view.evaluate(request, job.stamp);
+    [job.entries, job.isComplete, job.outcome] = [[...entries], isComplete, outcome];
+    this.#busyMs += clock.now() - startMs;
+    if (this.#busyMs < sliceMs) return;
+    defer(() => {
+      this.#busyMs = 0;
+      this.#advance();
+    });
+  }
+
+  #propose(view: Evaluator, job: Job, entry: Entry): void {
+    const { freesSpace, isComplete } = job;
+    const [bytes, isFinal] = [entry.part.length + overheadBytes, isComplete && entry.isLast];
+    if (isFinal) this.#take(job);
+    job.isPartial ||= !isComplete;
+    this.#inFlightBytes += bytes;
+    const failed = (error: unknown) => {
+      this.#inFlightBytes -= bytes;
+      if (isFinal || this.#jobs[0] === job) fail(job, error);
+      if (this.#view === view) this.#dropView(outdated);
+    };
+    const options = entry.isFirst && entry.isLast ? { freesSpace } : { freesSpace, timeoutMs: partTimeoutMs };
+    this.#node.propose(encodeEntry(entry), options).then(({ index, result: hasEffect }) => {
+      if (hasEffect !== true) return failed(outdated);
+      this.#inFlightBytes -= bytes;
+      if (isFinal) job.resolve({ index, outcome: job.outcome });
+      if (this.#jobs.length > 0) this.#advance();
+    }, failed);
+  }
+
+  /** Removes the first job. */
+  #take(job: Job): Job {
+    this.#jobs.shift();
+    this.#waitingBytes -= job.bytes;
+    return job;
+  }
+
+  #dropView(error: unknown): void {
+    const { committed } = this.#parts;
+    if (committed.view === this.#view) committed.view = undefined;
+    this.#view = undefined;
+    this.#waitingBytes = 0;
+    for (const job of this.#jobs.splice(0)) fail(job, error);
+    void this.#openView(true);
+  }
+
+  #notLeader(): SynodError {
+    return new NotLeaderError(`${this.#node.id} is not the leader`, this.#node.leader);
+  }
+}
+
+function fail({ isPartial, reject }: Job, error: unknown): void {
+  reject(isPartial || !isSynodError(error) ? new OutcomeUnknownError(describeThrown(error), error) : error);
+}

@@ -1,0 +1,238 @@
+/**
+ * Writes the changes of transactions in the format of `changes.ts`. A large new value is described by what it shares with
+ * the state, so that filtering a list, moving a subtree or spreading an object stays small in the log.
+ */
+import { operations, type Piece, type Recipe } from './changes.js';
+import {
+  type Container,
+  childAt,
+  isContainer,
+  type Key,
+  type Keyed,
+  keysOf,
+  membersOf,
+  valueAt,
+} from './container.js';
+import type { Place } from './draft.js';
+import { isSameData, plainSize } from './plain-data.js';
+import type { Change } from './state-tree.js';
+import type { Edits } from './transaction.js';
+import type { WorkingTree } from './working-tree.js';
+
+/** Size up to which a value is written as it is, in bytes. */
+const literalBytesMax = 512;
+/** Number of members from which a new container is worth an index of a container that it does not replace. */
+const indexedMembersMin = 256;
+/** Number of old elements that are compared with a new one before the index is used. */
+const lookahead = 4;
+
+/** The changes of one entry. */
+export class ChangeWriter {
+  /** The changes for the log, and their approximate size in bytes. */
+  readonly tokens: unknown[] = [];
+  bytes = 0;
+  /** The same changes by reference, for the leader's own tree. */
+  readonly changes: Change[] = [];
+  readonly #tree: WorkingTree;
+  readonly #numbers = new Map<Container, number>();
+  #origins: Edits['origins'];
+  /** Positions of the elements or keys of containers, before the transaction that is being written. */
+  #indexes: Map<Container, Map<unknown, number>> | undefined;
+
+  constructor(tree: WorkingTree, root: Keyed) {
+    this.#tree = tree;
+    this.#numbers.set(root, 0);
+  }
+
+  /**
+   * Writes the changes of a transaction on the root or on its `state`, and adds them to the working tree.
+   *
+   * @param bytes - Size of what the transaction adds to the entry besides these changes.
+   * @returns The sum if it is above `bytesMax`. Nothing has changed then.
+   */
+  write({ drafts, origins }: Edits, bytes = 0, bytesMax = Number.POSITIVE_INFINITY): number | undefined {
+    this.#origins = origins;
+    this.#indexes = undefined;
+    const [builds, writes, all]: [unknown[], unknown[], Change[]] = [[], [], []];
+    for (const draft of drafts) {
+      const [changes, number, { isCleared }] = [draft.changes(), this.#numberOf(draft), draft];
+      if (isCleared) writes.push(operations.clear, number);
+      for (const change of changes) {
+        all.push(change);
+        if (change.type === 'delete') {
+          if (!isCleared) writes.push(operations.delete, number, change.key);
+          continue;
+        }
+        const recipe = this.#describeChange(draft, change);
+        if (change.type !== 'splice')
+          writes.push(recipe ? operations.setBuilt : operations.set, number, change.key);
+        else
+          writes.push(
+            recipe ? operations.spliceBuilt : operations.splice,
+            number,
+            change.position,
+            change.count,
+          );
+        if (recipe) builds.push(operations.build, recipe);
+        else writes.push(change.value);
+      }
+    }
+    const total = bytes + plainSize(builds) + plainSize(writes);
+    if (total > bytesMax) return total;
+    this.bytes += total;
+    for (const token of builds) this.tokens.push(token);
+    for (const token of writes) this.tokens.push(token);
+    for (const change of all) {
+      this.changes.push(change);
+      this.#tree.add(change);
+    }
+    return undefined;
+  }
+
+  /** Returns the number of a container, and opens it if it has none yet. */
+  #numberOf(place: Place): number {
+    const { container, parent } = place;
+    const known = this.#numbers.get(container);
+    if (known !== undefined) return known;
+    if (parent === undefined) this.tokens.push(operations.open, 0, 'state');
+    else this.tokens.push(operations.open, this.#numberOf(parent), this.#keyIn(parent, place));
+    return this.#numbers.set(container, this.#numbers.size).size - 1;
+  }
+
+  /** A handler may have moved an element before it looked at it, so its position is checked. */
+  #keyIn(parent: Place, { container, key }: Place): Key {
+    if (!Array.isArray(parent.container) || this.#childAt(parent, key) === container) return key;
+    return this.#indexOf(parent).get(container);
+  }
+
+  #describeChange(place: Place, change: Change): Recipe | undefined {
+    if (change.type !== 'splice') return this.#describe(change.value, place, change.key);
+    const { position, count, value } = change;
+    if (value.length === 0) return undefined;
+    const removed = new Map<unknown, number>();
+    for (let at = position; at < position + count; at++) removed.set(this.#childAt(place, at), at);
+    const hasMoves = count > 0 && value.some((element) => isContainer(element) && removed.has(element));
+    if (!hasMoves && plainSize(value) <= literalBytesMax) return undefined;
+    return this.#describeList(value, place, position, removed);
+  }
+
+  /** Describes a value that takes the place of a member of `parent`. Returns `undefined` if it shares nothing. */
+  #describe(value: unknown, parent: Place | undefined, key: Key): Recipe | undefined {
+    if (plainSize(value) <= literalBytesMax) return undefined;
+    const old = parent && this.#childAt(parent, key);
+    if (!isContainer(value)) {
+      const ends = sharedEnds(old, value);
+      return parent && ends && ['ends', this.#numberOf(parent), key, ...ends];
+    }
+    const replaced =
+      isContainer(old) && typeOf(old) === typeOf(value) ? { container: old, parent, key } : undefined;
+    const source = this.#origins?.get(value) ?? replaced;
+    if (source === undefined && this.#origins === undefined) return undefined;
+    return Array.isArray(value) ? this.#describeList(value, source, 0) : this.#describeKeyed(value, source);
+  }
+
+  /** @param removed - The elements that a splice removes, with their positions. Those that it puts back are moved. */
+  #describeList(
+    list: readonly unknown[],
+    source: Place | undefined,
+    first: number,
+    removed?: ReadonlyMap<unknown, number>,
+  ): Recipe | undefined {
+    const pieces: Piece[] = [];
+    let expected = first;
+    for (const element of list) {
+      const origin = this.#origins?.get(element);
+      const isMoved = isContainer(element) && removed?.has(element) === true;
+      let [from, position] = [source, isMoved ? removed?.get(element) : undefined];
+      if (origin?.parent && Array.isArray(origin.parent.container) && this.#isSame(origin.container, element))
+        [from, position] = [origin.parent, Number(this.#keyIn(origin.parent, origin))];
+      else if (source && !isMoved && element !== undefined) {
+        for (let at = expected; at < expected + lookahead && position === undefined; at++)
+          if (this.#isSame(this.#childAt(source, at), element)) position = at;
+        if (!isContainer(element)) position ??= (removed ?? this.#indexOf(source)).get(element);
+      }
+      if (from && position !== undefined) this.#extendRun(pieces, from, position, isMoved);
+      else pieces.push([0, this.#describe(element, source, expected) ?? ['value', element]]);
+      if (position !== undefined && from?.container === source?.container) expected = position + 1;
+    }
+    return pieces.some(isShared) ? ['list', pieces] : undefined;
+  }
+
+  #describeKeyed(keyed: Keyed, replaced: Place | undefined): Recipe | undefined {
+    const keys = [...keysOf(keyed)];
+    // The members may have been spread from a container in another place.
+    const sample =
+      keys.length < indexedMembersMin
+        ? undefined
+        : this.#origins?.get(valueAt(keyed, keys[keys.length >> 1]));
+    const source = sample?.parent && !Array.isArray(sample.parent.container) ? sample.parent : replaced;
+    const pieces: Piece[] = [];
+    for (const key of keys) {
+      const [value, position] = [valueAt(keyed, key), source && this.#indexOf(source).get(key)];
+      const parent = position === undefined ? undefined : source;
+      if (parent && this.#isSame(this.#childAt(parent, key), value))
+        this.#extendRun(pieces, parent, Number(position), false);
+      else pieces.push([key, this.#describe(value, parent, key) ?? ['value', value]]);
+    }
+    return pieces.some(isShared) ? [typeOf(keyed), pieces] : undefined;
+  }
+
+  #extendRun(pieces: Piece[], source: Place, position: number, isMoved: boolean): void {
+    const [number, last] = [this.#numberOf(source), pieces.at(-1)];
+    if (last?.length === 4 && last[0] === number && last[1] + last[2] === position && last[3] === isMoved)
+      last[2]++;
+    else pieces.push([number, position, 1, isMoved]);
+  }
+
+  /** Returns whether a value of the working tree equals a new one, including the order of keys. */
+  #isSame(old: unknown, value: unknown): boolean {
+    if (!isContainer(old) || !isContainer(value)) return isSameData(old, value);
+    if (typeOf(old) !== typeOf(value)) return false;
+    const current = this.#tree.current(old);
+    const [members, others] = [membersOf(current), membersOf(value)];
+    const isSameMember = (member: unknown, at: number) =>
+      Array.isArray(value)
+        ? this.#isSame(member, others[at])
+        : member === others[at] &&
+          this.#isSame(childAt(current, member as Key), valueAt(value, member as Key));
+    return members.length === others.length && members.every(isSameMember);
+  }
+
+  #childAt({ container }: Place, key: Key): unknown {
+    return childAt(this.#tree.current(container), key);
+  }
+
+  #indexOf({ container }: Place): ReadonlyMap<unknown, number> {
+    this.#indexes ??= new Map();
+    const index =
+      this.#indexes.get(container) ??
+      new Map(membersOf(this.#tree.current(container)).map((member, at) => [member, at]));
+    this.#indexes.set(container, index);
+    return index;
+  }
+}
+
+/** Returns the lengths of the common ends of two texts or byte arrays, and what the new one has between them. */
+function sharedEnds(old: unknown, value: unknown): [number, string | Uint8Array, number] | undefined {
+  const areTexts = typeof old === 'string' && typeof value === 'string';
+  if (!areTexts && !(old instanceof Uint8Array && value instanceof Uint8Array)) return undefined;
+  const most = Math.min(old.length, value.length);
+  let [head, tail] = [0, 0];
+  while (head < most && old[head] === value[head]) head++;
+  while (head + tail < most && old.at(-1 - tail) === value.at(-1 - tail)) tail++;
+  // Half of a surrogate pair cannot be encoded.
+  const splitsPair = (at: number) => typeof value === 'string' && (value.codePointAt(at - 1) ?? 0) > 0xffff;
+  if (splitsPair(head)) head--;
+  if (splitsPair(value.length - tail)) tail--;
+  return head + tail === 0 ? undefined : [head, value.slice(head, value.length - tail), tail];
+}
+
+function isShared(piece: Piece): boolean {
+  return piece.length === 4 || piece[1][0] !== 'value';
+}
+
+function typeOf(container: Container): 'list' | 'map' | 'set' | 'object' {
+  if (Array.isArray(container)) return 'list';
+  if (container instanceof Map) return 'map';
+  return container instanceof Set ? 'set' : 'object';
+}

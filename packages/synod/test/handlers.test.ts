@@ -1,0 +1,65 @@
+/** What handlers may do, in `play`, `simulate` and a cluster. */
+import { randomUUID } from 'node:crypto';
+import { expect, it } from 'vitest';
+import { type HandlerContext, type LogLine, machine, type Result } from '../src/index.js';
+import { openCluster, play, simulate } from '../src/testing.js';
+
+const running = (use: (state: object, context: HandlerContext) => Result) =>
+  machine({
+    initial: { last: undefined as unknown },
+    commands: { run: (state, _: undefined, context) => (state.last = use(state, context)) },
+  });
+const options = { commands: { run: () => undefined }, seeds: [1, 2], seconds: 2 } as const;
+
+it('clocks, random numbers, the locale and outer variables leave the replicas equal under faults', async () => {
+  let runs = 0;
+  const ordinary = running(() => [new Date().toLocaleString(), Math.random(), randomUUID(), runs++]);
+  expect((await simulate(ordinary, options)).answered).toBeGreaterThan(0);
+});
+
+it.each([
+  [() => Promise.resolve() as never, /run returned a promise/],
+  [(state: object) => Reflect.get(state, 'missing').length, /run failed: .*undefined/],
+])('a simulation reports the mistake in %s', async (use, message) => {
+  await expect(simulate(running(use), options)).rejects.toThrow(message);
+});
+
+it('the check of a simulation can return a boolean or throw', async () => {
+  const counter = machine({ initial: { n: 1 }, commands: { run: (state) => void state.n-- } });
+  const checking = (check: (state: { n: number }) => unknown) =>
+    simulate(counter, { ...options, seeds: [1], check });
+  expect(await checking(({ n }) => n <= 1)).toMatchObject({ runs: 1 });
+  await expect(checking(({ n }) => n >= 0)).rejects.toThrow(/check returned false/);
+  await expect(checking(({ n }) => void Array(n))).rejects.toThrow(/check threw: .*Invalid array length/);
+  await expect(simulate(counter, { ...options, seeds: [1, 2, 3] as never })).rejects.toThrow(
+    /must be a range/,
+  );
+});
+
+it('a context can be spread', () => {
+  const spreading = running((_, context) =>
+    Object.entries({ ...context }).map(([name, part]) => `${name} ${typeof part}`),
+  );
+  const game = play(spreading);
+  game.commands.run(undefined);
+  expect(game.state.last).toEqual(
+    expect.arrayContaining(['now number', 'after function', 'random function', 'log function']),
+  );
+});
+
+it('a logger gets each line once, and may use the clock and fail', async () => {
+  const lines: LogLine[] = [];
+  const logging = machine({
+    initial: { user: { n: 0 } },
+    commands: { add: ({ user }, _: undefined, { log }) => [user.n++, log('user is', user), user.n][2] },
+    log: (line) => {
+      lines.push(line);
+      throw new Error(`full since ${Date.now()}`);
+    },
+  });
+  expect(play(logging).commands.add(undefined)).toBe(1);
+  await using cluster = await openCluster(logging, { size: 1 });
+  expect(await cluster.node('n1').commands.add(undefined)).toBe(1);
+  const line = { handler: 'add', index: 1, message: 'user is { n: 1 }' };
+  expect(lines).toMatchObject([line, line]);
+});
