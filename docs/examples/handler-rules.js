@@ -1,26 +1,24 @@
-import { machine } from 'synod';
+import { randomUUID } from 'node:crypto';
+import { CommandFailedError, machine } from 'synod';
 import { play } from 'synod/testing';
 
-const usage = machine({
-  initial: { calls: new Map() },
+class SeatTaken extends Error {}
+
+const bookings = machine({
+  initial: { seats: new Map() },
   commands: {
-    // Wrong: a node in Tokyo counts another hour than a node in London.
-    countLocal({ calls }, _input, { now }) {
-      const hour = new Date(now).getHours();
-      calls.set(hour, (calls.get(hour) ?? 0) + 1);
-    },
-    count({ calls }, _input, { now, log }) {
-      const hour = new Date(now).getUTCHours();
-      calls.set(hour, (calls.get(hour) ?? 0) + 1);
-      log('hour', hour, 'has', calls.get(hour), 'calls');
+    book({ seats }, /** @type {string} */ seat, { log }) {
+      if (seats.has(seat)) throw new SeatTaken(`${seat} is taken`);
+      seats.set(seat, { ticket: randomUUID(), bookedAt: new Date() });
+      log(seat, 'is booked');
     },
   },
 });
 
-const { commands } = play(usage);
+const { commands } = play(bookings);
+commands.book('A1');
 try {
-  commands.countLocal();
+  commands.book('A1');
 } catch (error) {
-  console.log(error instanceof Error ? error.message : error);
+  if (error instanceof CommandFailedError && error.cause instanceof Error) console.log(error.cause.name);
 }
-commands.count();

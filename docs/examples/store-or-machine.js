@@ -6,7 +6,7 @@ const { value } = await store.client.keys('tickets/').update('sold', (sold = 0) 
 console.log('the store has sold', value);
 await store.close();
 
-// A machine: every node runs your function, in the same order, so calls never conflict.
+// A machine: the leader runs your function, one call at a time, so calls never conflict.
 const tickets = machine({ initial: { sold: 0 }, commands: { buy: (state) => ++state.sold } });
 const node = await open({ machine: tickets, id: 'n1', directory: 'data/machine' });
 console.log('the machine has sold', await node.commands.buy());

@@ -26,10 +26,9 @@ it('the example over WebSocket survives three broken connections', async () => {
   expect(output).toMatch(/^300 messages over [4-9] connections, each once and in order: true\n$/);
 });
 
-it('in the guide to handlers, a use of the time zone is refused, and its correction logs once', async () => {
+it('in the guide to handlers, a booking logs once, and an error keeps its name', async () => {
   const output = await runExample('handler-rules.js');
-  expect(output).toMatch(/^a handler used Date.getHours\(\), which depends on the time zone.*\n/);
-  expect(output).toMatch(/\n2000-01-01T00:00:00.000Z count: hour 0 has 1 calls\n$/);
+  expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nSeatTaken\n');
 });
 
 it('a task moves with the leadership, and its old token is refused', async () => {

@@ -1,6 +1,6 @@
 /** What handlers may do, in `play`, `simulate` and a cluster. */
 import { randomUUID } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { type HandlerContext, type LogLine, machine, type Result } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 
@@ -17,11 +17,16 @@ it('clocks, random numbers, the locale and outer variables leave the replicas eq
   expect((await simulate(ordinary, options)).answered).toBeGreaterThan(0);
 });
 
-it.each([
-  [() => Promise.resolve() as never, /run returned a promise/],
-  [(state: object) => Reflect.get(state, 'missing').length, /run failed: .*undefined/],
-])('a simulation reports the mistake in %s', async (use, message) => {
-  await expect(simulate(running(use), options)).rejects.toThrow(message);
+it('a handler that calls process.exit only fails its call', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const { exit } = process;
+  await using cluster = await openCluster(
+    running(() => process.exit(1)),
+    { size: 1 },
+  );
+  await expect(cluster.node('n1').commands.run(undefined)).rejects.toThrow(/run has called process.exit/);
+  expect(warnings.mock.calls.join()).toMatch(/run has called process.exit/);
+  expect(process.exit).toBe(exit);
 });
 
 it('the check of a simulation can return a boolean or throw', async () => {

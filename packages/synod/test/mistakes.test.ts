@@ -99,9 +99,7 @@ it('inputs and open calls are limited by bytes, on every node', async () => {
 it('the results that a session keeps are limited by bytes', async () => {
   await using cluster = await openCluster(texts, { size: 1 });
   const { text } = cluster.node('n1').commands;
-  const calls = await Promise.allSettled(
-    Array.from({ length: 70 }, async () => (await text(1e6, { key: 'same' })).length),
-  );
+  const calls = await Promise.allSettled(Array.from({ length: 70 }, async () => (await text(1e6)).length));
   expect(calls.at(-1)).toMatchObject({ reason: { code: 'OVERLOADED', effect: 'none' } });
   expect(await text(1)).toBe('x');
 });
@@ -121,9 +119,6 @@ it('a timer is moved whatever the order of the keys in its input, however often'
 });
 
 it.each<[RegExp, () => unknown]>([
-  [/Date[.]now/, () => Date.now()],
-  [/randomUUID/, () => crypto.randomUUID()],
-  [/fetch/, () => void fetch('data:,')],
   [/instance of RegExp/, () => /a/],
   [/Cannot read/, () => JSON.parse('null').name],
 ])('a simulation reports %s', async (message, run) => {

@@ -124,8 +124,7 @@ describe('a timer', () => {
   });
 });
 
-describe('a handler that is not deterministic', () => {
-  let outside = 0;
+describe('a handler', () => {
   let leaked: { count: number } | undefined;
   const faulty = (run: (state: { count: number }, context: CommandContext<unknown>) => unknown) =>
     play(
@@ -137,15 +136,8 @@ describe('a handler that is not deterministic', () => {
       }),
     );
 
-  it.each<[string, (state: { count: number }) => unknown, RegExp]>([
-    ['Date.now', () => Date.now(), /Date\.now\(\), which differs between the nodes: use now/],
-    ['new Date', () => String(new Date()), /new Date\(\), which differs/],
-    ['Math.random', () => Math.random(), /Math\.random\(\), which differs/],
-    ['a random id', () => crypto.randomUUID(), /randomUUID\(\), which differs/],
-    ['a variable outside', (state) => (state.count = ++outside), /different effects when it was run again/],
-    ['await', async () => 1, /returned a promise/],
-  ])('is found by %s', (_name, run, message) => {
-    expect(() => faulty(run).commands.run(undefined)).toThrow(message);
+  it('cannot be asynchronous', () => {
+    expect(() => faulty(async () => 1).commands.run(undefined)).toThrow(/returned a promise/);
   });
 
   it('cannot use the state after it has returned', () => {
@@ -154,10 +146,11 @@ describe('a handler that is not deterministic', () => {
       leaked = state;
       return 0;
     });
+    game.commands.run(undefined);
     expect(() => game.commands.run(undefined)).toThrow(/after its handler had returned/);
   });
 
-  it('gets equal random numbers on every node', () => {
+  it('gets equal random numbers from its context in every test', () => {
     const run = () => faulty((_state, { random }) => [random(), random()]).commands.run(undefined);
     expect(run()).toEqual(run());
   });

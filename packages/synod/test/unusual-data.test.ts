@@ -18,7 +18,7 @@ function run<State extends object>(initial: State, change: (state: State) => unk
   const second = new MachineState(made, copyReplica(first.committed));
   const state = first.read((all: State) => all);
   expect(second.read((all) => all)).toEqual(state);
-  return { state, ...outcomes.at(-1) };
+  return { state, ...outcomes.at(-1), bytes: undefined };
 }
 
 it('dates and byte arrays can be changed in place, unless the handler throws', () => {

@@ -125,6 +125,12 @@ export function drawApplicationScript(
     for (let atMs = startMs; atMs < endMs; atMs += random.integer(0, 2 * meanMs))
       add(kinds, atMs, pick(random, [50, 300, 1500, 4000, 1.5 * ttlMs]) + random.integer(0, 500));
   }
+  // A rolling deploy, during the other faults.
+  if (product === 'machine' && allowed.includes('shutdown') && random.chance(0.5)) {
+    for (let target = 0; target < nodes; target++)
+      faults.push({ kind: 'shutdown', atMs: startMs + 1500 * target, durationMs: 100, target, seed });
+    faults.sort((one, other) => one.atMs - other.atMs);
+  }
   return { seed, product, nodes, clients, ttlMs, faults };
 }
 

@@ -167,8 +167,33 @@ export const applicationBugs: readonly PlantedBug[] = [
   }),
   inMachine('early-call-executed', 'executes a call before an earlier one of its node that was lost', {
     file: 'synod/machine/sessions.ts',
-    from: 'if (after > session.last) return',
-    to: 'if (false) return',
+    from: '|| after > session.last',
+    to: '',
+  }),
+  inMachine('session-forgets-calls', 'does not record the last call of an entry as executed', {
+    file: 'synod/machine/sessions.ts',
+    from: 'session.last = last;',
+    to: 'session.last = Math.max(0, last - 1);',
+  }),
+  inMachine('chain-not-checked', 'applies changes that were computed from another state', {
+    file: 'synod/machine/replicated-machine.ts',
+    from: 'if (previous !== root.head) return false;',
+    to: '',
+  }),
+  inMachine('chain-not-continued', 'begins a new chain of entries after an election', {
+    file: 'synod/machine/evaluator.ts',
+    from: 'this.#head = root.head;',
+    to: 'this.#head = 0;',
+  }),
+  inMachine('view-forgets-key', 'drops a change in flight when an earlier one of its key is committed', {
+    file: 'synod/state/working-tree.ts',
+    from: 'if (pending?.last === change)',
+    to: 'if (pending)',
+  }),
+  inMachine('view-forgets-list', 'drops the changes in flight of an array when the first is committed', {
+    file: 'synod/state/working-tree.ts',
+    from: 'this.#lists.get(change.container)?.last === change',
+    to: 'true',
   }),
   inMachine(
     'aborted-call-called-definite',

@@ -1,4 +1,7 @@
-/** An application that replicates a machine with `open`: a list to which every process appends its own numbers. */
+/**
+ * An application that replicates a machine with `open`: a list to which every process appends its own numbers. Each start
+ * of a process deploys other code, and a restart also a new version.
+ */
 import { type Application, freshMs, type Stage } from '@synod/simulator/internal/applications';
 import type * as synod from 'synod';
 import { Tasks } from './tasks.js';
@@ -9,6 +12,10 @@ interface State {
   /** The positions whose timer has not fired yet. */
   readonly waiting: Set<number>;
   hasRungTwice: boolean;
+  /** Counts the items in another way. Version 2 has an object in place of the number. */
+  count: number | { value: number };
+  /** Depends on the release, the clock and random numbers. */
+  recent: { readonly position: number; readonly text: string }[];
 }
 
 type ListNode = synod.Node<State, { append: (state: State, write: number) => number }>;
@@ -21,25 +28,12 @@ export function machineApplication(stage: Stage, { machine, open }: typeof synod
   const { deployment, progress } = stage;
   const list = new TrueList(stage);
   const probesNodes = stage.random.chance(0.5);
+  const releases = new Map<string, number>();
   return async (process) => {
-    // Defined at each start, as by a program that is loaded again.
-    const definition = machine({
-      initial: { list: [], waiting: new Set(), hasRungTwice: false } as State,
-      timers: {
-        ring(state, position: number) {
-          if (!state.waiting.delete(position)) state.hasRungTwice = true;
-        },
-      },
-      commands: {
-        append(state, write: number, { after }) {
-          if (write % timerEvery === 0) {
-            state.waiting.add(state.list.length);
-            after(30, 'ring', state.list.length);
-          }
-          return state.list.push(write);
-        },
-      },
-    });
+    const release = (releases.get(process.host.id) ?? 0) + 1;
+    releases.set(process.host.id, release);
+    // A new cluster begins with the version of its first leader, which all founders must have.
+    const definition = releaseOf(machine, release, release > 1 && list.items.length > 0);
     const node: ListNode = await open({ ...deployment.nodeOptions(process.host), machine: definition });
     deployment.opened(process, node);
     const tasks = new Tasks(stage, process);
@@ -47,6 +41,11 @@ export function machineApplication(stage: Stage, { machine, open }: typeof synod
     follow(tasks, node, list);
     checkTimers(tasks, node, list);
     lead(tasks, node, list);
+    const { coverage } = deployment.world;
+    tasks.repeat(1000, () => {
+      if (node.isReady && release > 1)
+        coverage.reach(node.version === 1 ? 'nodes ran different code' : 'a machine was migrated');
+    });
     if (probesNodes) {
       const limits = { timeoutMs: 1500 };
       const read = () => node.read(() => 0, limits);
@@ -57,6 +56,36 @@ export function machineApplication(stage: Stage, { machine, open }: typeof synod
     }
     await tasks.closeAtShutdown(() => node.close());
   };
+}
+
+/** Returns the machine of a release. */
+function releaseOf(machine: typeof synod.machine, release: number, hasNewVersion: boolean) {
+  const initial: State = { list: [], waiting: new Set(), hasRungTwice: false, count: 0, recent: [] };
+  const timers = {
+    ring(state: State, position: number) {
+      if (!state.waiting.delete(position)) state.hasRungTwice = true;
+    },
+  };
+  const commandsOf = (count: (state: State) => number) => ({
+    append(state: State, write: number, { after }: synod.CommandContext<{ ring: number }>) {
+      const position = state.list.push(write) - 1;
+      if (write % timerEvery === 0) {
+        state.waiting.add(position);
+        after(30, 'ring', position);
+      }
+      const text = `${release} ${Date.now()} ${Math.random()}`;
+      state.recent = [
+        ...state.recent.filter((item) => item.position > position - 8 - release),
+        { position, text },
+      ];
+      return count(state);
+    },
+  });
+  const previous = machine({ initial, timers, commands: commandsOf((state) => ++(state.count as number)) });
+  if (!hasNewVersion) return previous;
+  const migrate = (old: State): State => ({ ...old, count: { value: Number(old.count) } });
+  const commands = commandsOf((state) => ++(state.count as { value: number }).value);
+  return machine({ previous, initial: migrate(initial), migrate, timers, commands });
 }
 
 /** The list, as far as any node has shown it. All nodes must show the same. */

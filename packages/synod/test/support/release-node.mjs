@@ -1,0 +1,87 @@
+// One node as a process of its own, with handlers that differ between processes or are faulty. Its argument is JSON with
+// the options of `open`, and with `migration` for version 2. Each line of its input is a request [number, name, ...arguments].
+import { createHash, randomUUID } from 'node:crypto';
+import { createInterface } from 'node:readline';
+import { machine, open } from 'synod';
+
+const { migration, ...options } = JSON.parse(process.argv[2]);
+const kill = process.kill.bind(process);
+const spin = (ms) => {
+  for (const end = Date.now() + ms; Date.now() < end; );
+};
+const faults = {
+  slow: () => spin(5000),
+  endless: () => spin(Number.POSITIVE_INFINITY),
+  exit: () => process.exit(1),
+  // Cannot be intercepted, like the end of the memory.
+  crash: () => kill(process.pid, 'SIGKILL'),
+  crashToo: () => kill(process.pid, 'SIGKILL'),
+};
+const definition = {
+  initial: { calls: new Map(), rows: [] },
+  timers: { ...faults, healthy: () => console.log('the healthy timer fires') },
+  commands: {
+    ...faults,
+    start: (_, names, { after }) => names.forEach((name, at) => void after(2000, name, at)),
+    fill: ({ rows }) => rows.push(...Array.from({ length: 1000 }, () => ({ text: randomUUID().repeat(28) }))),
+    record({ calls }, call) {
+      calls.set(call, calls.has(call) ? 'twice' : `${process.pid} ${new Date().getHours()} ${randomUUID()}`);
+      return calls.get(call);
+    },
+  },
+};
+function migrate({ calls, rows }) {
+  console.log('migrate runs');
+  faults[migration]?.();
+  return { calls, rows: rows.map(({ text }) => ({ text, id: Math.random() })) };
+}
+
+const previous = machine(definition);
+const node = await open({
+  ...options,
+  machine: migration ? machine({ ...definition, previous, migrate }) : previous,
+});
+const answers = [];
+const requests = {
+  call: (name, input) => node.commands[name](input, { timeoutMs: 60_000 }),
+  lead: () => node.transferLeadership(node.id),
+  version: () => node.version,
+  status: async () => (await node.status()).engine,
+  hash: () =>
+    node.read(
+      ({ calls, rows }) =>
+        createHash('sha1')
+          .update(JSON.stringify([...calls, rows]))
+          .digest('hex'),
+      { timeoutMs: 60_000 },
+    ),
+  rows: () => node.read(({ rows }) => rows.length),
+  /** Makes calls, 1000 at a time. */
+  async load(count) {
+    const end = answers.length + count;
+    const work = async () => {
+      while (answers.length < end) {
+        const number = answers.push('') - 1;
+        answers[number] = await requests.call('record', number);
+      }
+    };
+    await Promise.all(Array.from({ length: 1000 }, work));
+  },
+  made: () => answers.length,
+  /** Returns the number of calls that were executed once, in their place, and with the result that was answered. */
+  right: () =>
+    node.read(
+      ({ calls }) =>
+        [...calls].filter(([call, value], at) => call === at && value !== 'twice' && value === answers[at])
+          .length,
+    ),
+};
+
+createInterface({ input: process.stdin }).on('line', async (line) => {
+  const [number, name, ...args] = JSON.parse(line);
+  const reply = await Promise.resolve(requests[name](...args)).then(
+    (value) => ({ value }),
+    ({ code, effect, message }) => ({ error: { code, effect, message } }),
+  );
+  console.log(`reply ${number} ${JSON.stringify(reply)}`);
+});
