@@ -15,12 +15,7 @@ const visits = machine({
   },
 });
 
-const node = await open({
-  machine: visits,
-  id: 'n1',
-  directory,
-  ...(end === 'close' && { snapshotEntries: 1 }),
-});
+const node = await open({ machine: visits, id: 'n1', directory });
 await node.commands.visit('/');
 console.log(await node.read((state) => [state.pages.get('/'), state.bytes]));
 if (end === 'close') await node.close();

@@ -33,6 +33,8 @@ export type CallMessage = readonly [
   token: string,
   /** Number of the oldest open call. The results of earlier calls can be deleted. */
   lowest: number,
+  /** Whether the call was sent on an earlier connection. */
+  isResent?: boolean,
 ];
 
 /** Reads a view once. */

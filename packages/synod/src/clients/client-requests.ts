@@ -36,10 +36,10 @@ export async function call(
   return await ask(connection, number, command, settings, {
     bytes,
     isCall: true,
-    message: (lowest) =>
+    message: (lowest, isResent) =>
       Date.now() > lastMs
         ? undefined
-        : [number, 'call', command, input, key, timeoutMs, connection.token, lowest],
+        : [number, 'call', command, input, key, timeoutMs, connection.token, lowest, isResent],
   });
 }
 

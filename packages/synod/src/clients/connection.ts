@@ -28,7 +28,7 @@ export interface ClientSocket {
 /** An open call, read or subscription. */
 export interface OpenRequest {
   /** Returns the message; `undefined` if it must not be sent any more. `lowest` is the oldest open call or read. */
-  readonly message: (lowest: number) => ClientMessage | undefined;
+  readonly message: (lowest: number, isResent: boolean) => ClientMessage | undefined;
   /** Size of the input of a call or read, in bytes; `undefined` for a subscription. */
   readonly bytes: number | undefined;
   /** Whether the request can change the state. */
@@ -199,7 +199,7 @@ export class ClientConnection {
 
   #send(request: OpenRequest): void {
     const [lowest = 1] = this.#window;
-    const message = this.#socket && request.message(lowest);
+    const message = this.#socket && request.message(lowest, request.sent > 0);
     if (message === undefined) return;
     request.sent++;
     this.#socket?.send(encodeMessage(message));

@@ -188,8 +188,17 @@ export class ServedClient {
   }
 
   async #call(message: CallMessage, signal: AbortSignal): Promise<void> {
-    const [number, , name, given, givenKey, givenTimeoutMs, token = crypto.randomUUID(), lowest = 1] =
-      message;
+    const [
+      number,
+      ,
+      name,
+      given,
+      givenKey,
+      givenTimeoutMs,
+      token = crypto.randomUUID(),
+      lowest = 1,
+      isResent,
+    ] = message;
     const { machine, calls } = this.#offer.node;
     const key = givenKey === undefined ? undefined : parseKey(givenKey);
     const timeoutMs = parseTimeout(givenTimeoutMs, callTimeoutMsMax);
@@ -198,6 +207,7 @@ export class ServedClient {
       token: this.#token,
       number: parseInteger(number, 'the number of the call', 1),
       lowest: parseInteger(lowest, 'the number of the oldest call', 1, number),
+      isResent: isResent === true,
     };
     // Validation is awaited here and not by the node, where it would hold up the calls of other clients.
     const valid = validInput(machine.schemas, name, given, signal);

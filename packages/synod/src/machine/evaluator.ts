@@ -59,9 +59,8 @@ const handlerBytesMax = 64 * 1024 * 1024;
 const stepBytesMax = 1024 * 1024;
 /** Depth of the root, which leaves results and inputs their full nesting depth inside of sessions and timers. */
 const rootDepth = -10;
-/** Uptime after a change of the leader in which timers, and the calls of reconnecting clients, may be repetitions. */
+/** A timer that is due this soon after a change of the leader may have fired there, in milliseconds of uptime. */
 const suspectTimersMs = 2000;
-const suspectClientsMs = 10_000;
 /** The first failure of a timer is reported, and then one of this many: at most about one in ten minutes. */
 const failuresPerReport = 64;
 
@@ -185,12 +184,7 @@ export class Evaluator {
   #call(step: Step, request: Extract<Request, { type: 'calls' }>): boolean {
     const { guard } = this.#parts;
     const { root, notices } = step;
-    const areClientsSuspect = root.uptimeMs < this.#inheritedMs + suspectClientsMs;
-    const isSuspect =
-      request.isResent ||
-      request.calls.some(
-        ({ name, client }) => (client !== undefined && areClientsSuspect) || guard?.suspects(name),
-      );
+    const isSuspect = request.isResent || request.calls.some(({ name }) => guard?.suspects(name));
     if (request.isResent) this.#repeatedMs = root.uptimeMs;
     const execute = (command: Command, number: number) => {
       const { name, client } = command;

@@ -30,6 +30,8 @@ export interface ClientCall {
   readonly number: number;
   /** Number of the oldest call for whose result the client still waits. */
   readonly lowest: number;
+  /** Whether the client has sent it before. The leader learns that only for the whole request. */
+  readonly isResent?: boolean;
 }
 
 /** A command and its sequence number within the session. */

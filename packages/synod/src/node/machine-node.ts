@@ -201,7 +201,14 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#stopTasks();
     this.#tasks?.stopTicks();
-    await node.close({ drain: () => this.#calls.drain() }).catch((error: unknown) => {
+    const drain = async () => {
+      await this.#calls.drain();
+      // For a backup from the directory. Later entries are not in the snapshot, so nobody may see their effects here.
+      const saved = node.takeSnapshot();
+      this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
+      await saved;
+    };
+    await node.close({ drain }).catch((error: unknown) => {
       // The port for clients must not keep the process alive.
       this.stop().catch(() => undefined);
       throw error;

@@ -20,6 +20,8 @@ const againMs = 30_000;
 const againMsMax = 10 * 60_000;
 /** Time for which calls wait for a first attempt, in milliseconds. It is below their default time limit. */
 const frozenMs = 8000;
+/** Size up to which a state is migrated on a full disk, in bytes. */
+const smallBytesMax = 64 * 1024;
 
 /** The migrations of one process. */
 export class Migrations {
@@ -67,9 +69,12 @@ export class Migrations {
     const version = this.#nextVersion();
     if (this.#upgrade?.index !== committed.root.index || this.#upgrade.version !== version)
       this.#upgrade = version === undefined ? undefined : this.#compute(version);
+    // A large state would use up the reserve of a full disk, which deletions need.
+    if (this.#node.platform.storage.space?.isFull && (this.#upgrade?.body.length ?? 0) > smallBytesMax)
+      this.#upgrade = this.#giveUp('the disk is full');
     await Promise.all([
       tasks.submit({ type: 'migration', attempt: undefined }),
-      this.#upgrade && tasks.submit(this.#upgrade),
+      this.#upgrade && tasks.submit(this.#upgrade, this.#upgrade.body.length <= smallBytesMax),
     ]);
   }
 
@@ -97,10 +102,13 @@ export class Migrations {
       this.#durationMs = Math.ceil(clock.now() - startMs);
       return { type: 'upgrade', version, index: root.index, body };
     } catch (error) {
-      this.#warn(describeThrown(error));
-      this.#againMs = clock.now() + againMs;
-      return undefined;
+      return this.#giveUp(describeThrown(error));
     }
+  }
+
+  #giveUp(problem: string): undefined {
+    this.#warn(problem);
+    this.#againMs = this.#node.platform.clock.now() + againMs;
   }
 
   /** Returns the newest version that all members have, if the state should be migrated to it now. */

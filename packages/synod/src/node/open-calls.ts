@@ -276,7 +276,7 @@ export class OpenCalls {
     let after = first.number - 1;
     while (after >= this.#lowest && !this.#calls.has(after)) after--;
     if (after < this.#lowest) after = 0;
-    const isResent = first.batch !== undefined;
+    const isResent = calls.some(({ batch, client }) => batch !== undefined || client?.isResent);
     const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, isResent, calls });
     for (const call of calls) {
       call.attempts++;
