@@ -274,7 +274,11 @@ export class Evaluator {
     });
     if ('code' in effects) return effects;
     const { result, edits, timers } = effects;
-    const tooLarge = writer.write(edits, plainSize(result) + plainSize(timers), handlerBytesMax);
+    const tooLarge = writer.write(
+      edits,
+      plainSize(result) + (timers.length && plainSize(timers)),
+      handlerBytesMax,
+    );
     if (tooLarge !== undefined) {
       const message = `the changes and the result of ${name} have ${tooLarge} bytes: at most ${handlerBytesMax} are allowed, so split the work into smaller calls`;
       return { code: 'TOO_LARGE', message };

@@ -149,7 +149,7 @@ export class Sessions {
       if (!isOwn) notices.push(['answered', id, last, answer]);
       if (isOwn && 'result' in answer) answers.push(last, answer.result);
       else answers.push(-last, isOwn ? answer : undefined);
-      bytes += answerBytes + plainSize(answers.at(-1));
+      bytes += answerBytes + plainSize(answers[answers.length - 1]);
     }
     if (answers.length > 0) {
       session.requests.set(last, [bytes, answers]);

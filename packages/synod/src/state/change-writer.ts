@@ -53,39 +53,42 @@ export class ChangeWriter {
   write({ drafts, origins }: Edits, bytes = 0, bytesMax = Number.POSITIVE_INFINITY): number | undefined {
     this.#origins = origins;
     this.#indexes = undefined;
-    const [builds, writes, all]: [unknown[], unknown[], Change[]] = [[], [], []];
+    const { changes, tokens } = this;
+    const first = changes.length;
+    const writes: unknown[] = [];
+    let builds: Recipe[] | undefined;
+    let total = bytes;
     for (const draft of drafts) {
-      const [changes, number, { isCleared }] = [draft.changes(), this.#numberOf(draft), draft];
-      if (isCleared) writes.push(operations.clear, number);
-      for (const change of changes) {
-        all.push(change);
-        if (change.type === 'delete') {
-          if (!isCleared) writes.push(operations.delete, number, change.key);
-          continue;
-        }
+      const number = this.#numberOf(draft);
+      if (draft.isCleared) writes.push(operations.clear, number);
+      let at = changes.length;
+      for (draft.addChanges(changes); at < changes.length; at++) {
+        const change = changes[at] as Change;
+        if (change.type === 'delete' && draft.isCleared) continue;
         const recipe = this.#describeChange(draft, change);
-        if (change.type !== 'splice')
-          writes.push(recipe ? operations.setBuilt : operations.set, number, change.key);
-        else
+        if (change.type === 'splice')
           writes.push(
             recipe ? operations.spliceBuilt : operations.splice,
             number,
             change.position,
             change.count,
           );
-        if (recipe) builds.push(operations.build, recipe);
-        else writes.push(change.value);
+        else writes.push(recipe ? operations.setBuilt : operations[change.type], number, change.key);
+        total += plainSize(writes[writes.length - 1]) + plainSize(recipe ?? change.value);
+        if (recipe) {
+          builds ??= [];
+          builds.push(recipe);
+        } else if (change.type !== 'delete') writes.push(change.value);
       }
     }
-    const total = bytes + plainSize(builds) + plainSize(writes);
-    if (total > bytesMax) return total;
-    this.bytes += total;
-    for (const token of builds) this.tokens.push(token);
-    for (const token of writes) this.tokens.push(token);
-    for (const change of all) {
-      this.changes.push(change);
-      this.#tree.add(change);
+    if (total > bytesMax) {
+      changes.length = first;
+      return total;
     }
+    this.bytes += total;
+    if (builds) for (const recipe of builds) tokens.push(operations.build, recipe);
+    for (const token of writes) tokens.push(token);
+    for (let at = first; at < changes.length; at++) this.#tree.add(changes[at] as Change);
     return undefined;
   }
 

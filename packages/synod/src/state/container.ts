@@ -9,6 +9,16 @@ export type Key = string | number | bigint | boolean | null | undefined;
 /** A container with keys. A set maps each element to itself. */
 export type Keyed = Record<string, unknown> | Map<Key, unknown> | Set<Key>;
 
+/** Stands for an object, map or set in the functions that read one. */
+export abstract class KeyedView {
+  [name: string]: unknown;
+  /** Number of keys of a map or set. */
+  abstract readonly size: number;
+  abstract has(key: Key): boolean;
+  abstract get(key: Key): unknown;
+  abstract keys(): Iterable<Key>;
+}
+
 /** Any container. */
 export type Container = Keyed | unknown[];
 
@@ -24,19 +34,20 @@ export function isContainer(value: unknown): value is Container {
 
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */
 export function keysOf(container: Keyed): Iterable<Key> {
+  if (container instanceof KeyedView) return container.keys();
   return container instanceof Map || container instanceof Set ? container.keys() : Object.keys(container);
 }
 
 /** Returns whether a key exists. */
 export function hasKey(container: Keyed, key: Key): boolean {
-  return container instanceof Map || container instanceof Set
+  return container instanceof Map || container instanceof Set || container instanceof KeyedView
     ? container.has(key)
     : Object.hasOwn(container, String(key));
 }
 
 /** Returns the value of a key; `undefined` if the key does not exist. */
 export function valueAt(container: Keyed, key: Key): unknown {
-  if (container instanceof Map) return container.get(key);
+  if (container instanceof Map || container instanceof KeyedView) return container.get(key);
   if (container instanceof Set) return container.has(key) ? key : undefined;
   const name = String(key);
   return Object.hasOwn(container, name) ? container[name] : undefined;

@@ -72,8 +72,8 @@ export abstract class Draft<Base extends Container = Container> implements Place
 
   /** Copies the values that were written, so that nothing else refers to them. Returns whether there are changes. */
   abstract settle(): boolean;
-  /** Returns the changes, once they are settled. All positions refer to the array as it was before them. */
-  abstract changes(): readonly Change[];
+  /** Appends the settled changes to a list. All positions refer to the array as it was before them. */
+  abstract addChanges(changes: Change[]): void;
   /** Whether the changes delete all old keys of a map or set. */
   abstract readonly isCleared: boolean;
 

@@ -26,8 +26,7 @@ abstract class KeyedDraft extends Draft<Keyed> {
   /** Number of keys of a map or set. */
   get size(): number {
     this.owner.checkReadable(this.base);
-    const base = this.base;
-    return (base instanceof Map || base instanceof Set ? base.size : 0) + this.#growth;
+    return Number(this.base.size) + this.#growth;
   }
 
   contains(key: Key): boolean {
@@ -101,15 +100,13 @@ abstract class KeyedDraft extends Draft<Keyed> {
     return values.size > 0;
   }
 
-  changes(): readonly Change[] {
+  addChanges(changes: Change[]): void {
     const { container } = this;
-    const changes: Change[] = [];
     this.#values?.forEach((value, key) => {
       if (value === deleted || this.#moved?.has(key) === true)
         changes.push({ type: 'delete', container, key, value: undefined });
       if (value !== deleted) changes.push({ type: 'set', container, key, value });
     });
-    return changes;
   }
 
   #has(key: Key): boolean {

@@ -145,9 +145,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     return !isWhole || this.#tail.length > 0 || this.#replaced !== undefined;
   }
 
-  changes(): readonly Change[] {
+  addChanges(changes: Change[]): void {
     const [base, tail, start] = [this.base, this.#tail, this.#start];
-    const changes: Change[] = [];
     const splice = (position: number, count: number, value: readonly unknown[]) => {
       if (count + value.length > 0)
         changes.push({ type: 'splice', container: this.container, position, count, value });
@@ -159,7 +158,6 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       [end, kept] = [end - 1, kept - 1];
     splice(this.#to - start, end - this.#to, tail.slice(0, kept));
     splice(0, this.#from - start, []);
-    return changes;
   }
 
   /** Returns the element to store for a value of the handler. */

@@ -54,6 +54,7 @@ export function copyPlain(value: unknown, subject: string, depth = 0, listener?:
  * times this estimate.
  */
 export function plainSize(value: unknown): number {
+  if (typeof value === 'number') return 8;
   if (typeof value === 'string' || value instanceof Uint8Array) return 8 + value.length;
   if (typeof value === 'bigint') return 8 + value.toString(16).length;
   if (typeof value !== 'object' || value === null) return 8;

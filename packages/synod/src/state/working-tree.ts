@@ -7,6 +7,7 @@ import {
   hasKey,
   type Key,
   type Keyed,
+  KeyedView,
   keysOf,
   spliceList,
   startOf,
@@ -38,9 +39,9 @@ export class WorkingTree {
       this.#lists.set(container, { copy, last: change });
       return spliceList(copy, position, count, value);
     }
-    const overlay = this.#overlays.get(change.container) ?? new Overlay(change.container);
-    this.#overlays.set(change.container, overlay);
-    overlay.add(change);
+    const overlay = this.#overlays.get(change.container);
+    if (overlay === undefined) this.#overlays.set(change.container, new Overlay(change));
+    else overlay.add(change);
   }
 
   /** Moves the oldest changes to the committed tree. Their values keep their identity, because later changes refer to them. */
@@ -48,8 +49,7 @@ export class WorkingTree {
     for (const change of changes) {
       tree.apply(change);
       if (change.type !== 'splice') {
-        if (this.#overlays.get(change.container)?.retire(change) === 0)
-          this.#overlays.delete(change.container);
+        if (this.#overlays.get(change.container)?.retire(change)) this.#overlays.delete(change.container);
       } else if (
         change.container.length < keptLengthMin &&
         this.#lists.get(change.container)?.last === change
@@ -61,63 +61,78 @@ export class WorkingTree {
 
 type KeyChange = Exclude<Change, { type: 'splice' }>;
 
-/** An object, map or set with its changes in flight, without a copy. Of a Map, it has only `size`, `has`, `get` and `keys`. */
-class Overlay extends Map<Key, unknown> {
-  readonly #base: Keyed;
-  /** For each key its last change, and the change that has put it at the end. In the order of the latter. */
-  readonly #pending = new Map<Key, { last: KeyChange; appended: KeyChange | undefined }>();
-  #size: number;
+/** The last change of a key, and the change that has put the key at the end. */
+interface Pending {
+  readonly last: KeyChange;
+  appended: KeyChange | undefined;
+}
 
-  constructor(base: Keyed) {
+/** An object, map or set with its changes in flight, without a copy. */
+class Overlay extends KeyedView {
+  size: number;
+  readonly #base: Keyed;
+  #newest: Pending | undefined;
+  /** The changed keys in the order in which they were appended. Most overlays have only one, and need no map. */
+  #all: Map<Key, Pending> | undefined;
+
+  constructor(change: KeyChange) {
     super();
-    this.#base = base;
-    this.#size = base instanceof Map || base instanceof Set ? base.size : Number.NaN;
+    this.#base = change.container;
+    this.size = this.#base instanceof Map || this.#base instanceof Set ? this.#base.size : 0;
+    this.add(change);
   }
 
   add(change: KeyChange): void {
     const { type, key } = change;
+    const before = this.#pending(key);
     const growth = Number(type === 'set') - Number(this.has(key));
-    this.#size += growth;
-    if (growth !== 0) this.#pending.delete(key);
-    this.#pending.set(key, {
-      last: change,
-      appended: growth > 0 ? change : this.#pending.get(key)?.appended,
-    });
+    if (this.#newest && !before) this.#all ??= new Map().set(this.#newest.last.key, this.#newest);
+    this.size += growth;
+    this.#newest = { last: change, appended: growth === 0 ? before?.appended : undefined };
+    if (growth > 0) {
+      this.#newest.appended = change;
+      this.#all?.delete(key);
+    }
+    this.#all?.set(key, this.#newest);
   }
 
-  /** Forgets a change that the base now has. Returns the number of keys that still have changes. */
-  retire(change: KeyChange): number {
-    const pending = this.#pending.get(change.key);
-    if (pending?.last === change) this.#pending.delete(change.key);
+  /** Forgets a change that the base now has. Returns whether it was the last. */
+  retire(change: KeyChange): boolean {
+    const pending = this.#pending(change.key);
+    if (pending?.last === change) this.#all?.delete(change.key);
     else if (pending?.appended === change) pending.appended = undefined;
-    return this.#pending.size;
+    return this.#newest?.last === change;
   }
 
-  override get size(): number {
-    return this.#size;
-  }
-
-  override has(key: Key): boolean {
-    const pending = this.#pending.get(key);
+  has(key: Key): boolean {
+    const pending = this.#pending(key);
     return pending === undefined ? hasKey(this.#base, key) : pending.last.type === 'set';
   }
 
-  override get(key: Key): unknown {
-    const pending = this.#pending.get(key);
+  get(key: Key): unknown {
+    const pending = this.#pending(key);
     return pending === undefined ? valueAt(this.#base, key) : pending.last.value;
   }
 
-  override keys(): MapIterator<Key> {
+  keys(): Iterable<Key> {
     if (this.#base instanceof Map || this.#base instanceof Set) return this.#keys();
     // An object lists its integer keys first.
-    return Object.keys(Object.fromEntries(Array.from(this.#keys(), (key) => [key, 0]))).values();
+    return Object.keys(Object.fromEntries(Array.from(this.#keys(), (key) => [key, 0])));
   }
 
   *#keys(): Generator<Key, undefined> {
     for (const key of keysOf(this.#base)) {
-      const pending = this.#pending.get(key);
+      const pending = this.#pending(key);
       if (pending === undefined || (pending.last.type === 'set' && pending.appended === undefined)) yield key;
     }
-    for (const [key, { appended }] of this.#pending) if (appended !== undefined) yield key;
+    for (const pending of this.#all?.values() ?? [this.#newest])
+      if (pending?.appended) yield pending.last.key;
+  }
+
+  #pending(key: Key): Pending | undefined {
+    if (this.#all !== undefined) return this.#all.get(key);
+    // As in a Map, NaN equals itself, and -0 equals 0.
+    const own = this.#newest?.last.key;
+    return own === key || Object.is(own, key) ? this.#newest : undefined;
   }
 }

@@ -4,14 +4,19 @@ import { bugsIn, type PlantedBug, type SourceChange } from '../bugs/planted-bug.
 
 /** Returns a function that defines a bug which shows in the runs of one product, and perhaps only under some faults. */
 function bugsOf(product: 'store' | 'machine') {
-  return (name: string, about: string, change: SourceChange, ...faults: readonly string[]): PlantedBug => {
+  return (
+    name: string,
+    about: string,
+    change: SourceChange | readonly SourceChange[],
+    ...faults: readonly string[]
+  ): PlantedBug => {
     const options = { product, ...(faults.length > 0 && { faults }) };
     return bugsIn<typeof synod>(
       'synod',
       'index.ts',
       (changed) => ({ synod: changed }),
       options,
-    )(name, about, change);
+    )(name, about, ...[change].flat());
   };
 }
 
@@ -175,11 +180,19 @@ export const applicationBugs: readonly PlantedBug[] = [
     from: 'session.last = last;',
     to: 'session.last = Math.max(0, last - 1);',
   }),
-  inMachine('chain-not-checked', 'applies changes that were computed from another state', {
-    file: 'synod/machine/replicated-machine.ts',
-    from: 'if (previous !== root.head) return false;',
-    to: '',
-  }),
+  // The second change alone is harmless. It makes void entries frequent.
+  inMachine('chain-not-checked', 'applies what a new leader has computed before it had applied its log', [
+    {
+      file: 'synod/machine/replicated-machine.ts',
+      from: 'if (previous !== root.head) return false;',
+      to: '',
+    },
+    {
+      file: 'synod/node/proposer.ts',
+      from: 'await this.#node.read(() => undefined);',
+      to: 'await undefined;',
+    },
+  ]),
   inMachine('chain-not-continued', 'begins a new chain of entries after an election', {
     file: 'synod/machine/evaluator.ts',
     from: 'this.#head = root.head;',
