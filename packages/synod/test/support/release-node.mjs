@@ -77,11 +77,13 @@ const requests = {
     ),
 };
 
-createInterface({ input: process.stdin }).on('line', async (line) => {
+createInterface({ input: process.stdin }).on('line', (line) => void answer(line));
+
+async function answer(line) {
   const [number, name, ...args] = JSON.parse(line);
   const reply = await Promise.resolve(requests[name](...args)).then(
     (value) => ({ value }),
     ({ code, effect, message }) => ({ error: { code, effect, message } }),
   );
   console.log(`reply ${number} ${JSON.stringify(reply)}`);
-});
+}
