@@ -1,6 +1,5 @@
 /** Implements `open`: a machine on the real disk and network. */
 
-import { InvalidArgumentError } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   applicationOptionNames,
@@ -43,10 +42,6 @@ export async function openMachine<State, Commands, Views>(
   const { backupDirectory, backupIntervalMs, backupsKept } = options;
   checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
   copyPlain(parseMachine(machine).initial, 'initial');
-  if (settings.skipCommands?.length)
-    throw new InvalidArgumentError(
-      'skipCommands is set, but the log of a machine holds changes, which cannot be skipped: leave it out',
-    );
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
   const node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
   const opened = await node.open();
