@@ -136,9 +136,21 @@ class TrueList {
 /** Calls the command from several tasks, and reads what all nodes have appended. */
 function append(tasks: Tasks, node: ListNode, list: TrueList): void {
   const isServed = tasks.duty('a command succeeds');
+  const open = new Set<number>();
+  const appendInOrder = async (write: number, limits: synod.CallOptions) => {
+    open.add(write);
+    try {
+      const length = await node.commands.append(write, limits);
+      const [oldest] = open;
+      if (oldest !== write) tasks.fail('writes', `write ${write} has overtaken the open write ${oldest}`);
+      return length;
+    } finally {
+      open.delete(write);
+    }
+  };
   const call = async () => {
     const write = list.next(tasks.process);
-    const outcome = await tasks.call('append', (limits) => node.commands.append(write, limits));
+    const outcome = await tasks.call('append', (limits) => appendInOrder(write, limits));
     if (outcome.error === undefined) {
       list.saw(outcome.value - 1, write);
       isServed();
