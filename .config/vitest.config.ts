@@ -28,7 +28,7 @@ const notNow = isLong
   ? []
   : [
       'apps/cluster/test/overwrites.test.ts',
-      'apps/lab/test/client/faults.test.ts',
+      'apps/lab/test/client/{faults,jobs}.test.ts',
       'packages/balancer/test/nginx.e2e.test.ts',
     ];
 const onBothEngines = isLong

@@ -17,6 +17,9 @@ export interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** How long a call that can continue in the background waits for the store, in milliseconds. */
+export const startPatienceMs = 2000;
+
 /**
  * Checks `signal` and `timeoutMs`, and that there are no unknown options.
  *

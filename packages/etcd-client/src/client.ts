@@ -1,9 +1,13 @@
-/** The client: the one object from which keys, locks, elections and the registry are reached. */
+/** The client: the one object from which keys, locks, elections, jobs and the registry are reached. */
 import { parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
 import { Connection } from './connection/connection.js';
 import { type ClientOptions, type ConnectOptions, openChannels, optionNames } from './connection/settings.js';
 import type { CloseOptions } from './connection/shutdown.js';
+import type { JobOptions, Ownership } from './jobs/job.js';
+import { Scheduler } from './jobs/schedule.js';
+import type { Schedule, ScheduledRun, ScheduleOptions } from './jobs/schedule-types.js';
+import { type Share, share } from './jobs/share.js';
 import { parseFormat, type Schema } from './keys/formats.js';
 import { type Keys, PrefixKeys } from './keys/keys.js';
 import { Prefix } from './keys/ranges.js';
@@ -100,6 +104,46 @@ export interface Client extends AsyncDisposable {
   /** Yields the leader of an election, or `undefined` if there is none: first the current one, then after each change. */
   leader(name: string, options?: StreamOptions): AsyncIterable<Leader | undefined>;
   /**
+   * Runs a cron job. Call it in every process: each occurrence starts in one of them, whatever their clocks say. Occurrences
+   * that fall into a failover or a deploy start late. Runs that throw, are lost or are missed are recorded, and reported to
+   * `onWarning`. A second call with the same name and client replaces the first.
+   *
+   * @param expression - Minute, hour, day, month and weekday, or six fields that begin with the second. If processes give
+   * different ones, all follow the process that has changed it last, while that lives.
+   * @param work - Should stop when its signal is aborted. The run lasts until the promise that it returns settles.
+   * @returns Resolves when the store has the schedule, or after two seconds without an answer: it then starts when the store
+   * is back. Rejects at once if the expression is wrong.
+   * @example
+   * ```ts
+   * await client.schedule('invoices', '0 3 * * *', ({ scheduledAt }) => sendInvoices(scheduledAt), { timeZone: 'Europe/Berlin' });
+   * ```
+   */
+  schedule(
+    name: string,
+    expression: string,
+    work: (run: ScheduledRun) => unknown,
+    options?: ScheduleOptions,
+  ): Promise<Schedule>;
+  /**
+   * Spreads the parts of a job evenly over the processes that call it. Each part has one owner at a time, and as few as possible
+   * move when a process comes or goes. A second call with the same name and client replaces the first.
+   *
+   * @param parts - Up to 10,000 names, such as those of mailboxes, tenants or partitions.
+   * @param work - Called for each part that this process gets, which it owns until the signal is aborted. The part moves only
+   * after the returned promise has settled. Work that throws is called again after one to ten seconds.
+   * @returns Resolves when this process has joined, or after two seconds without an answer: it then joins when the store is back.
+   * @example
+   * ```ts
+   * await client.share('mailboxes', mailboxIds, (mailbox, { signal }) => pollUntilAborted(mailbox, signal));
+   * ```
+   */
+  share(
+    name: string,
+    parts: Iterable<string>,
+    work: (part: string, ownership: Ownership) => unknown,
+    options?: JobOptions,
+  ): Promise<Share>;
+  /**
    * Lists an instance of a service while this process lives and `isReady` returns true. After an outage, it is listed
    * again. Resolves when the instance is listed, or has been found not ready.
    */
@@ -110,7 +154,7 @@ export interface Client extends AsyncDisposable {
    */
   discover(service: string, options?: StreamOptions): AsyncIterable<readonly DiscoveredInstance[]>;
   /**
-   * Ends all watches, mirrors and registrations, and aborts the signals of all locks and sessions. It then keeps renewing
+   * Ends all watches, mirrors and registrations, and aborts the signals of all locks, jobs and sessions. It then keeps renewing
    * them and waits for their holders, whose calls still work. Last, it revokes the sessions and disconnects, which takes at
    * most three more seconds. `await using` calls it.
    *
@@ -158,6 +202,9 @@ export function createClient(channels: readonly Channel[], options: ClientOption
     },
     lead: (name, work, given = {}) => lead(connection, name, work, given),
     leader: (name, given = {}) => observeLeader(connection, name, given),
+    schedule: async (name, expression, work, given = {}) =>
+      await new Scheduler(connection, name, expression, work, given).start(),
+    share: (name, parts, work, given = {}) => share(connection, name, parts, work, given),
     register: (service, instance, given = {}) => register(connection, service, instance, given),
     discover: (service, given = {}) => discover(connection, service, given),
     close: (given) => connection.close(given),

@@ -65,3 +65,8 @@ export function hasCode(error: unknown, code: EtcdErrorCode): boolean {
 export function isTransient(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.retryable;
 }
+
+/** Like {@link isTransient}, but whatever the effect of the failed call. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof EtcdError && transientCodes.includes(error.code);
+}

@@ -1,5 +1,5 @@
 /**
- * A client for etcd with typed keys, watches, locks, leader election and service discovery.
+ * A client for etcd with typed keys, watches, cron jobs, locks, leader election and service discovery.
  *
  * @example
  * ```ts
@@ -17,6 +17,16 @@ export { type Client, connect } from './client.js';
 export type { ClientOptions, ConnectOptions, TlsOptions } from './connection/settings.js';
 export type { CloseOptions } from './connection/shutdown.js';
 export { EtcdError, type EtcdErrorCode } from './errors.js';
+export type { JobOptions, Ownership } from './jobs/job.js';
+export type {
+  RunOutcome,
+  RunStatus,
+  Schedule,
+  ScheduledRun,
+  ScheduleOptions,
+  ScheduleStatus,
+} from './jobs/schedule-types.js';
+export type { Share } from './jobs/share.js';
 export type { Schema, SchemaResult } from './keys/formats.js';
 export type {
   Change,
@@ -28,7 +38,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from './keys/keys.js';
-export type { Mirror } from './keys/mirror.js';
+export type { Mirror, MirrorOptions } from './keys/mirror.js';
 export type { Condition, Transaction, TransactionResult, Write } from './keys/transaction.js';
 export type { Leader, LeadOptions } from './recipes/election.js';
 export type { Lock, LockOptions } from './recipes/lock.js';

@@ -1,9 +1,8 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { parseInteger, parseString } from '@synod/core/toolkit';
+import { parseInteger, parseString, sleep } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
 import {
@@ -14,10 +13,10 @@ import {
   type StoreSettings,
 } from '@synod/node';
 import { checkEffects, parseSettings } from '@synod/node/internal';
-import { systemScheduler } from '@synod/node/system';
 import type { OpenStore } from './etcd-server.js';
 import { ClientPort } from './host/client-port.js';
 import { directChannel } from './host/direct-channel.js';
+import { deferInTests, realClock, timeInTests } from './host/fake-timers.js';
 import { StoreHost } from './host/store-host.js';
 import type { NamedMember } from './members/cluster-members.js';
 import { nodeIdOf } from './members/member-addresses.js';
@@ -77,7 +76,8 @@ const leaderTimeoutMs = 10_000;
 
 /**
  * Starts a cluster that speaks etcd's v3 API on loopback ports, and resolves when it accepts writes. It creates no
- * files and no processes. For durable data and TLS, use {@link embed} or the command `synod etcd`.
+ * files and no processes. For durable data and TLS, use {@link embed} or the command `synod etcd`. Under the fake
+ * timers of Vitest or Jest, the nodes keep the real time, and `client` follows the fake one.
  *
  * @param options - Number of nodes, port and settings.
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with the code `LISTEN_FAILED` when `port` is in use.
@@ -118,7 +118,7 @@ class Cluster implements Etcd {
   readonly founders: readonly NamedMember[];
   readonly network = new MemoryNetwork({
     clusterId: randomBytes(8).toString('hex'),
-    defer: setImmediate,
+    defer: deferInTests,
     laneBytesMax: Number.POSITIVE_INFINITY,
   });
   isClosed = false;
@@ -139,7 +139,7 @@ class Cluster implements Etcd {
     const serving = () =>
       this.#members.find(({ running }) => running?.node.leader !== undefined && !running.node.isBehind)
         ?.running;
-    this.client = createClient([directChannel('the cluster', serving)]);
+    this.client = createClient([directChannel('the cluster', serving, {}, deferInTests)]);
   }
 
   get endpoint(): string {
@@ -162,7 +162,11 @@ class Cluster implements Etcd {
   }
 
   async leader(): Promise<Node> {
-    for (const endMs = performance.now() + leaderTimeoutMs; performance.now() < endMs; await sleep(10)) {
+    for (
+      const endMs = realClock.now() + leaderTimeoutMs;
+      realClock.now() < endMs;
+      await sleep(realClock, 10)
+    ) {
       if (this.isClosed) throw new ClosedError('the cluster');
       const leader = this.nodes.find(({ running }) => running?.node.isLeader);
       if (leader !== undefined) return leader;
@@ -256,7 +260,7 @@ class Node implements EtcdNode {
     if (this.running !== undefined) return;
     await this.#host.port?.listen();
     this.#storage = this.#storage.reopen();
-    const platform = { ...memoryPlatform(this.id, network, this.#storage), scheduler: systemScheduler };
+    const platform = { ...memoryPlatform(this.id, network, this.#storage), ...timeInTests() };
     await this.#host.open({
       platform,
       founders: founders.map(({ id }) => id),

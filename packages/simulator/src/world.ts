@@ -66,6 +66,8 @@ export type RuntimeRule =
   | 'one holder'
   /** Fencing tokens grow, and a guarded write is applied only while its lock is held. */
   | 'fencing'
+  /** No occurrence of a schedule starts twice, or is left out without a record. The record does not grow. */
+  | 'schedules'
   /** A write applies at most once, and never after it failed without effect. Commands apply exactly once, in order. */
   | 'writes'
   /** Reads are current, and watches complete. A mirror equals a revision, and is fresh or says that it is not. */

@@ -29,7 +29,7 @@ async function loadedBy(code: string): Promise<string[]> {
 
 it('a client loads no code of a node', async () => {
   const loaded = await loadedBy(`await synod.connect('127.0.0.1:1').close();`);
-  expect(loaded).toEqual(['balancer', 'core', 'etcd-client', 'synod']);
+  expect(loaded).toEqual(['balancer', 'core', 'croner', 'etcd-client', 'synod']);
 });
 
 it('a machine does not load the store', async () => {

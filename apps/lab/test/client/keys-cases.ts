@@ -132,6 +132,19 @@ export function keys(it: Define): void {
       effect: 'none',
     });
   });
+
+  it('keys with ttlMs expire, also after their client has closed', async (fixture) => {
+    const client = fixture.connect();
+    const keys = client.keys<number>('expiring/');
+    await keys.put('late', 1, { ttlMs: 3_600_000 });
+    await keys.put('put', 1, { ttlMs: 3000 });
+    await keys.update('updated', () => 1, { ttlMs: 3000 });
+    await client.txn({ write: [keys.putting('txn', 1, { ttlMs: 3000 }), keys.putting('never', 1)] });
+    const again = keys.put('late', 2, { ttlMs: 3000, when: [keys.unchanged('late', undefined)] });
+    await expect(again).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
+    await client.close();
+    await expect.poll(() => fixture.keysUnder('expiring/')).toEqual(['late', 'never']);
+  });
 }
 
 export function watches(it: Define): void {

@@ -15,6 +15,8 @@ import { TcpProxy } from './target.js';
 export type Report =
   | { readonly type: 'held'; readonly lockName: string; readonly token: number; readonly atMs: number }
   | { readonly type: 'fenced' }
+  | { readonly type: 'started'; readonly atMs: number }
+  | { readonly type: 'owned'; readonly parts: readonly string[] }
   | { readonly type: 'written'; readonly value: string; readonly revision?: number }
   | { readonly type: 'watching'; readonly from: number }
   | ({ readonly type: 'change' } & Change)
@@ -23,7 +25,7 @@ export type Report =
   | { readonly type: 'instances'; readonly addresses: readonly string[] }
   | { readonly type: 'error'; readonly code: string };
 
-/** A process of worker-process.mjs. It reaches each member through a proxy of its own. */
+/** A process of worker-process.mjs or job-process.mjs. It reaches each member through a proxy of its own. */
 export interface Worker {
   /** Its address in the registry. No other worker ever has it. */
   readonly address: string;
@@ -36,7 +38,6 @@ export interface Worker {
 /** Starts a fault of a worker, and returns the function that ends it. */
 export type WorkerFault = (victim: Worker) => Promise<() => unknown>;
 
-const program = fileURLToPath(new URL('worker-process.mjs', import.meta.url));
 const dayMs = 86_400_000;
 
 /** The workers of one test. */
@@ -45,6 +46,7 @@ export class Workers {
   readonly all: Worker[] = [];
   readonly alive = new Set<Worker>();
   readonly #cluster: EtcdCluster;
+  readonly #program: string;
 
   readonly faults = {
     kill: async (victim) => {
@@ -64,21 +66,23 @@ export class Workers {
     },
   } satisfies Record<string, WorkerFault>;
 
-  constructor(cluster: EtcdCluster) {
+  constructor(cluster: EtcdCluster, program = 'worker-process.mjs') {
+    this.#program = fileURLToPath(new URL(program, import.meta.url));
     this.#cluster = cluster;
     onTestFinished(() => this.stop());
   }
 
   /** Starts another worker. Each prefers a different member than the one before. */
-  async start(): Promise<void> {
+  async start(clockOffsetMs = 0): Promise<void> {
     const { urls, directory } = this.#cluster;
     const name = `worker${this.all.length}`;
     const preferred = urls.splice(this.all.length % urls.length);
     const proxies = await Promise.all([...preferred, ...urls].map((url) => new TcpProxy(url).listen()));
     const clockFile = path.join(directory, `${name}.clock`);
+    await fs.writeFile(clockFile, String(clockOffsetMs));
     const endpoints = proxies.map(({ url }) => url).join();
     const child = new Subprocess(
-      [process.execPath, '--import', steppedClock.href, program, name, endpoints],
+      [process.execPath, '--import', steppedClock.href, this.#program, name, endpoints],
       {
         env: { SYNOD_CLOCK: clockFile },
       },

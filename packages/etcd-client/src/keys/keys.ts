@@ -13,10 +13,18 @@ import {
 import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError } from '../errors.js';
 import { leaseOf, type Session } from '../recipes/session.js';
+import { grantExpiry, parseExpiry } from './expiry.js';
 import { decodeValue, type Format } from './formats.js';
-import { type Mirror, openMirror } from './mirror.js';
+import { type Mirror, type MirrorOptions, openMirror } from './mirror.js';
 import { isLockKey, type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
-import { type Condition, type Operation, parseConditions, revisionIs, type Write } from './transaction.js';
+import {
+  type Condition,
+  type Operation,
+  parseConditions,
+  revisionIs,
+  transact,
+  type Write,
+} from './transaction.js';
 import { type KeyEvent, watchRange } from './watch.js';
 
 /** A key with its value. A revision is a number that the store increases with every write. */
@@ -55,6 +63,11 @@ export interface WriteOptions extends CallOptions {
 export interface PutOptions extends WriteOptions {
   /** The store deletes the key when this session ends. */
   readonly session?: Session | undefined;
+  /**
+   * The store deletes the key after this many milliseconds, whether or not this process lives; at least 1,000. It is rounded up
+   * to whole seconds, and to the store's minimum, usually 2 seconds. A change of the store's leader can extend it.
+   */
+  readonly ttlMs?: number | undefined;
 }
 
 /** Options of {@link Keys.list}. `timeoutMs` applies to each page. */
@@ -82,15 +95,15 @@ export interface WatchOptions extends StreamOptions {
 export interface Keys<Value, Input = Value> {
   /** Returns a key's entry, or `undefined` if it does not exist. Rejects with `INVALID_VALUE` if its value is invalid. */
   get(key: string, options?: CallOptions): Promise<Entry<Value> | undefined>;
-  /** Writes a value and returns the revision. Without `session`, the key no longer belongs to any session. */
+  /** Writes a value and returns the revision. Without `session` or `ttlMs`, the key stays until it is deleted. */
   put(key: string, value: Input, options?: PutOptions): Promise<number>;
   /** Deletes a key, and returns whether it existed. */
   delete(key: string, options?: WriteOptions): Promise<boolean>;
   /** Deletes all keys under the prefix, and returns their number. */
   clear(options?: WriteOptions): Promise<number>;
   /**
-   * Replaces a value by a function of it, without losing concurrent updates (compare-and-set). The key stays in its
-   * session, unless another one is given.
+   * Replaces a value by a function of it, without losing concurrent updates (compare-and-set). The key keeps its
+   * session or its time of expiry, unless another one is given.
    *
    * @param change - Gets the current value, or `undefined`. It runs again if somebody else wrote the key meanwhile.
    */
@@ -108,8 +121,8 @@ export interface Keys<Value, Input = Value> {
    * that has become unreachable. Throws `COMPACTED` if the store has discarded changes that were not yet reported.
    */
   watch(options?: WatchOptions): AsyncIterable<Changes<Value>>;
-  /** Loads all keys into a local copy that follows the store. The options apply to the loading; `timeoutMs` to each page. */
-  mirror(options?: CallOptions): Promise<Mirror<Value>>;
+  /** Loads all keys into a local copy that follows the store. */
+  mirror(options?: MirrorOptions<Value>): Promise<Mirror<Value>>;
   /**
    * Returns the condition that a key has not been written since it was read.
    *
@@ -117,13 +130,13 @@ export interface Keys<Value, Input = Value> {
    */
   unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition;
   /** Returns a write of a value, for `client.txn`. */
-  putting(key: string, value: Input, options?: Pick<PutOptions, 'session'>): Write;
+  putting(key: string, value: Input, options?: Pick<PutOptions, 'session' | 'ttlMs'>): Write;
   /** Returns a deletion, for `client.txn`. */
   deleting(key: string): Write;
 }
 
 const writeOptions = ['signal', 'timeoutMs', 'when'];
-const putOptions = [...writeOptions, 'session'];
+const putOptions = [...writeOptions, 'session', 'ttlMs'];
 
 /** The implementation of {@link Keys}. */
 export class PrefixKeys<Value> implements Keys<Value, unknown> {
@@ -144,8 +157,14 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
   }
 
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<number> {
-    const { session, when } = parseOptions(options, putOptions);
-    const { request, validate } = this.putting(key, value, { session });
+    const { session, when, ttlMs, signal, timeoutMs } = parseOptions(options, putOptions);
+    const write = this.putting(key, value, { session, ttlMs });
+    if (ttlMs !== undefined) {
+      const result = await transact(this.#connection, { when, write: [write] }, { signal, timeoutMs });
+      if (!result.succeeded) throw this.#conditionFailed(key);
+      return result.revision;
+    }
+    const { request, validate } = write;
     if (validate !== undefined) await validate();
     if (when !== undefined) return revisionOf(await this.#writeIf(request, key, options));
     return revisionOf(await this.#connection.call('Put', { ...request.requestPut }, options));
@@ -177,11 +196,8 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
       session,
     } = parseOptions(options, putOptions);
     parseFunction(change, 'change');
-    const [key, conditions, lease] = [
-      this.#prefix.keyOf(name),
-      parseConditions(when),
-      session && leaseOf(session),
-    ];
+    const [key, conditions, ttlMs] = [this.#prefix.keyOf(name), parseConditions(when), parseExpiry(options)];
+    let lease = session && leaseOf(session);
     const scope = new Scope(options.signal).limit(timeoutMs, `${this.#describe(name)} could not be updated`);
     const { signal } = scope;
     try {
@@ -194,6 +210,7 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
         if (signal.aborted) throw abortError(signal);
         const bytes = this.#format.encode(changed);
         const value = await decodeValue(this.#format, key, bytes);
+        if (ttlMs !== undefined) lease ??= await grantExpiry(this.#connection, ttlMs, { signal, timeoutMs });
         const request = {
           compare: [revisionIs(key, 'modRevision', old?.modRevision ?? 0).compare, ...conditions],
           success: [{ requestPut: { key, value: bytes, lease: lease ?? old?.lease ?? 0n } }],
@@ -233,10 +250,11 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     return cancellable([signal, this.#connection.closing], (ended) => this.#watch(start, ended));
   }
 
-  async mirror(options: CallOptions = {}): Promise<Mirror<Value>> {
+  async mirror(options: MirrorOptions<Value> = {}): Promise<Mirror<Value>> {
     const convert = (kv: Stored) =>
       this.#isData(kv) ? decodeValue(this.#format, kv.key, kv.value) : undefined;
-    return await openMirror(this.#connection, this.#prefix, convert, parseOptions(options));
+    parseOptions(options, ['signal', 'timeoutMs', 'defaults']);
+    return await openMirror(this.#connection, this.#prefix, convert, { keepsValid: true, ...options });
   }
 
   unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition {
@@ -248,13 +266,18 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
   }
 
   putting(name: string, input: unknown, options: PutOptions = {}): Operation {
-    const { session } = parseOptions(options, ['session']);
+    const { session } = parseOptions(options, ['session', 'ttlMs']);
     const [key, value] = [this.#prefix.keyOf(name), this.#format.encode(input)];
     // The stored form is validated, so that nothing is written that could not be read.
     const validate = this.#format.validates ? () => decodeValue(this.#format, key, value) : undefined;
     const lease = session === undefined ? 0n : leaseOf(session);
     if (session !== undefined) this.#connection.readableKey = key;
-    return { kind: 'write', request: { requestPut: { key, value, lease } }, validate };
+    return {
+      kind: 'write',
+      request: { requestPut: { key, value, lease } },
+      validate,
+      ttlMs: parseExpiry(options),
+    };
   }
 
   deleting(key: string): Operation {

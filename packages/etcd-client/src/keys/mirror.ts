@@ -1,6 +1,6 @@
 /** A local copy of the keys under a prefix, kept current by a watch. */
-import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
-import { type CallOptions, cancellable, Scope, waitAtMost } from '../cancellation.js';
+import { deferred, describeValue, onAbort, parseObject } from '@synod/core/toolkit';
+import { type CallOptions, cancellable, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isTransient } from '../errors.js';
 import { MapVersion } from './map-version.js';
@@ -9,7 +9,8 @@ import { type Batch, type KeyEvent, watchRange } from './watch.js';
 
 /**
  * A local copy of the keys under a prefix. It always equals the store at some revision, and never goes back to an earlier
- * one unless the store does, by a restore. Keys with an invalid value are left out and reported to `onWarning`.
+ * one unless the store does, by a restore. The exceptions are `defaults`, and that a key keeps the last valid value that this
+ * mirror has seen when an invalid one is written, which is reported to `onWarning`.
  *
  * Iterating yields the current state, and then the newest state whenever it has changed, until the mirror is closed. A
  * slow reader skips intermediate states.
@@ -20,7 +21,7 @@ export interface Mirror<Value> extends AsyncIterable<ReadonlyMap<string, Value>>
    * constant time. It is not an instance of `Map`; `new Map(mirror.current)` makes one.
    */
   readonly current: ReadonlyMap<string, Value>;
-  /** The revision of the store that `current` equals. */
+  /** The revision of the store that `current` equals; 0 while it has only the defaults. */
   readonly revision: number;
   /** Whether the mirror follows a server that has proved its progress in the last ten seconds. If not, it reconnects. */
   readonly isConnected: boolean;
@@ -28,7 +29,25 @@ export interface Mirror<Value> extends AsyncIterable<ReadonlyMap<string, Value>>
   close(): Promise<void>;
 }
 
-/** Converts a stored key. If it throws, the key is left out with a warning; if it returns `undefined`, without one. */
+/** Options of `keys.mirror`. `signal` applies to the first loading, and `timeoutMs` to each of its pages. */
+export interface MirrorOptions<Value> extends CallOptions {
+  /**
+   * Values for the keys that the store does not have. They are not written or validated. With this option, a store that does
+   * not answer within `timeoutMs`, by default 2,000, is not an error: the mirror starts with the defaults, and loads later.
+   */
+  readonly defaults?: Readonly<Record<string, Value>> | ReadonlyMap<string, Value> | undefined;
+}
+
+interface MirrorPlan<Value> extends MirrorOptions<Value> {
+  /** Whether a key that cannot be converted keeps its value, instead of being left out. */
+  readonly keepsValid?: boolean;
+}
+
+/** A key with its new value. */
+type Update<Value> = readonly [string, Value | undefined | typeof invalid];
+const invalid = Symbol('invalid');
+
+/** Converts a stored key. If it throws, there is a warning. If it returns `undefined`, the key is left out. */
 type Convert<Value> = (kv: Stored) => Value | undefined | Promise<Value | undefined>;
 
 const retryMs = 1000;
@@ -40,9 +59,9 @@ export async function openMirror<Value>(
   connection: Connection,
   prefix: Prefix,
   convert: Convert<Value>,
-  options: CallOptions,
+  options: MirrorPlan<Value>,
 ): Promise<Mirror<Value>> {
-  const mirror = new PrefixMirror(connection, prefix, convert);
+  const mirror = new PrefixMirror(connection, prefix, convert, options);
   await mirror.start(options);
   return mirror;
 }
@@ -77,13 +96,21 @@ class PrefixMirror<Value> implements Mirror<Value> {
   readonly #prefix: Prefix;
   readonly #convert: Convert<Value>;
   readonly #scope: Scope;
-  #values = new MapVersion<Value>(new Map());
+  readonly #defaults: ReadonlyMap<string, Value>;
+  readonly #keepsValid: boolean;
+  #values: MapVersion<Value>;
   #isFollowing = true;
   #loadedAtMs = 0;
   /** Wakes the iterations. One shared promise would keep each that has ended in memory until the next change. */
   readonly #waiting = new Set<() => void>();
 
-  constructor(connection: Connection, prefix: Prefix, convert: Convert<Value>) {
+  constructor(connection: Connection, prefix: Prefix, convert: Convert<Value>, plan: MirrorPlan<Value>) {
+    const { defaults = {}, keepsValid = false } = plan;
+    const isMap = Symbol.iterator in parseObject(defaults, 'defaults');
+    const entries = isMap ? [...(defaults as ReadonlyMap<string, Value>)] : Object.entries(defaults);
+    this.#defaults = new Map(entries.filter(([, value]) => value !== undefined));
+    this.#keepsValid = keepsValid;
+    this.#values = new MapVersion(new Map(this.#defaults));
     this.#connection = connection;
     this.#prefix = prefix;
     this.#convert = convert;
@@ -99,12 +126,23 @@ class PrefixMirror<Value> implements Mirror<Value> {
     return this.#values;
   }
 
-  async start(options: CallOptions): Promise<void> {
+  async start({
+    signal,
+    defaults,
+    timeoutMs = defaults && startPatienceMs,
+  }: MirrorOptions<Value>): Promise<void> {
     try {
-      await this.#load(options);
+      await this.#load({ signal, timeoutMs });
     } catch (error) {
-      this.#scope.end();
-      throw error;
+      if (defaults === undefined || signal?.aborted || !isTransient(error)) {
+        this.#scope.end();
+        throw error;
+      }
+      this.#isFollowing = false;
+      this.#connection.settings.warn(
+        `the mirror of ${describeValue(this.#prefix.text)} starts with its defaults`,
+        error,
+      );
     }
     void this.#follow();
   }
@@ -136,14 +174,14 @@ class PrefixMirror<Value> implements Mirror<Value> {
 
   /** Replaces the state by that of the store. Starts again if the revision is compacted between two pages. */
   async #load(options: CallOptions): Promise<void> {
-    const values = new Map<string, Value>();
+    const values = new Map(this.#defaults);
     let revision = 0;
     try {
       for await (const page of readPages(this.#connection, this.#prefix.range, 0, options)) {
         revision = page.revision;
         for (const kv of page.kvs) {
-          const value = await this.#valueOf(kv);
-          if (value !== undefined) values.set(this.#prefix.nameOf(kv.key), value);
+          const [key, value] = this.#resolve([this.#prefix.nameOf(kv.key), await this.#valueOf(kv)]);
+          if (value !== undefined) values.set(key, value);
         }
       }
     } catch (error) {
@@ -160,7 +198,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
     const onConnected = (isConnected: boolean) => {
       this.#isFollowing = isConnected;
     };
-    for (let mustLoad = false; !signal.aborted; mustLoad = true) {
+    for (let mustLoad = this.revision === 0; !signal.aborted; mustLoad = true) {
       try {
         if (mustLoad) await this.#load({ signal });
         const plan = { range, from: this.revision + 1, signal, onConnected, readsAgain: true };
@@ -178,21 +216,26 @@ class PrefixMirror<Value> implements Mirror<Value> {
     }
   }
 
-  async #changeOf({ isDelete, kv }: KeyEvent): Promise<readonly [string, Value | undefined]> {
+  async #changeOf({ isDelete, kv }: KeyEvent): Promise<Update<Value>> {
     return [this.#prefix.nameOf(kv.key), isDelete ? undefined : await this.#valueOf(kv)];
   }
 
   /** Applies a revision without a pause, so that nobody sees a part of it. */
-  #apply({ revision, events }: Batch<readonly [string, Value | undefined]>): void {
-    if (!this.#scope.signal.aborted) this.#publish(this.#values.with(events), revision);
+  #apply({ revision, events }: Batch<Update<Value>>): void {
+    if (!this.#scope.signal.aborted) this.#publish(this.#values.with(events.map(this.#resolve)), revision);
   }
 
-  async #valueOf(kv: Stored): Promise<Value | undefined> {
+  readonly #resolve = ([key, value]: Update<Value>): readonly [string, Value | undefined] => {
+    if (value === invalid) return [key, this.#values.get(key)];
+    return [key, value === undefined ? this.#defaults.get(key) : value];
+  };
+
+  async #valueOf(kv: Stored): Promise<Update<Value>[1]> {
     try {
       return await this.#convert(kv);
     } catch (error) {
-      this.#connection.settings.warn('a key is ignored', error);
-      return undefined;
+      this.#connection.settings.warn('a value is ignored', error);
+      return this.#keepsValid ? invalid : undefined;
     }
   }
 

@@ -4,6 +4,7 @@ import { describeValue, parseArray, parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions } from '../cancellation.js';
 import type { Connection, Sparse } from '../connection/connection.js';
 import type { Wire } from '../wire/messages.js';
+import { grantExpiry } from './expiry.js';
 import { revisionOf } from './ranges.js';
 
 /** A condition of a write. Get one from `keys.unchanged()` or `lock.guard`. */
@@ -46,6 +47,8 @@ export interface Operation extends Write {
   readonly request: Sparse<Wire<'RequestOp'>>;
   /** Rejects if the value does not match its schema, which may be asynchronous. */
   readonly validate?: (() => Promise<unknown>) | undefined;
+  /** For a put: the time after which the key expires, in milliseconds. */
+  readonly ttlMs?: number | undefined;
 }
 
 const targets = { createRevision: 1, modRevision: 2 };
@@ -81,10 +84,20 @@ export async function transact(
   });
   const policy = { isRepeatable: operations.length === 0, ...parseOptions(options) };
   for (const { validate } of operations) await validate?.();
-  const response = await connection.call(
-    'Txn',
-    { compare, success: operations.map(({ request }) => request) },
-    policy,
-  );
+  const endMs = performance.now() + (policy.timeoutMs ?? connection.settings.timeoutMs);
+  const leases = new Map<number | undefined, bigint>();
+  for (const { ttlMs } of operations) {
+    if (ttlMs === undefined || leases.has(ttlMs)) continue;
+    leases.set(ttlMs, await grantExpiry(connection, ttlMs, policy));
+    policy.timeoutMs = Math.max(1, Math.ceil(endMs - performance.now()));
+  }
+  const success = operations.map(({ request, ttlMs }) => {
+    const lease = leases.get(ttlMs);
+    return lease === undefined ? request : { requestPut: { ...request.requestPut, lease } };
+  });
+  const response = await connection.call('Txn', { compare, success }, policy);
+  // An unused lease would take memory in the store until it expires.
+  for (const ID of response.succeeded ? [] : leases.values())
+    connection.call('LeaseRevoke', { ID }, { isRepeatable: true }).catch(() => {});
   return { succeeded: response.succeeded, revision: revisionOf(response) };
 }

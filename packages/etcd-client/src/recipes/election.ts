@@ -40,7 +40,7 @@ export interface Leader {
 }
 
 /** Pause of a candidate whose work has failed, in milliseconds. It doubles while the terms are shorter than the longest. */
-const failurePauseMs = { first: 1000, longest: 10_000 };
+export const failurePauseMs = { first: 1000, longest: 10_000 };
 
 /** Runs `work` whenever this process is the leader. See `Client.lead`. */
 export async function lead(
@@ -127,7 +127,7 @@ async function serve(
 }
 
 /** Returns whether an error only says that the work was told to stop. */
-function isInterruption(error: unknown, { reason }: AbortSignal): boolean {
+export function isInterruption(error: unknown, { reason }: AbortSignal): boolean {
   if (error === reason || Object(error).name === 'AbortError') return true;
   return (['ABORTED', 'CLOSED', 'SESSION_LOST'] as const).some((code) => hasCode(error, code));
 }

@@ -2,7 +2,7 @@
  * Connects a client to the services of a node in the same process, without a socket. Messages still pass through the
  * codec, which fills in defaults and keeps the caller from sharing bytes with the store.
  */
-import { isSynodError } from '@synod/core';
+import { type Defer, isSynodError } from '@synod/core';
 import {
   type Call,
   type Channel,
@@ -43,14 +43,15 @@ export function directChannel(
   name: string,
   running: () => DirectStore | undefined,
   listeners: CallListeners = {},
+  defer: Defer = (callback) => setImmediate(callback),
 ): Channel {
   return {
     name,
     isInProcess: true,
     start(request, receiver) {
-      const call = new DirectCall(request, receiver, listeners);
+      const call = new DirectCall(request, receiver, listeners, defer);
       // A new turn of the event loop, so that a caller that reads in a loop cannot starve the node's timers and sockets.
-      setImmediate(() => void call.run(running()));
+      defer(() => void call.run(running()));
       return call;
     },
     close: () => undefined,
@@ -67,6 +68,7 @@ class DirectCall implements Call, Sink<object>, Exchange {
   isUnsent = true;
   readonly startMs = performance.now();
   readonly #listeners: CallListeners;
+  readonly #defer: Defer;
   readonly #request: ChannelRequest;
   readonly #receiver: Receiver;
   #listener: StreamListener<object> | undefined;
@@ -74,7 +76,8 @@ class DirectCall implements Call, Sink<object>, Exchange {
   #error: RpcError | undefined;
   #isEnded = false;
 
-  constructor(request: ChannelRequest, receiver: Receiver, listeners: CallListeners) {
+  constructor(request: ChannelRequest, receiver: Receiver, listeners: CallListeners, defer: Defer) {
+    this.#defer = defer;
     this.#listeners = listeners;
     this.#request = request;
     this.#receiver = receiver;
@@ -114,7 +117,7 @@ class DirectCall implements Call, Sink<object>, Exchange {
     const { services } = store.server;
     try {
       const message = decode(method.request.name, frame, prefixBytes);
-      if (method.method === 'LeaseGrant' && leases !== undefined)
+      if (method.method === 'LeaseGrant' && leases !== undefined && Object(message).ID === 0n)
         Object.assign(message, { ID: leases.nextId() });
       if (method.kind === 'unary') {
         this.write(await handlerOf<Unary<object, object>>(services, method)(message, this));
@@ -148,7 +151,7 @@ class DirectCall implements Call, Sink<object>, Exchange {
 
   resume(): void {
     // Deferred like the start, so that a watch that is far behind lets other work run.
-    setImmediate(() => this.#isEnded || this.#listener?.onDrain?.());
+    this.#defer(() => this.#isEnded || this.#listener?.onDrain?.());
   }
 
   cancel(): void {

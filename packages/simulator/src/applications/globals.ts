@@ -176,7 +176,7 @@ function replaceClocks(globals: Globals, world: World): void {
   globals.replace(performance, 'now', uptimeMs);
   globals.replace(process, 'uptime', (running) => uptimeMs(running) / 1000);
   globals.replace(process.hrtime, 'bigint', (running) => BigInt(Math.round(1e6 * uptimeMs(running))));
-  globals.replace(Date, 'now', () => Math.floor(startOfRunMs + world.nowMs));
+  globals.replace(Date, 'now', ({ host }) => Math.floor(startOfRunMs + world.nowMs + host.clockOffsetMs));
   const value = new Proxy(Date, {
     construct: (original, args, target) =>
       Reflect.construct(original, args.length > 0 ? args : [Date.now()], target),

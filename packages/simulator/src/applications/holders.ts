@@ -1,5 +1,5 @@
-/** The rules of locks and leaderships. They wrap a client, so they hold for whatever an application does with it. */
-import type { Client, Lock, LockOptions } from '@synod/etcd-client';
+/** The rules of locks and leaderships, and of the runs and parts of jobs. They wrap a client, so they hold for whatever an application does with it. */
+import type { Client, Lock, LockOptions, Ownership } from '@synod/etcd-client';
 import type { Deployment } from './deployment.js';
 import type { Process } from './host.js';
 
@@ -20,6 +20,9 @@ const reportMs = 100;
 /** Time in which a node that can serve again revokes the leases of its earlier process, in milliseconds. */
 const restartMs = 5000;
 
+/** Separates the name of a share from that of its part. */
+const partMark = ', part ';
+
 /** The holders of all locks of a run. */
 export class Holders {
   readonly #deployment: Deployment;
@@ -31,7 +34,7 @@ export class Holders {
     this.#deployment = deployment;
   }
 
-  /** Returns a client whose locks and leaderships are checked. */
+  /** Returns a client whose locks, leaderships and jobs are checked. */
   watch(process: Process, client: Client): Client {
     const begin = (name: string, lock: Lock, options?: LockOptions) =>
       this.#begin(process, name, lock, options);
@@ -45,8 +48,30 @@ export class Holders {
           end();
         }
       };
+    const owning = <Given extends Ownership>(
+      name: string,
+      given: Given,
+      work: (checked: Given) => unknown,
+      ttlMs?: number,
+    ) =>
+      // The checked lock inherits from what it is given.
+      holding(name, (lock) => work(lock as Lock & Given), { ttlMs })(given as Given & Lock);
+    // The default name has the real process id, which differs between runs.
+    const processName = process.host.id;
     return {
       ...client,
+      schedule: (name, expression, work, options) => {
+        const checked: typeof work = (run) => owning(name, run, work, options?.ttlMs);
+        return client.schedule(name, expression, options?.overlap === 'allowAll' ? work : checked, {
+          processName,
+          ...options,
+        });
+      },
+      share: (name, parts, work, options) => {
+        const checked: typeof work = (part, given) =>
+          owning(`${name}${partMark}${part}`, given, (each) => work(part, each), options?.ttlMs);
+        return client.share(name, parts, checked, { processName, ...options });
+      },
       lock: async (name, options) => begin(name, await client.lock(name, options), options).lock,
       tryLock: async (name, options) => {
         const lock = await client.tryLock(name, options);
@@ -109,7 +134,8 @@ export class Holders {
     const { world } = this.#deployment;
     const { id } = process.host;
     const highest = this.#tokens.get(name) ?? 0;
-    if (limit === 1 && lock.token <= highest)
+    // The work on a part is called again after it has thrown.
+    if (limit === 1 && lock.token < highest + (name.includes(partMark) ? 0 : 1))
       world.fail('fencing', `${id} gets ${name} with the token ${lock.token}, after the token ${highest}`);
     this.#tokens.set(name, lock.token);
     const complaints = [...(this.#holds.get(name) ?? [])].flatMap(
@@ -143,7 +169,11 @@ export class Holders {
       world.fail('one holder', `${process.host.id} loses ${name}, although it could renew it: ${message}`);
     const sinceMs = world.nowMs;
     process.host.clock.after(reportMs, () => {
-      if (!process.warnings.some((each) => each.atMs >= sinceMs && each.message.includes(`"${name}"`)))
+      if (
+        !process.warnings.some(
+          (each) => each.atMs >= sinceMs && each.message.includes(`"${name.split(partMark)[0]}"`),
+        )
+      )
         world.fail('documented behaviour', `${process.host.id} has lost ${name} without a warning`);
     });
   }

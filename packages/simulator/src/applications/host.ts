@@ -79,6 +79,8 @@ export class Host extends Machine {
   diskFault: 'hung' | 'full' | 'empty' | undefined;
   /** Virtual time at which the last pause ends, in milliseconds. */
   pausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** By how much its time of day is ahead, in milliseconds. */
+  clockOffsetMs = 0;
 
   constructor(id: NodeId, isNode: boolean, world: World, random: Random) {
     super(id, world, random, {

@@ -24,7 +24,7 @@ export class StoreHistory {
   /** The keys that exist. */
   readonly current = new Map<string, Version>();
   /** Called with each new version, before it becomes current. */
-  onVersion: ((version: Version, previous: Version | undefined) => void) | undefined;
+  readonly listeners: ((version: Version, previous: Version | undefined) => void)[] = [];
   readonly #world: World;
   readonly #replicas: KvStateMachine[] = [];
   readonly #byRevision: (readonly Version[] | undefined)[] = [];
@@ -104,7 +104,7 @@ export class StoreHistory {
       '',
       () => `revision ${revision}: ${key} ${value === undefined ? 'deleted' : `= ${value}`}`,
     );
-    this.onVersion?.(version, this.current.get(key));
+    for (const listener of this.listeners) listener(version, this.current.get(key));
     if (value === undefined) this.current.delete(key);
     else this.current.set(key, version);
     if (!this.#byKey.has(key)) this.#byKey.set(key, []);

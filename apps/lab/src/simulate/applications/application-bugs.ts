@@ -165,6 +165,62 @@ export const applicationBugs: readonly PlantedBug[] = [
     },
     'hungDisk',
   ),
+  inStore('run-taken-twice', 'takes an occurrence without comparing the record', {
+    file: 'etcd-client/jobs/schedule.ts',
+    from: "[revisionIs(key, 'modRevision', old.modRevision).compare]",
+    to: '[]',
+  }),
+  inStore('late-runs-skipped', 'continues a late schedule from the current time', {
+    file: 'etcd-client/jobs/schedule-record.ts',
+    from: 'passing(timetable, nextAt)',
+    to: 'passing(timetable, start.startedAt)',
+  }),
+  inStore('missed-not-recorded', 'drops late occurrences without a record', {
+    file: 'etcd-client/jobs/schedule-record.ts',
+    from: '...reporting(record, series, count)',
+    to: '...record',
+  }),
+  inStore(
+    'dead-run-blocks',
+    'waits for a run whose process has died',
+    {
+      file: 'etcd-client/jobs/schedule.ts',
+      from: 'lost !== undefined',
+      to: 'false',
+    },
+    'kill',
+    'powerLoss',
+  ),
+  inStore('runs-overlap', 'starts a run before the previous one has ended', {
+    file: 'etcd-client/jobs/schedule-record.ts',
+    from: 'limits.running : 1',
+    to: 'limits.running : 2',
+  }),
+  inStore('record-grows', 'keeps every outcome of a schedule', {
+    file: 'etcd-client/jobs/schedule-record.ts',
+    from: '.slice(0, limits.recent)',
+    to: '',
+  }),
+  inStore('part-released-early', 'passes a part on while its work still runs', {
+    file: 'etcd-client/jobs/share.ts',
+    from: 'if (worker.hasEnded)',
+    to: 'if (worker.scope.signal.aborted)',
+  }),
+  inStore('parts-never-move', 'gives nothing to a process that joins a share', {
+    file: 'etcd-client/jobs/assignment.ts',
+    from: 'while (moveOne(lightestFirst(loads)));',
+    to: '',
+  }),
+  inStore(
+    'leaves-while-working',
+    'leaves a share without waiting for its work',
+    {
+      file: 'etcd-client/jobs/share.ts',
+      from: 'await this.#leave();',
+      to: '',
+    },
+    'shutdown',
+  ),
   inMachine('command-executed-twice', 'executes a command again that its node has sent again', {
     file: 'synod/machine/sessions.ts',
     from: 'if (command.number <= last) continue;',

@@ -22,7 +22,7 @@ const deliveryMs = 1000;
 
 /** Checks every write of the tasks when the first replica applies it. */
 export function checkWrites({ deployment: { history, world } }: Stage, writes: Writes): void {
-  history.onVersion = ({ key, value, revision }, previous) => {
+  history.listeners.push(({ key, value, revision }, previous) => {
     if (!value?.startsWith('{"write"')) return;
     const { write, count, token }: Written = JSON.parse(value);
     writes.applied(write, revision);
@@ -30,7 +30,7 @@ export function checkWrites({ deployment: { history, world } }: Stage, writes: W
       world.fail('writes', `an update of ${key} replaces ${previous?.value} by ${value}`);
     if (token !== undefined && !history.holds(token))
       world.fail('fencing', `${key} is written under the token ${token}, whose lock is gone`);
-  };
+  });
 }
 
 /** Writes, updates, deletes and reads a few keys. */

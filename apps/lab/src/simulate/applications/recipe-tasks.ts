@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Process } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
-import type { Client, Lock, Registration } from 'synod';
+import type { Client, Lock, Ownership, Registration } from 'synod';
 import type { Written } from './key-tasks.js';
 import type { Limits, Tasks } from './tasks.js';
 import type { Writes } from './writes.js';
@@ -100,11 +100,11 @@ export function takeLocks(
 }
 
 /** Writes with the guard of a lock, and returns whether that succeeded. */
-async function writeUnder(
+export async function writeUnder(
   tasks: Tasks,
   client: Client,
   writes: Writes,
-  lock: Lock,
+  lock: Ownership,
   prefix: string,
 ): Promise<boolean> {
   const write = writes.next();

@@ -2,12 +2,11 @@
 import type { Application, Stage } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
 import type * as synod from 'synod';
+import { scheduleTask, shareParts } from './job-tasks.js';
 import { checkWrites, mirrorKeys, useKeys, watchKeys } from './key-tasks.js';
 import { type Habits, keepSession, leadJob, observeLeader, takeLocks, useRegistry } from './recipe-tasks.js';
-import { Tasks } from './tasks.js';
+import { type Task, Tasks } from './tasks.js';
 import { Writes } from './writes.js';
-
-type Task = (tasks: Tasks, client: synod.Client) => void;
 
 /** Time that `close` takes at most after the work has ended, in milliseconds: three seconds for the client, four for the node. */
 const closingMsMax = 7000;
@@ -65,6 +64,8 @@ function drawTasks(stage: Stage): readonly Task[] {
     [(tasks, client) => takeLocks(tasks, client, writes, habits)],
     [(tasks, client) => keepSession(tasks, client, habits)],
     [(tasks, client) => useRegistry(tasks, client, habits)],
+    [scheduleTask(stage, writes, habits)],
+    [(tasks, client) => shareParts(tasks, client, writes, habits)],
     [write, watchKeys],
     [write, mirrorKeys],
   ];

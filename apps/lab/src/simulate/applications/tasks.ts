@@ -3,6 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
 import type { Outcome, Process, Stage } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
+import type { Client } from 'synod';
+
+/** Starts something that a process does with the store. */
+export type Task = (tasks: Tasks, client: Client) => void;
 
 /** The limits of one call. */
 export interface Limits {

@@ -1,0 +1,103 @@
+/** Tasks with a schedule and a share, and their rules. The simulator checks their runs and owners as holders of locks. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Stage } from '@synod/simulator/internal/applications';
+import { pick } from '@synod/testing/simulation';
+import type { Client, Ownership, RunStatus, ScheduledRun } from 'synod';
+import { type Habits, writeUnder } from './recipe-tasks.js';
+import type { Task, Tasks } from './tasks.js';
+import type { Writes } from './writes.js';
+
+/** The stored record of a schedule. */
+interface Record {
+  readonly nextAt: number;
+  readonly queued: readonly RunStatus<number>[];
+  readonly running: readonly RunStatus<number>[];
+  readonly recent: readonly RunStatus<number>[];
+}
+
+const skewMsMax = 2500;
+const recordBytesMax = 4000;
+const parts = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+
+/** Returns a task with a job that runs every second, on machines whose clocks are up to five seconds apart. */
+export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): Task {
+  const { world, history } = stage.deployment;
+  const catchupWindowMs = pick(stage.random, [3000, 600_000]);
+  const started = new Set<number>();
+  history.listeners.push(({ key, value = '' }, previous) => {
+    if (key !== 'synod/schedules/tick' || previous?.value === undefined) return;
+    const [before, after]: [Record, Record] = [JSON.parse(previous.value), JSON.parse(value)];
+    const problem = findGap(before, after, started, catchupWindowMs);
+    if (problem !== undefined) world.fail('schedules', problem);
+    if (value.length > recordBytesMax)
+      world.fail('schedules', `the record has grown to ${value.length} bytes`);
+    if (after.recent[0] !== undefined) world.reach(`run ${after.recent[0].outcome}`);
+    if (after.queued.length > 0) world.reach('run returned');
+  });
+  return (tasks, client) => {
+    const { process, random } = tasks;
+    process.host.clockOffsetMs = random.integer(-skewMsMax, skewMsMax + 1);
+    const hasRun = tasks.duty('the schedule runs', true);
+    const work = async (run: ScheduledRun) => {
+      const atMs = run.scheduledAt.getTime();
+      if (started.has(atMs)) tasks.fail('schedules', `the occurrence ${atMs} starts twice`);
+      started.add(atMs);
+      if (stage.deployment.outages > 0) throw new Error('the database is down');
+      await tasks.pause(pick(random, [1, 100, 500]));
+      if (await writeUnder(tasks, client, writes, run, 'ticks/')) hasRun();
+    };
+    const options = { ttlMs, catchupWindowMs };
+    start(tasks, client.schedule('tick', '* * * * * *', work, options));
+  };
+}
+
+/** Each occurrence that a change of the record takes from those to do must have started, or be recorded as missed or lost. */
+function findGap(
+  before: Record,
+  after: Record,
+  started: ReadonlySet<number>,
+  windowMs: number,
+): string | undefined {
+  const open = [...before.queued, ...before.running].map(({ scheduledAt }) => scheduledAt);
+  for (let atMs = before.nextAt; atMs < after.nextAt; atMs += 1000) open.push(atMs);
+  for (const atMs of open.filter((each) => !started.has(each))) {
+    const entry = [...after.queued, ...after.running, ...after.recent].find(
+      ({ scheduledAt, missedThrough = scheduledAt }) => scheduledAt <= atMs && atMs <= missedThrough,
+    );
+    if (entry === undefined || entry.outcome === 'succeeded' || entry.outcome === 'failed')
+      return `the occurrence ${atMs} has not started, and is not recorded as missed`;
+    if (entry.outcome === 'missed' && (after.running[0]?.startedAt ?? 0) - atMs <= windowMs)
+      return `the occurrence ${atMs} is missed within the window for catching up`;
+  }
+  return undefined;
+}
+
+/** Works on the parts of a share. Each must be worked on, and the members must come to differ by at most one. */
+export function shareParts(tasks: Tasks, client: Client, writes: Writes, { ttlMs, stopMs }: Habits): void {
+  const { history } = tasks.stage.deployment;
+  const duties = new Map(parts.map((part) => [part, tasks.duty(`the part ${part} is worked on`, true)]));
+  const isEven = tasks.duty('it has its even share of the parts');
+  const work = async (part: string, ownership: Ownership) => {
+    while (ownership.isHeld) {
+      if (tasks.stage.deployment.outages > 0) throw new Error('the database is down');
+      if (await writeUnder(tasks, client, writes, ownership, `parts/${part}/`)) duties.get(part)?.();
+      await tasks.pause(900);
+    }
+    await sleep(tasks.random.integer(0, stopMs + 1));
+  };
+  const sharing = client.share('parts', parts, work, { ttlMs });
+  start(tasks, sharing);
+  tasks.repeat(500, async () => {
+    const { owned = [] } = (await sharing.catch(() => undefined)) ?? {};
+    const members = [...history.current.keys()].filter((key) =>
+      key.startsWith('synod/shares/parts/members/'),
+    );
+    if (Math.abs(owned.length - parts.length / members.length) < 1) isEven();
+  });
+}
+
+function start(tasks: Tasks, starting: Promise<unknown>): void {
+  starting.catch(
+    (error) => tasks.signal.aborted || tasks.fail('documented behaviour', `a job does not start: ${error}`),
+  );
+}

@@ -1,0 +1,153 @@
+/** What `schedule` and `share` have in common: options, what the work receives, and a loop that outlasts outages. */
+import { hostname } from 'node:os';
+import { deferred, describeValue, onAbort, parseString } from '@synod/core/toolkit';
+import { backoffMs, parseOptions, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { abortError, EtcdError, isOutage } from '../errors.js';
+import { Prefix } from '../keys/ranges.js';
+import type { Condition } from '../keys/transaction.js';
+import { lockOf, type Ticket } from '../recipes/lock.js';
+import { parseTtl } from '../recipes/session.js';
+
+/** Options of both `client.schedule` and `client.share`. */
+export interface JobOptions {
+  /** Has the effect of `close`. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long the others wait for a silent process before they go on without it, in milliseconds. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** The name of this process in the status and the dashboard. Default: the host name and the process id. */
+  readonly processName?: string | undefined;
+}
+
+/** The right to do a run of a schedule, or a part of a share. It works as a lock does. */
+export interface Ownership {
+  /** The fencing token. Each run of a schedule, and each owner of a part, has a larger one than all before. */
+  readonly token: number;
+  /** Aborted when the work must stop: the process closes or cannot reach the store, or the part moves. */
+  readonly signal: AbortSignal;
+  /** Whether `signal` is not aborted. It reads the clock, so it is right even just after the event loop was blocked. */
+  readonly isHeld: boolean;
+  /** A condition for `when` that the store checks: the write is applied only while no other process can have taken over. */
+  readonly guard: Condition;
+}
+
+/** How long a job that closes waits for an answer of the store, in milliseconds. */
+const lingerMs = 2000;
+const jobsByConnection = new WeakMap<Connection, Map<string, Job>>();
+
+/** The life of one schedule or share in this process. */
+export class Job {
+  readonly connection: Connection;
+  /** What it is in messages, such as `the schedule "invoices"`. */
+  readonly subject: string;
+  readonly ttlMs: number;
+  readonly processName: string;
+  readonly #id: string;
+  readonly #given: AbortSignal | undefined;
+  readonly #scope = new Scope();
+  /** Aborted when the job is closed. */
+  readonly signal = this.#scope.signal;
+  readonly #registered = deferred();
+  #isStarting = true;
+  #loop: Promise<void> | undefined;
+
+  /** @param names - The options beyond {@link JobOptions}. */
+  constructor(
+    connection: Connection,
+    kind: string,
+    name: string,
+    options: JobOptions,
+    names: readonly string[] = [],
+  ) {
+    const { signal, ttlMs, processName } = parseOptions(options, [
+      'signal',
+      'ttlMs',
+      'processName',
+      ...names,
+    ]);
+    this.#id = `${kind} ${Prefix.ofName(name, `the name of the ${kind}`).text}`;
+    this.#given = signal;
+    this.connection = connection;
+    this.subject = `the ${kind} ${describeValue(name)}`;
+    this.ttlMs = parseTtl(ttlMs);
+    this.processName = parseString(processName ?? `${hostname()}:${process.pid}`, 'processName');
+  }
+
+  /**
+   * Repeats a step until the job is closed. Waits only briefly for {@link registered}, because the other nodes of an embedded
+   * store may start only after this process has. Rejects if the store refuses the job in that time.
+   */
+  async start(step: () => Promise<void>): Promise<void> {
+    this.#scope.follow(this.connection.closing);
+    if (this.#given !== undefined) this.#scope.follow(this.#given);
+    if (this.signal.aborted) throw abortError(this.signal);
+    this.#replaceEarlier();
+    this.#loop = this.#repeat(step);
+    try {
+      await waitAtMost(startPatienceMs, this.signal, this.#registered.promise);
+    } catch (error) {
+      await this.close();
+      throw error;
+    } finally {
+      this.#isStarting = false;
+    }
+  }
+
+  /** Records that the store knows the job. */
+  registered(): void {
+    this.#isStarting = false;
+    this.#registered.resolve();
+  }
+
+  async close(): Promise<void> {
+    this.#scope.end(new EtcdError('CLOSED', `${this.subject} has been closed`));
+    await this.#loop;
+  }
+
+  /** Waits for calls to the store, but only briefly once the job is closed. */
+  async linger<Value>(calls: Promise<Value>): Promise<Value | undefined> {
+    await waitAtMost(Number.POSITIVE_INFINITY, this.signal, calls);
+    return await waitAtMost(lingerMs, undefined, calls);
+  }
+
+  /** A hot reload runs the application's code again, with the same client. */
+  #replaceEarlier(): void {
+    const jobs = jobsByConnection.get(this.connection) ?? new Map<string, Job>();
+    const earlier = jobs.get(this.#id);
+    if (earlier !== undefined && process.env.NODE_ENV !== 'development')
+      this.connection.settings.warn(
+        `${this.subject} was started twice with one client`,
+        'the later call replaces the earlier one',
+      );
+    void earlier?.close();
+    jobsByConnection.set(this.connection, jobs.set(this.#id, this));
+    onAbort(this.signal, () => jobs.delete(this.#id));
+  }
+
+  async #repeat(step: () => Promise<void>): Promise<void> {
+    for (let failures = 0; !this.signal.aborted; ) {
+      try {
+        await step();
+        failures = 0;
+      } catch (error) {
+        if (this.signal.aborted) return;
+        if (this.#isStarting && !isOutage(error)) return this.#registered.reject(error);
+        this.connection.settings.warn(`${this.subject} is interrupted, and tries again`, error);
+        await waitAtMost(4 * backoffMs(failures++), this.signal);
+      }
+    }
+  }
+}
+
+/** Returns what the work receives for a key. `signal` must follow that of the lease. */
+export function ownershipOf(ticket: Omit<Ticket, 'keys'>, signal: AbortSignal): Ownership {
+  const lock = lockOf({ keys: 1, ...ticket }, signal);
+  return {
+    token: lock.token,
+    guard: lock.guard,
+    signal,
+    get isHeld() {
+      return lock.isHeld;
+    },
+  };
+}

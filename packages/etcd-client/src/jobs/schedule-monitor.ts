@@ -1,0 +1,122 @@
+/** The one watch and the one timer that all schedules of a client share, so that idle schedules cost nothing each. */
+import { onAbort } from '@synod/core/toolkit';
+import { Scope } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { type Mirror, openMirror } from '../keys/mirror.js';
+import { Prefix, type Stored } from '../keys/ranges.js';
+import { type Lease, openLease } from '../recipes/session.js';
+import { scheduleKeys } from './schedule-record.js';
+
+/** Keys as they were at one revision; `undefined` for one that did not exist. */
+export type Seen = ReadonlyMap<string, Stored | undefined>;
+
+interface Waiter {
+  readonly seen: Seen;
+  readonly atMs: number;
+  wake(): void;
+}
+
+/** Timers do not follow the time of day when it is set, or when the machine sleeps. */
+const sleepMsMax = 60_000;
+const byConnection = new WeakMap<Connection, ScheduleMonitor>();
+
+/** Follows the keys of all schedules while the client has any. */
+export class ScheduleMonitor {
+  readonly #connection: Connection;
+  readonly #scope = new Scope();
+  readonly #waiters = new Set<Waiter>();
+  #users = 0;
+  #opening: Promise<void> | undefined;
+  #mirror: Mirror<Stored> | undefined;
+  #alarm: { readonly atMs: number; readonly timer: NodeJS.Timeout } | undefined;
+  #lease: Promise<Lease> | undefined;
+
+  /** Returns the monitor of a client, for use until a signal is aborted. */
+  static of(connection: Connection, signal: AbortSignal): ScheduleMonitor {
+    const monitor = byConnection.get(connection) ?? new ScheduleMonitor(connection);
+    byConnection.set(connection, monitor);
+    monitor.#users++;
+    onAbort(signal, () => --monitor.#users === 0 && monitor.#close());
+    return monitor;
+  }
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /** Loads the keys, unless that has been done. */
+  open(): Promise<void> {
+    const { signal } = this.#scope;
+    this.#opening ??= openMirror(this.#connection, new Prefix(scheduleKeys.all), (kv) => kv, { signal }).then(
+      (mirror) => void this.#follow(mirror),
+      (error: unknown) => {
+        this.#opening = undefined;
+        throw error;
+      },
+    );
+    return this.#opening;
+  }
+
+  get(key: string): Stored | undefined {
+    return this.#mirror?.current.get(key.slice(scheduleKeys.all.length));
+  }
+
+  /** Waits until one of some keys has changed, a time of day has come, or a signal is aborted. */
+  until(seen: Seen, atMs: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = () => {
+        this.#waiters.delete(waiter);
+        stopListening();
+        resolve();
+      };
+      const [waiter, stopListening] = [{ seen, atMs, wake }, onAbort(signal, wake)];
+      this.#waiters.add(waiter);
+      if (signal.aborted) wake();
+      else this.#check(waiter);
+    });
+  }
+
+  /** Returns the lease for the keys that say that this process has changed an expression. */
+  async authorLease(ttlMs: number): Promise<Lease> {
+    const earlier = this.#lease;
+    const lease = await earlier?.catch(() => undefined);
+    if (lease?.isAlive) return lease;
+    const options = { ttlMs, signal: this.#scope.signal };
+    if (this.#lease === undefined || this.#lease === earlier)
+      this.#lease = openLease(this.#connection, 'the session for changed cron expressions', options);
+    return await this.#lease;
+  }
+
+  async #follow(mirror: Mirror<Stored>): Promise<void> {
+    this.#mirror = mirror;
+    if (this.#scope.signal.aborted) await mirror.close();
+    for await (const _ of mirror) for (const waiter of this.#waiters) this.#check(waiter);
+  }
+
+  #check({ seen, atMs, wake }: Waiter): void {
+    const nowMs = Date.now();
+    if (atMs <= nowMs || this.#hasChanged(seen)) wake();
+    else if (atMs < (this.#alarm?.atMs ?? Infinity)) {
+      clearTimeout(this.#alarm?.timer);
+      this.#alarm = { atMs, timer: setTimeout(this.#ring, Math.min(atMs - nowMs, sleepMsMax)) };
+    }
+  }
+
+  readonly #ring = (): void => {
+    this.#alarm = undefined;
+    for (const waiter of this.#waiters) this.#check(waiter);
+  };
+
+  #hasChanged(seen: Seen): boolean {
+    for (const [key, stored] of seen) if (this.get(key) !== stored) return true;
+    return false;
+  }
+
+  #close(): void {
+    byConnection.delete(this.#connection);
+    this.#scope.end();
+    clearTimeout(this.#alarm?.timer);
+    void this.#mirror?.close();
+    this.#lease?.then((lease) => lease.close()).catch(() => {});
+  }
+}

@@ -1,0 +1,225 @@
+/**
+ * The one value that the store keeps for a schedule, and its changes as pure functions. Each change is written with
+ * compare-and-set. So clocks only decide when an occurrence starts, and never how often.
+ */
+import { parseArray, parseNumber, parseObject, parseString } from '@synod/core/toolkit';
+import { type Format, json } from '../keys/formats.js';
+import type { RunStatus, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
+import type { Timetable, Timing } from './timetable.js';
+
+/** The stored state of a schedule. Times are milliseconds since 1970. */
+export interface ScheduleRecord extends Timing {
+  /** No occurrence through this time may start any more, even under another expression. */
+  readonly doneThrough: number;
+  readonly nextAt?: number | undefined;
+  /** Runs outside of the timetable: triggered, repeated, or returned by a process that could not start them. */
+  readonly queued: readonly Request[];
+  readonly running: readonly Run[];
+  readonly recent: readonly Run[];
+  readonly counts: ScheduleStatus['counts'];
+}
+
+/** A run, with the id of its lease in hexadecimal. */
+export interface Run extends RunStatus<number> {
+  readonly id?: string;
+}
+
+interface Request extends Pick<Run, 'scheduledAt' | 'attempt' | 'isManual'> {
+  readonly dueAt: number;
+}
+
+/** How a run has ended. `returned` means that its work was never called. */
+export interface Ending {
+  readonly outcome: 'succeeded' | 'failed' | 'lost' | 'returned';
+  readonly endedAt: number;
+  readonly error?: string;
+}
+
+/** The options with their defaults, and the timetable of the record. */
+export interface Policy {
+  readonly timetable: Timetable;
+  readonly overlap: NonNullable<ScheduleOptions['overlap']>;
+  readonly catchupWindowMs: number;
+  readonly startingDeadlineMs: number;
+  readonly backoffLimit: number;
+}
+
+/** The beginnings of the keys. */
+export const scheduleKeys = {
+  all: 'synod/schedule',
+  /** With the name: the record. */
+  record: 'synod/schedules/',
+  /** With the id of a run: exists while its process lives. */
+  run: 'synod/schedule-runs/',
+  /** With the name: exists while the process that has last changed the expression lives. */
+  author: 'synod/schedule-authors/',
+};
+
+const limits = { recent: 10, running: 100, queued: 100, missedCount: 100 };
+const retryMs = { first: 10_000, longest: 360_000 };
+
+/** Returns the record of a new schedule, whose occurrences begin after a time. */
+export function created(timetable: Timetable, sinceMs: number): ScheduleRecord {
+  const { expression, timeZone } = timetable;
+  const counts = { succeeded: 0, failed: 0, lost: 0, missed: 0 };
+  return {
+    expression,
+    timeZone,
+    ...passing(timetable, sinceMs),
+    queued: [],
+    running: [],
+    recent: [],
+    counts,
+  };
+}
+
+/** Changes the expression. An occurrence that is due remains. */
+export function redefined(record: ScheduleRecord, timetable: Timetable, nowMs: number): ScheduleRecord {
+  const { expression, timeZone } = timetable;
+  const isDue = (record.nextAt ?? Infinity) <= nowMs;
+  const nextAt = isDue ? record.nextAt : timetable.after(Math.max(nowMs, record.doneThrough));
+  return { ...record, expression, timeZone, nextAt };
+}
+
+/** Requests a run by hand, unless such a request waits already. */
+export function triggered(record: ScheduleRecord, nowMs: number): ScheduleRecord {
+  if (record.queued.some(({ isManual, attempt }) => isManual && attempt === 1)) return record;
+  return {
+    ...record,
+    queued: [...record.queued, { scheduledAt: nowMs, attempt: 1, isManual: true, dueAt: 0 }],
+  };
+}
+
+/** Returns when the next run can start, if the record does not change. */
+export function dueAtOf({ running, queued, nextAt = Infinity }: ScheduleRecord, { overlap }: Policy): number {
+  if (running.length >= (overlap === 'allowAll' ? limits.running : 1)) return Infinity;
+  return Math.min(nextAt, ...queued.map(({ dueAt }) => dueAt));
+}
+
+/** Records the occurrences that are too late as missed. Returns the same record if there are none. */
+export function withoutExpired(record: ScheduleRecord, policy: Policy, nowMs: number): ScheduleRecord {
+  const { timetable, catchupWindowMs, startingDeadlineMs } = policy;
+  const { nextAt = Infinity } = record;
+  if (nowMs - nextAt <= Math.min(catchupWindowMs, startingDeadlineMs)) return record;
+  const keptFromMs = Math.min(nowMs - catchupWindowMs, timetable.lastThrough(nextAt, nowMs));
+  return missing(record, timetable, Math.max(keptFromMs, nowMs - startingDeadlineMs) - 1);
+}
+
+/** Starts the first run that is due, if any is. */
+export function started(
+  record: ScheduleRecord,
+  { timetable }: Policy,
+  start: { readonly id: string; readonly process: string; readonly startedAt: number },
+): ScheduleRecord {
+  const { nextAt = Infinity, queued, running } = record;
+  const request = queued.find(({ dueAt }) => dueAt <= start.startedAt);
+  if (request === undefined && nextAt > start.startedAt) return record;
+  const { scheduledAt = nextAt, attempt = 1, isManual = false } = request ?? {};
+  const rest = request ? { queued: queued.filter((each) => each !== request) } : passing(timetable, nextAt);
+  return { ...record, ...rest, running: [...running, { scheduledAt, attempt, isManual, ...start }] };
+}
+
+/** Records the end of a run. Returns the same record if that has been done. */
+export function ended(before: ScheduleRecord, policy: Policy, id: Run['id'], ending: Ending): ScheduleRecord {
+  const { outcome, endedAt } = ending;
+  const found = withoutLoss(before, policy, id);
+  const run = found.running.find((each) => each.id === id);
+  if (run === undefined) return before;
+  const { scheduledAt, attempt, isManual, startedAt = endedAt } = run;
+  let record: ScheduleRecord = { ...found, running: found.running.filter((each) => each !== run) };
+  if (outcome === 'returned')
+    return { ...record, queued: [{ scheduledAt, attempt, isManual, dueAt: 0 }, ...record.queued] };
+  record = reporting(record, { ...run, ...ending, outcome }, 1);
+  if (outcome !== 'succeeded' && attempt <= policy.backoffLimit && record.queued.length < limits.queued) {
+    const dueAt = endedAt + Math.min(retryMs.first * 2 ** (attempt - 1), retryMs.longest);
+    record = {
+      ...record,
+      queued: [...record.queued, { scheduledAt, attempt: attempt + 1, isManual, dueAt }],
+    };
+  }
+  // The wait for a dead process is not an overlap.
+  const skips = policy.overlap === 'skip' && outcome !== 'lost';
+  const overlaps = skips && (policy.timetable.after(startedAt) ?? Infinity) <= endedAt;
+  return overlaps ? missing(record, policy.timetable, endedAt) : record;
+}
+
+/** Lets a process that was taken for dead report its run after all, unless the repetition has begun. */
+function withoutLoss(record: ScheduleRecord, { backoffLimit }: Policy, id: Run['id']): ScheduleRecord {
+  const { recent, queued, running, counts } = record;
+  const run = recent.find((each) => each.id === id && each.outcome === 'lost');
+  if (run === undefined) return record;
+  const retry = queued.find(
+    (each) => each.scheduledAt === run.scheduledAt && each.attempt === run.attempt + 1,
+  );
+  if (retry === undefined && run.attempt <= backoffLimit) return record;
+  return {
+    ...record,
+    queued: queued.filter((each) => each !== retry),
+    running: [...running, run],
+    recent: recent.filter((each) => each !== run),
+    counts: { ...counts, lost: counts.lost - 1 },
+  };
+}
+
+/** Records all occurrences through a time as missed. */
+function missing(record: ScheduleRecord, timetable: Timetable, throughMs: number): ScheduleRecord {
+  const { nextAt: scheduledAt = Infinity } = record;
+  if (scheduledAt > throughMs) return record;
+  const missedThrough = timetable.lastThrough(scheduledAt, throughMs);
+  let count = 1;
+  for (let at = scheduledAt; at < missedThrough && count < limits.missedCount; count++)
+    at = timetable.after(at) ?? Infinity;
+  const series = { scheduledAt, missedThrough, attempt: 1, isManual: false, outcome: 'missed' } as const;
+  return { ...reporting(record, series, count), ...passing(timetable, missedThrough) };
+}
+
+function passing(timetable: Timetable, doneThrough: number) {
+  return { doneThrough, nextAt: timetable.after(doneThrough) };
+}
+
+function reporting(
+  record: ScheduleRecord,
+  run: Run & { readonly outcome: string },
+  count: number,
+): ScheduleRecord {
+  const counts = { ...record.counts, [run.outcome]: record.counts[run.outcome] + count };
+  return { ...record, counts, recent: [run, ...record.recent].slice(0, limits.recent) };
+}
+
+/** Returns a record as the application sees it. */
+export function statusOf(record: ScheduleRecord): ScheduleStatus {
+  const { expression, timeZone, nextAt, counts } = record;
+  const [running, recent] = [record.running.map(runStatusOf), record.recent.map(runStatusOf)];
+  const lastRun = recent.find(({ outcome }) => outcome !== 'missed');
+  const nextRunAt = nextAt === undefined ? undefined : new Date(nextAt);
+  return { expression, timeZone, nextRunAt, lastRun, running, recent, counts };
+}
+
+function runStatusOf({ id: _, scheduledAt, startedAt, endedAt, missedThrough, ...rest }: Run): RunStatus {
+  return {
+    scheduledAt: new Date(scheduledAt),
+    ...(startedAt !== undefined && { startedAt: new Date(startedAt) }),
+    ...(endedAt !== undefined && { endedAt: new Date(endedAt) }),
+    ...(missedThrough !== undefined && { missedThrough: new Date(missedThrough) }),
+    ...rest,
+  };
+}
+
+/** The format of a record. Anybody who can write keys can have put something else there. */
+export const recordFormat = {
+  encode: json.encode,
+  decode(bytes) {
+    const record = parseObject(json.decode(bytes), 'the record of a schedule') as ScheduleRecord;
+    const parseTime = (time: unknown, name: string) => parseNumber(time, name, 0, 8e15);
+    parseString(record.expression, 'expression');
+    parseString(record.timeZone, 'timeZone');
+    parseTime(record.doneThrough, 'doneThrough');
+    if (record.nextAt !== undefined) parseTime(record.nextAt, 'nextAt');
+    for (const outcome of ['succeeded', 'failed', 'lost', 'missed'] as const)
+      parseNumber(record.counts?.[outcome], `counts.${outcome}`, 0, Number.MAX_SAFE_INTEGER);
+    for (const list of ['queued', 'running', 'recent'] as const)
+      for (const run of parseArray(record[list], list)) parseTime(run?.scheduledAt, 'scheduledAt');
+    for (const { dueAt } of record.queued) parseTime(dueAt, 'dueAt');
+    return record;
+  },
+} satisfies Format<ScheduleRecord>;

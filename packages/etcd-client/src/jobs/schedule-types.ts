@@ -1,0 +1,99 @@
+/** Options and public interface of a schedule. The options are named after those of Temporal and of Kubernetes' CronJob. */
+import type { CallOptions } from '../cancellation.js';
+import type { JobOptions, Ownership } from './job.js';
+
+/** Options of `client.schedule`. Give the same in all processes. */
+export interface ScheduleOptions extends JobOptions {
+  /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default `UTC`, whatever the zone of the machine. */
+  readonly timeZone?: string | undefined;
+  /**
+   * What happens to an occurrence while an earlier run has not ended, in any process. With `bufferAll` it waits, with `skip`
+   * it is missed, and with `allowAll` up to 100 run at a time. Default `bufferAll`.
+   */
+  readonly overlap?: 'bufferAll' | 'skip' | 'allowAll' | undefined;
+  /**
+   * Late occurrences run in their order, unless they are late by more than this many milliseconds. Those are missed, except
+   * for the most recent occurrence. Default 600,000: ten minutes.
+   */
+  readonly catchupWindowMs?: number | undefined;
+  /** Even the most recent occurrence is missed if it is late by more than this many milliseconds; at least 1,000. Default: no limit. */
+  readonly startingDeadlineMs?: number | undefined;
+  /**
+   * How often a run that has failed or was lost is repeated, after 10 seconds that double up to 6 minutes. Default 0: no
+   * occurrence starts twice.
+   */
+  readonly backoffLimit?: number | undefined;
+}
+
+/** What the work of a schedule receives. */
+export interface ScheduledRun extends Ownership {
+  /** The time of the occurrence, however late the run is. For a triggered run, the time of the request. */
+  readonly scheduledAt: Date;
+  /** 1, or more for a repetition under `backoffLimit`. */
+  readonly attempt: number;
+  /** Whether `trigger` has requested the run. */
+  readonly isManual: boolean;
+}
+
+/** The part that this process takes in a schedule. */
+export interface Schedule extends AsyncDisposable {
+  /** Reads the last runs of all processes, and the time of the next. */
+  status(options?: CallOptions): Promise<ScheduleStatus>;
+  /**
+   * Requests an additional run in one of the processes, and resolves when the request is stored. It waits for a current run,
+   * unless `overlap` is `allowAll`. Requests that wait at the same time become one run.
+   */
+  trigger(options?: CallOptions): Promise<void>;
+  /** Starts no more runs in this process, aborts the signals of its runs, and waits for them. `await using` calls it. */
+  close(): Promise<void>;
+}
+
+/**
+ * How a run has ended. `failed`: the work has thrown. `lost`: its process died or was cut off, so any part of the work may have
+ * been done. `missed`: it was not started.
+ */
+export type RunOutcome = 'succeeded' | 'failed' | 'lost' | 'missed';
+
+/**
+ * A run, or a series of missed occurrences.
+ *
+ * @typeParam Time - The type of times. In the store, they are milliseconds since 1970.
+ */
+export interface RunStatus<Time = Date> {
+  /** The time of the occurrence, or of the first that was missed. */
+  readonly scheduledAt: Time;
+  /** 1, or more for a repetition. */
+  readonly attempt: number;
+  /** Whether `trigger` has requested the run. */
+  readonly isManual: boolean;
+  /** The `processName` of the process that has started it. */
+  readonly process?: string | undefined;
+  /** When it started, by the clock of that process. */
+  readonly startedAt?: Time | undefined;
+  /** When it ended, or was found to be lost. */
+  readonly endedAt?: Time | undefined;
+  /** `undefined` while it runs. */
+  readonly outcome?: RunOutcome | undefined;
+  /** The first 200 characters of the message that the work has thrown. */
+  readonly error?: string | undefined;
+  /** The last occurrence of a series that was missed. */
+  readonly missedThrough?: Time | undefined;
+}
+
+/** The state of a schedule. */
+export interface ScheduleStatus {
+  /** The expression that all processes follow. */
+  readonly expression: string;
+  /** Its time zone. */
+  readonly timeZone: string;
+  /** The first occurrence that has not started. It is in the past while the schedule is late. */
+  readonly nextRunAt: Date | undefined;
+  /** The run that has ended last. */
+  readonly lastRun: RunStatus | undefined;
+  /** The runs that have not ended. */
+  readonly running: readonly RunStatus[];
+  /** The last ten outcomes, the newest first. */
+  readonly recent: readonly RunStatus[];
+  /** The number of each outcome so far. A series of missed occurrences counts as at most 100. */
+  readonly counts: Readonly<Record<RunOutcome, number>>;
+}

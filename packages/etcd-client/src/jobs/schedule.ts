@@ -1,0 +1,316 @@
+/**
+ * Cron jobs that run in one of many processes. There is no leader: when an occurrence is due, each process tries to write it
+ * into the schedule's record as its own run, and one succeeds. So an idle process that dies delays nothing.
+ */
+import { describeThrown, onAbort, parseChoice, parseFunction, parseInteger } from '@synod/core/toolkit';
+import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { hasCode, isOutage } from '../errors.js';
+import { decodeValue } from '../keys/formats.js';
+import { PrefixKeys } from '../keys/keys.js';
+import { Prefix, revisionOf } from '../keys/ranges.js';
+import { revisionIs } from '../keys/transaction.js';
+import { LocalQueues } from '../recipes/local-queues.js';
+import { type Lease, openLease } from '../recipes/session.js';
+import { Job, ownershipOf } from './job.js';
+import { ScheduleMonitor } from './schedule-monitor.js';
+import {
+  created,
+  dueAtOf,
+  type Ending,
+  ended,
+  type Policy,
+  type Run,
+  recordFormat,
+  redefined,
+  type ScheduleRecord,
+  scheduleKeys,
+  started,
+  statusOf,
+  triggered,
+  withoutExpired,
+} from './schedule-record.js';
+import type { Schedule, ScheduledRun, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
+import { Timetable } from './timetable.js';
+
+type Work = (run: ScheduledRun) => unknown;
+
+/** A record, and the revision in which it was written; 0 if it was not. */
+interface Version {
+  readonly value: ScheduleRecord;
+  readonly modRevision: number;
+}
+
+/** A key without a value that is written together with a record, and lasts as long as a lease. */
+interface Marker {
+  readonly key: Uint8Array;
+  readonly lease: Lease;
+}
+
+const optionNames = ['timeZone', 'overlap', 'catchupWindowMs', 'startingDeadlineMs', 'backoffLimit'];
+/** Longest wait for the watch to report a write, in milliseconds. */
+const echoMsMax = 1000;
+/** Difference of clocks that is reported, in milliseconds. */
+const skewMsMax = 60_000;
+
+/** The implementation of {@link Schedule}. See `Client.schedule`. */
+export class Scheduler implements Schedule {
+  readonly #job: Job;
+  readonly #name: string;
+  readonly #work: Work;
+  readonly #own: Policy;
+  readonly #records: PrefixKeys<ScheduleRecord>;
+  readonly #runs = new Set<Promise<void>>();
+  #monitor: ScheduleMonitor | undefined;
+  /** The time of the call, until the store has had the expression of this process. */
+  #newSinceMs: number | undefined = Date.now();
+  #forgetAuthorship: (() => void) | undefined;
+
+  constructor(
+    connection: Connection,
+    name: string,
+    expression: string,
+    work: Work,
+    options: ScheduleOptions,
+  ) {
+    this.#job = new Job(connection, 'schedule', name, options, optionNames);
+    this.#name = name;
+    this.#own = parsePolicy(expression, options);
+    this.#work = parseFunction(work, 'work');
+    this.#records = new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
+  }
+
+  async start(): Promise<Schedule> {
+    await this.#job.start(() => this.#step());
+    return this;
+  }
+
+  async status(options?: CallOptions): Promise<ScheduleStatus> {
+    return statusOf((await this.#records.get(this.#name, options))?.value ?? this.#newRecord());
+  }
+
+  async trigger(options?: CallOptions): Promise<void> {
+    await this.#records.update(
+      this.#name,
+      (record) => triggered(record ?? this.#newRecord(), Date.now()),
+      options,
+    );
+  }
+
+  async close(): Promise<void> {
+    await this.#job.close();
+    await Promise.all(this.#runs);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Makes the next change of the record if one is due, and waits until there may be another. */
+  async #step(): Promise<void> {
+    const { connection, signal } = this.#job;
+    this.#monitor ??= ScheduleMonitor.of(connection, signal);
+    const [monitor, key] = [this.#monitor, scheduleKeys.record + this.#name];
+    await waitAtMost(Infinity, signal, monitor.open());
+    const stored = monitor.get(key);
+    const value = stored ? await decodeValue(recordFormat, stored.key, stored.value) : this.#newRecord();
+    if (signal.aborted || monitor.get(key) !== stored) return;
+    const keys = [
+      key,
+      scheduleKeys.author + this.#name,
+      ...value.running.map(({ id }) => scheduleKeys.run + id),
+    ];
+    const seen = new Map(keys.map((each) => [each, monitor.get(each)]));
+    const change = this.#change({ value, modRevision: stored?.modRevision ?? 0 }, monitor);
+    await change;
+    await monitor.until(seen, change ? Date.now() + echoMsMax : dueAtOf(value, this.#own), signal);
+  }
+
+  /** Returns `undefined` if there is nothing to do. */
+  #change(version: Version, monitor: ScheduleMonitor): Promise<unknown> | undefined {
+    const { value: record, modRevision } = version;
+    const { signal, connection, subject } = this.#job;
+    const nowMs = Date.now();
+    if (modRevision === 0) return this.#write(version, record, signal);
+    // The process that has started last decides, but only while it lives: a rollout can be undone by stopping it.
+    const mayDefine = this.#newSinceMs !== undefined || !monitor.get(scheduleKeys.author + this.#name);
+    if (mayDefine && !this.#own.timetable.equals(record)) return this.#define(version, monitor);
+    this.#newSinceMs = undefined;
+    this.#job.registered();
+    if (record.doneThrough > nowMs + skewMsMax)
+      connection.settings.warn(
+        `${subject} has run ahead of this machine's clock`,
+        `correct the clocks. To run those occurrences again, delete the key ${scheduleKeys.record}${this.#name}`,
+      );
+    const lost = record.running.find(({ id }) => !monitor.get(scheduleKeys.run + id));
+    if (lost !== undefined) {
+      const ending = { outcome: 'lost', endedAt: nowMs } as const;
+      return this.#write(version, ended(record, this.#policyOf(record), lost.id, ending), signal);
+    }
+    if (dueAtOf(record, this.#own) > nowMs) return undefined;
+    return LocalQueues.of(connection).forEntry({ signal, timeoutMs: undefined }, async () => {
+      // When many schedules are due at once, another process has taken most of them by now.
+      if (monitor.get(scheduleKeys.record + this.#name)?.modRevision === modRevision)
+        await this.#claim(version);
+    });
+  }
+
+  /** Makes all processes follow the expression of this one. */
+  async #define(version: Version, monitor: ScheduleMonitor): Promise<void> {
+    const { connection, signal, ttlMs } = this.#job;
+    const [key, lease] = [Buffer.from(scheduleKeys.author + this.#name), await monitor.authorLease(ttlMs)];
+    const record = redefined(version.value, this.#own.timetable, Date.now());
+    const revision = await this.#write(version, record, signal, { key, lease });
+    if (revision === undefined) return;
+    this.#newSinceMs = undefined;
+    const request = {
+      compare: [revisionIs(key, 'modRevision', revision).compare],
+      success: [{ requestDeleteRange: { key } }],
+    };
+    const resign = async () =>
+      lease.isAlive && (await connection.call('Txn', request, { isRepeatable: true }));
+    this.#forgetAuthorship?.();
+    this.#forgetAuthorship = onAbort(signal, () => void this.#persist(resign));
+  }
+
+  /** Tries to take the run that is due. Resolves when that is decided, and the run continues in the background. */
+  async #claim(version: Version): Promise<void> {
+    const { connection, subject, signal, ttlMs, processName } = this.#job;
+    const policy = this.#policyOf(version.value);
+    const lease = await openLease(connection, `a run of ${subject}`, { ttlMs, signal });
+    const start = { id: lease.id.toString(16), process: processName, startedAt: Date.now() };
+    const record = started(withoutExpired(version.value, policy, start.startedAt), policy, start);
+    const run = record.running.find(({ id }) => id === start.id);
+    const marker = { key: Buffer.from(scheduleKeys.run + start.id), lease };
+    const done = connection.shutdown.waitFor(subject, { isRunning: true });
+    lease.hold(`a run of ${subject}`);
+    // Not cancelled by closing: only this process can tell the others that it has not started a run that it has taken.
+    const claiming = this.#job.linger(this.#persist(() => this.#write(version, record, undefined, marker)));
+    const running = claiming
+      .then((token) => run && this.#run(run, marker, token))
+      .finally(() => {
+        void lease.close();
+        done();
+        this.#runs.delete(running);
+      });
+    this.#runs.add(running);
+    await claiming;
+  }
+
+  /** Calls the work if the run was taken in time, and records how it has ended. Never rejects. */
+  async #run(run: Run, { key, lease }: Marker, token: number | undefined): Promise<void> {
+    const { connection, subject, signal } = this.#job;
+    const { id, attempt, isManual } = run;
+    const scheduledAt = new Date(run.scheduledAt);
+    let result: Omit<Ending, 'endedAt'> = { outcome: 'returned' };
+    if (token !== undefined && lease.isAlive && !signal.aborted) {
+      const scope = new Scope(signal, lease.signal);
+      const ownership = ownershipOf({ lease, key, token }, scope.signal);
+      lease.outlivesLoss = true;
+      void lease.followKey(key, token);
+      try {
+        await this.#work.call(undefined, Object.assign(ownership, { scheduledAt, attempt, isManual }));
+        result = { outcome: 'succeeded' };
+      } catch (error) {
+        connection.settings.warn(`the run of ${subject} for ${timeOf(run.scheduledAt)} has failed`, error);
+        result = { outcome: 'failed', error: describeThrown(error).slice(0, 200) };
+      }
+      scope.end();
+    }
+    const ending = { endedAt: Date.now(), ...result };
+    await this.#job.linger(this.#persist(() => this.#end(id, ending)));
+  }
+
+  async #end(id: Run['id'], ending: Ending): Promise<void> {
+    for (let conflicts = 0; ; conflicts++) {
+      const version = await this.#records.get(this.#name);
+      if (version === undefined) return;
+      const record = ended(version.value, this.#policyOf(version.value), id, ending);
+      if (record === version.value || (await this.#write(version, record)) !== undefined) return;
+      await waitAtMost(backoffMs(conflicts - 2));
+    }
+  }
+
+  /**
+   * Replaces a record unless it has changed, and returns the revision of the write. If the answer is lost, a repetition
+   * learns from the marker that the write was its own.
+   */
+  async #write(
+    old: Version,
+    record: ScheduleRecord,
+    signal?: AbortSignal,
+    marker?: Marker,
+  ): Promise<number | undefined> {
+    const key = Buffer.from(scheduleKeys.record + this.#name);
+    const request = {
+      compare: [revisionIs(key, 'modRevision', old.modRevision).compare],
+      success: [
+        { requestPut: { key, value: recordFormat.encode(record) } },
+        ...(marker ? [{ requestPut: { key: marker.key, lease: marker.lease.id } }] : []),
+      ],
+      failure: marker ? [{ requestRange: { key: marker.key } }] : [],
+    };
+    const response = await this.#job.connection.call('Txn', request, { isRepeatable: true, signal });
+    const found = response.responses[0]?.responseRange?.kvs.find(({ lease }) => lease === marker?.lease.id);
+    if (!response.succeeded && found === undefined) return undefined;
+    for (const run of record.recent) if (!old.value.recent.includes(run)) this.#warnOf(run);
+    return found?.modRevision ?? revisionOf(response);
+  }
+
+  #warnOf({ outcome, scheduledAt, missedThrough, process }: Run): void {
+    const { connection, subject } = this.#job;
+    const { warn } = connection.settings;
+    if (outcome === 'lost')
+      warn(`the run of ${subject} for ${timeOf(scheduledAt)} is lost`, `${process} has died or was cut off`);
+    if (missedThrough !== undefined)
+      warn(
+        `${subject} has missed its occurrences from ${timeOf(scheduledAt)} through ${timeOf(missedThrough)}`,
+        'no process could start them in time, or an earlier run had not ended',
+      );
+  }
+
+  /** Repeats calls through an outage. Returns `undefined` if they cannot succeed. */
+  async #persist<Value>(calls: () => Promise<Value>): Promise<Value | undefined> {
+    const { connection, subject } = this.#job;
+    for (let failures = 0; ; failures++) {
+      try {
+        return await calls();
+      } catch (error) {
+        if (hasCode(error, 'CLOSED') || hasCode(error, 'SESSION_LOST')) return undefined;
+        connection.settings.warn(`the record of ${subject} cannot be written`, error);
+        if (!isOutage(error)) return undefined;
+        await waitAtMost(backoffMs(failures), connection.shutdown.ended);
+      }
+    }
+  }
+
+  #newRecord(): ScheduleRecord {
+    return created(this.#own.timetable, this.#newSinceMs ?? Date.now());
+  }
+
+  #policyOf(record: ScheduleRecord): Policy {
+    return this.#own.timetable.equals(record)
+      ? this.#own
+      : { ...this.#own, timetable: new Timetable(record) };
+  }
+}
+
+function parsePolicy(expression: string, options: ScheduleOptions): Policy {
+  const {
+    timeZone = 'UTC',
+    overlap = 'bufferAll',
+    catchupWindowMs = 600_000,
+    startingDeadlineMs = Infinity,
+    backoffLimit = 0,
+  } = options;
+  parseChoice(overlap, 'overlap', ['bufferAll', 'skip', 'allowAll']);
+  if (catchupWindowMs !== Infinity) parseInteger(catchupWindowMs, 'catchupWindowMs', 0);
+  if (startingDeadlineMs !== Infinity) parseInteger(startingDeadlineMs, 'startingDeadlineMs', 1000);
+  parseInteger(backoffLimit, 'backoffLimit', 0);
+  const timetable = new Timetable({ expression, timeZone });
+  return { timetable, overlap, catchupWindowMs, startingDeadlineMs, backoffLimit };
+}
+
+function timeOf(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,70 @@
+/** The occurrences of a cron expression in a time zone. Croner parses it. All times are milliseconds since 1970. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeThrown, describeValue, parseString } from '@synod/core/toolkit';
+import { Cron } from 'croner';
+
+/** When a schedule runs. */
+export interface Timing {
+  readonly expression: string;
+  readonly timeZone: string;
+}
+
+/** A parsed {@link Timing}. */
+export class Timetable implements Timing {
+  readonly expression: string;
+  readonly timeZone: string;
+  readonly #cron: Cron;
+
+  /** @throws InvalidArgumentError when the expression or the zone is wrong, or no date matches. */
+  constructor({ expression, timeZone }: Timing) {
+    this.expression = parseString(expression, 'the cron expression').trim().replace(/\s+/g, ' ');
+    this.timeZone = parseTimeZone(timeZone);
+    try {
+      if (expression.includes(':')) throw new Error('a date or a time is not a cron expression');
+      // A fixed offset is ten times faster than a named zone.
+      const zone = timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: timeZone };
+      this.#cron = new Cron(this.expression, { fixedTimeRule: 'no-wildcard', sloppyRanges: true, ...zone });
+      if (this.after(0) === undefined) throw new Error('no date matches it');
+    } catch (error) {
+      throw new InvalidArgumentError(
+        `the cron expression ${describeValue(expression)} is not valid (${describeThrown(error).replace('CronPattern: ', '')}): give minute, hour, day, month and weekday, such as "0 3 * * *", or six fields that begin with the second`,
+      );
+    }
+  }
+
+  equals({ expression, timeZone }: Timing): boolean {
+    return expression === this.expression && timeZone === this.timeZone;
+  }
+
+  /** Returns the first occurrence after a time. There is none if the expression names a year that has passed. */
+  after(timeMs: number): number | undefined {
+    return this.#cron.nextRun(new Date(timeMs))?.getTime();
+  }
+
+  /** Returns the last occurrence from a known one through a time. It bisects, because there can be millions. */
+  lastThrough(firstMs: number, endMs: number): number {
+    let lastMs = firstMs;
+    for (
+      let limitMs = endMs, fromMs = firstMs;
+      lastMs < limitMs;
+      fromMs = Math.floor((lastMs + limitMs) / 2)
+    ) {
+      const nextMs = this.after(fromMs);
+      if (nextMs !== undefined && nextMs <= limitMs) lastMs = nextMs;
+      else limitMs = fromMs;
+    }
+    return lastMs;
+  }
+}
+
+function parseTimeZone(timeZone: string): string {
+  if (parseString(timeZone, 'timeZone') === 'UTC') return timeZone;
+  try {
+    new Date(0).toLocaleString('en', { timeZone });
+    return timeZone;
+  } catch {
+    throw new InvalidArgumentError(
+      `timeZone is ${describeValue(timeZone)}: it must be the IANA name of a zone, such as "Europe/Berlin"`,
+    );
+  }
+}

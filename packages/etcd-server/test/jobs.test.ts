@@ -1,0 +1,264 @@
+/** Schedules, shares and mirrors of several clients on `startEtcd`, under fake timers. */
+import type { Client, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
+import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { directChannel } from '../src/host/direct-channel.js';
+import { deferInTests } from '../src/host/fake-timers.js';
+import { type Etcd, type EtcdNode, startEtcd, storeOf } from '../src/start-etcd.js';
+
+const startMs = Date.parse('2027-01-01T00:00:00Z');
+const pass = (seconds: number) => vi.advanceTimersByTimeAsync(1000 * seconds);
+const sleep = (seconds: number) => new Promise((resolve) => setTimeout(resolve, 1000 * seconds));
+const everySecond = '* * * * * *';
+let etcd: Etcd;
+let clients: Client[];
+let warnings: string[];
+/** The occurrences that have started, in seconds from the start. */
+let starts: number[];
+const note = ({ scheduledAt }: ScheduledRun) => starts.push((scheduledAt.getTime() - startMs) / 1000);
+
+beforeEach(async () => {
+  vi.useFakeTimers({ now: startMs });
+  [etcd, clients, warnings, starts] = [await startEtcd(), [], [], []];
+});
+
+afterEach(async () => {
+  await Promise.all([...clients.map((client) => client.close({ timeoutMs: 0 })), pass(5)]);
+  await etcd.close();
+  vi.useRealTimers();
+});
+
+/** The faults of one client. `onWritten` is called when a transaction was applied, and returns whether its answer is lost. */
+interface Link {
+  isCut?: boolean;
+  onWritten?: (() => boolean) | undefined;
+}
+
+function channelOf(link: Link): Channel {
+  const channel = directChannel(
+    'n1',
+    () => (link.isCut ? undefined : storeOf(etcd.nodes[0] as EtcdNode)),
+    {},
+    deferInTests,
+  );
+  const start: Channel['start'] = (request, receiver) => {
+    const { onWritten } = link;
+    if (request.method.method !== 'Txn' || onWritten === undefined) return channel.start(request, receiver);
+    link.onWritten = undefined;
+    const onEnd = () => receiver.onEnd(new RpcError(status.unavailable, 'lost'));
+    return channel.start(request, { onFrame: (frame) => onWritten() || receiver.onFrame(frame), onEnd });
+  };
+  return { ...channel, start };
+}
+
+function open(link: Link = {}): Client {
+  const client = createClient([channelOf(link)], { onWarning: ({ message }) => warnings.push(message) });
+  clients.push(client);
+  return client;
+}
+
+async function expireLeases(): Promise<void> {
+  const admin = new Connection([channelOf({})]);
+  for (const { ID } of (await admin.call('LeaseLeases', {})).leases) await admin.call('LeaseRevoke', { ID });
+}
+
+it('three nodes start and fail over under fake timers', async () => {
+  const three = await startEtcd({ nodes: 3, electionTimeoutMs: 500 });
+  await (await three.leader()).stop();
+  await three.leader();
+  await three.close();
+  expect(Date.now()).toBe(startMs);
+});
+
+it('each occurrence starts once, also those that fall into a deploy', async () => {
+  for (const client of [open(), open(), open()]) await client.schedule('job', everySecond, note);
+  await pass(3);
+  await Promise.all(clients.map((client) => client.close()));
+  await pass(3);
+  const job = await open().schedule('job', everySecond, note, { processName: 'new' });
+  await pass(1);
+  expect([starts, warnings]).toEqual([[1, 2, 3, 4, 5, 6, 7], []]);
+  expect(await job.status()).toMatchObject({
+    nextRunAt: new Date(startMs + 8000),
+    lastRun: { outcome: 'succeeded', process: 'new' },
+    counts: { succeeded: 7 },
+  });
+});
+
+it.each<[ScheduleOptions, number[]]>([
+  [{ catchupWindowMs: 100_000 }, [-60, 0]],
+  [{ catchupWindowMs: 0 }, [0]],
+  [{ startingDeadlineMs: 10_000 }, []],
+])('after a year without a process, %o records the rest as missed', async (options, expected) => {
+  vi.setSystemTime('2026-01-01T00:00:00Z');
+  await (await open().schedule('job', '* * * * *', note)).close();
+  vi.setSystemTime(startMs + 30_000);
+  const job = await open().schedule('job', '* * * * *', note, options);
+  await pass(1);
+  expect([starts, warnings]).toEqual([expected, [expect.stringContaining('has missed')]]);
+  expect((await job.status()).recent.at(-1)).toMatchObject({
+    outcome: 'missed',
+    scheduledAt: new Date('2026-01-01T00:01:00Z'),
+    missedThrough: new Date(startMs - 60_000 * expected.length),
+  });
+});
+
+it.each([
+  ['bufferAll', [1, 2, 3]],
+  ['skip', [1, 4, 7]],
+  ['allowAll', [1, 2, 3, 4, 5, 6, 7]],
+] as const)('slow runs with the overlap %s', async (overlap, expected) => {
+  for (const client of [open(), open()])
+    await client.schedule('job', everySecond, (run) => note(run) && sleep(2.5), { overlap });
+  await pass(7.5);
+  expect(starts).toEqual(expected);
+});
+
+it.each([0, 2])('a triggered run that throws is repeated %i times', async (backoffLimit) => {
+  const job = await open().schedule('job', '@yearly', () => Promise.reject(new Error('no mail')), {
+    backoffLimit,
+  });
+  await job.trigger();
+  await pass(80);
+  expect(await job.status()).toMatchObject({
+    lastRun: { error: 'no mail', isManual: true, attempt: backoffLimit + 1 },
+    counts: { failed: backoffLimit + 1 },
+  });
+});
+
+it('a run whose process is cut off is lost, until that process reports it', async () => {
+  const link: Link = {};
+  await open(link).schedule('job', everySecond, (run) => note(run) && sleep(0.5));
+  await pass(1.1);
+  link.isCut = true;
+  const job = await open().schedule('job', everySecond, note);
+  await pass(2);
+  await expireLeases();
+  await pass(0.1);
+  expect([starts, (await job.status()).counts.lost]).toEqual([[1, 2, 3], 1]);
+  link.isCut = false;
+  await pass(1);
+  expect((await job.status()).counts.lost).toBe(0);
+});
+
+it.each(['loses the answer', 'closes'])(
+  'an occurrence starts once if its process %s while it takes it',
+  async (fault) => {
+    const link: Link = {};
+    const client = open(link);
+    await client.schedule('job', everySecond, (run) => run.isHeld && note(run));
+    link.onWritten = () => fault !== 'closes' || Boolean(void client.close());
+    await pass(1.5);
+    await open().schedule('job', everySecond, note);
+    await pass(1);
+    expect(starts).toEqual([1, 2]);
+  },
+);
+
+it('all follow the newest expression, and the earlier one again after a rollback', async () => {
+  await open().schedule('job', '10 * * * * *', note);
+  await pass(30);
+  const canary = await open().schedule('job', '20 * * * * *', note);
+  await pass(60);
+  await canary.close();
+  await pass(60);
+  expect(starts).toEqual([10, 80, 130]);
+});
+
+it('a second call with the same name replaces the work', async () => {
+  const [client, old] = [open(), vi.fn()];
+  await client.schedule('job', everySecond, old);
+  await client.schedule('job', everySecond, note);
+  await pass(2);
+  expect([starts, old.mock.calls, warnings]).toEqual([[1, 2], [], [expect.stringContaining('twice')]]);
+});
+
+it('1,000 idle schedules set as many timers as one', async () => {
+  const timersWith = async (length: number) => {
+    const client = open();
+    await Promise.all(
+      Array.from({ length }, (_, at) => client.schedule(`${at}`, `${at % 60} 3 * * *`, note)),
+    );
+    await pass(10);
+    // Each call to the store sets a timer too. The ids of fake timers are consecutive.
+    const firstId = Number(setTimeout(() => {}));
+    await pass(600);
+    const counts = [vi.getTimerCount(), Number(setTimeout(() => {})) - firstId];
+    await client.close();
+    return counts;
+  };
+  const one = await timersWith(1);
+  expect(one[1]).toBeGreaterThan(10);
+  expect(await timersWith(1000)).toEqual(one);
+});
+
+it('jobs and a mirror with defaults start while the store is away', async () => {
+  await open().keys('flags/').put('a', 2);
+  const link = { isCut: true };
+  const client = open(link);
+  const [mirror, share] = await Promise.all([
+    client.keys('flags/').mirror({ defaults: { a: 1, b: 1 } }),
+    client.share('parts', ['x'], () => {}),
+    client.schedule('job', everySecond, note),
+    pass(2.1),
+  ]);
+  const values = () => Object.fromEntries(mirror.current);
+  expect([values(), mirror.isConnected, share.owned, starts]).toEqual([{ a: 1, b: 1 }, false, [], []]);
+  link.isCut = false;
+  await pass(1);
+  expect([values(), mirror.isConnected, share.owned, starts]).toEqual([
+    { a: 2, b: 1 },
+    true,
+    ['x'],
+    [1, 2, 3],
+  ]);
+  await client.keys('flags/', 'text').put('a', '{');
+  await pass(0.1);
+  expect([values(), warnings.at(-1)]).toEqual([{ a: 2, b: 1 }, expect.stringContaining('is not valid')]);
+  await client.keys('flags/').delete('a');
+  await pass(0.1);
+  expect(values()).toEqual({ a: 1, b: 1 });
+});
+
+it('a share moves only the parts that it must', async () => {
+  const work = vi.fn();
+  const shares = [];
+  for (const client of [open(), open(), open()]) {
+    shares.push(await client.share('parts', [...'abcdefghijkl'], work));
+    await pass(1);
+  }
+  expect([shares.map(({ owned }) => owned.length), work.mock.calls.length]).toEqual([[4, 4, 4], 12 + 6 + 4]);
+  await shares[0]?.close();
+  await pass(1);
+  expect([shares.map(({ owned }) => owned.length), work.mock.calls.length]).toEqual([[0, 6, 6], 22 + 4]);
+  shares[1]?.setParts(['a', 'new']);
+  shares[2]?.setParts(['a', 'b', 'c']);
+  await pass(1);
+  expect([shares.map(({ owned }) => owned.join()), warnings]).toEqual([['', 'a,new', 'b,c'], []]);
+});
+
+it('slow work holds back only its own part when a process closes', async () => {
+  const first = await open().share('parts', [...'abcd'], (part) => part === 'a' && sleep(30));
+  await pass(1);
+  const second = await open().share('parts', [...'abcd'], () => {});
+  const closed = first.close();
+  await pass(20);
+  expect(second.owned).toEqual([...'bcd']);
+  await Promise.all([closed, pass(10)]);
+  expect(second.owned).toEqual([...'abcd']);
+});
+
+it('wrong arguments are refused', async () => {
+  const client = open({ isCut: true });
+  for (const options of [
+    { timeZone: 'Berlin' },
+    { overlap: 'Forbid' },
+    { timezone: 'UTC' },
+    { backoffLimit: -1 },
+  ])
+    await expect(client.schedule('job', '@daily', note, options as never)).rejects.toThrow(
+      Object.keys(options)[0],
+    );
+  await expect(client.share('parts', 'abc', () => {})).rejects.toThrow('a list of names');
+  await expect(client.keys('a').put('b', 1, { ttlMs: 60 })).rejects.toThrow('ttlMs is 60');
+});
