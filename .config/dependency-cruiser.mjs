@@ -126,7 +126,8 @@ export default {
     baseDir: root,
     tsPreCompilationDeps: true,
     doNotFollow: { path: 'node_modules' },
-    exclude: { path: '(^|/)(dist|coverage|[.]vitepress/cache)/' },
+    // The examples for frameworks have dependencies of their own, which only their test installs.
+    exclude: { path: '(^|/)(dist|coverage|examples/frameworks|[.]vitepress/cache)/' },
     enhancedResolveOptions: {
       exportsFields: ['exports'],
       conditionNames: ['@synod/source', 'import', 'node', 'default', 'types'],

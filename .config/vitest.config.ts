@@ -29,6 +29,7 @@ const notNow = isLong
   : [
       'apps/cluster/test/overwrites.test.ts',
       'apps/lab/test/client/{faults,jobs}.test.ts',
+      'docs/test/frameworks.test.ts',
       'packages/balancer/test/nginx.e2e.test.ts',
     ];
 const onBothEngines = isLong

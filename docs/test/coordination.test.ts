@@ -62,13 +62,31 @@ async function expectTakeover(code: string, names: readonly string[]): Promise<v
 }
 
 it('the job has at most 10 lines and is the first example of the README; the registry has at most 15', () => {
-  const job = read('examples/leader-election.js');
+  const job = read('examples/cron-job.js');
+  expect(lineCount(read('examples/leader-election.js'))).toBeLessThanOrEqual(10);
   expect(lineCount(job)).toBeLessThanOrEqual(10);
   expect(/```js\n(.*?)```/s.exec(read('../README.md'))?.[1]).toBe(job);
   expect(lineCount(read('examples/service-discovery.js'))).toBeLessThanOrEqual(15);
 });
 
 describe.concurrent('the guide', () => {
+  it('"Cron jobs" runs a job in one process', async () => {
+    const job = start(await localized('cron-job'));
+    await job.printed(/report for \d+-/);
+    await job.stop();
+  });
+
+  it('"Autoscaling" moves parts to a new replica, and back when it is stopped', async () => {
+    const code = await onServer(read('examples/autoscaled.js'));
+    const first = start(code);
+    await first.printed(/(opens.*){4}/s);
+    const second = start(code);
+    await second.printed(/(opens.*){2}/s);
+    expect(await second.stop('SIGTERM')).toMatchObject({ code: 0 });
+    await first.printed(/(opens.*){6}/s);
+    await first.stop();
+  });
+
   it('"Leader election" moves a job to another of three servers', async () => {
     await expectTakeover(await localized('leader-election'), ids);
   });

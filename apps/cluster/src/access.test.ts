@@ -53,6 +53,7 @@ const nodeTable: Table = {
   'PUT /v1/members/*': ['root'],
   'DELETE /v1/members/*': ['root'],
   'POST /v1/transfer-leadership': ['root', '/v1/transfer-leadership?node=n1'],
+  'GET /v1/jobs': ['root'],
   'PUT /v1/frozen': ['root'],
   'DELETE /v1/frozen': ['root'],
   'POST /v1/resync': ['root', '/v1/resync?node=n1'],

@@ -326,8 +326,16 @@ describe('faults', () => {
       process: { state },
       addresses,
       requests,
+      parts: 6,
     });
-    const common = { service: 'api', election: 'scheduler', runs: 4, requests: 60, failures: 0 };
+    const common = {
+      service: 'api',
+      schedule: 'report',
+      share: 'mailboxes',
+      runs: 4,
+      requests: 60,
+      failures: 0,
+    };
     const w2 = worker('w2', 'running', ['127.0.0.1:2'], 30);
     gateway.workers = {
       ...common,
@@ -336,7 +344,7 @@ describe('faults', () => {
     };
     const page = await open();
     const row = (id: string) => page.locator(`[data-worker="${id}"]`);
-    await row('w1').getByText('holds the job, token 3').waitFor();
+    await row('w1').getByText('leads, token 3').waitFor();
     await page.getByRole('button', { name: 'Kill w1' }).click();
     await expect.poll(() => gateway.faults).toEqual(['kill w1']);
     gateway.workers = {
@@ -346,7 +354,7 @@ describe('faults', () => {
     };
     await page.getByRole('button', { name: 'Restart w1' }).waitFor();
     expect(await row('w1').textContent()).toMatch(/down.*not registered0 %/);
-    expect(await row('w2').textContent()).toMatch(/token 9.*registered as 127.0.0.1:2100 %/);
+    expect(await row('w2').textContent()).toMatch(/token 9 · 6 mailboxes.*registered as 127.0.0.1:2100 %/);
   });
 
   it('can be sent again after a kill was refused', async () => {

@@ -91,6 +91,10 @@ describe('the dashboard of a real cluster', () => {
     await expectRows('Versions', /done/, /deleted/, /<b>queued/);
     await page.getByRole('button', { name: 'Back' }).click();
     await page.getByRole('button', { name: 'Close' }).click();
+
+    await page.getByRole('button', { name: 'Jobs…' }).click();
+    await expectRows('Locks and elections', /deploy\s+lease abc/);
+    await page.getByRole('button', { name: 'Close' }).click();
   });
 
   it('partitions the leader by dragging, and heals that with the keyboard', async () => {

@@ -73,3 +73,13 @@ export interface EmbeddedStore extends ApplicationNode {
   /** Closes the node at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }
+
+/** The part that one process takes in the node of its machine. See `embedShared` of the package `synod`. */
+export interface SharedStore extends AsyncDisposable {
+  /** A client of the machine's node, whichever process runs it. */
+  readonly client: Client;
+  /** The node while it runs in this process, for its status and metrics. */
+  readonly store: EmbeddedStore | undefined;
+  /** Closes the client, which waits for its jobs and locks, and then leaves the node to another process. `await using` calls it. */
+  close(options?: CloseOptions): Promise<void>;
+}

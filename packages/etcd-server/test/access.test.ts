@@ -42,6 +42,7 @@ const table: Readonly<Record<string, readonly [program: string, application: str
   'DELETE /v1/members/': ['root', 'operator'],
   'POST /v1/transfer-leadership': ['root', 'operator'],
   'POST /v1/resync': ['root', 'operator'],
+  'GET /v1/jobs': ['root', 'operator'],
   'PUT /v1/frozen': ['root', 'operator'],
   'DELETE /v1/frozen': ['root', 'operator'],
 };

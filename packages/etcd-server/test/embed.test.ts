@@ -10,6 +10,7 @@ import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/backup';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openSharedStore } from '../src/host/embedded-store.js';
 import { connect, type EmbedOptions, embed, type Lock } from '../src/index.js';
 import { jsonClient, started } from './support/clients.js';
 
@@ -40,6 +41,35 @@ describe('a single node', () => {
     await using second = await embed(options);
     expect((await second.client.keys('flags/').get('dark'))?.value).toBe(true);
     expect(await second.client.withLock('job', ({ token }) => token)).toBeGreaterThan(held.token);
+  });
+
+  it('is returned again for equal options, as after a hot reload', async () => {
+    const options = await single();
+    const again = embed({ ...options, onEvent() {} });
+    await using store = await embed({ onEvent() {}, ...options });
+    expect(await again).toBe(store);
+    await expect(embed({ ...options, quotaBytes: 1e8 })).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
+  });
+
+  it('keeps a key with ttlMs across a restart', async () => {
+    const options = await single();
+    const first = await embed(options);
+    await first.client.keys('').put('a', 1, { ttlMs: 600_000 });
+    await first.close();
+    await using second = await embed(options);
+    expect(await second.client.keys('').get('a')).toBeDefined();
+  });
+
+  it('that is shared moves to another caller, which keeps its locks', async () => {
+    const options = { ...(await single()), serve: { port: await reservePorts(), token } };
+    await using first = await openSharedStore(options);
+    await using second = await openSharedStore(options);
+    expect([first.store?.id, second.store]).toEqual(['n1', undefined]);
+    await using lock = await second.client.lock('job', { ttlMs: 600_000 });
+    await first.close();
+    await expect.poll(() => second.store?.isReady).toBe(true);
+    await second.client.keys('').put('a', 1, { when: [lock.guard] });
+    await expect(openSharedStore(await single())).rejects.toThrow('serve is missing');
   });
 
   it('revokes the locks of a process that has died, but not those of others or of work that may still run', async () => {

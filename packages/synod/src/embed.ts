@@ -1,10 +1,13 @@
 /** Opens the store for locks, leaders and configuration. Its code is loaded at the first call. */
-import type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
+import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '@synod/etcd-server';
 
 /**
- * Opens one node of a durable store in this process, with a client for keys, locks, leader election and service
+ * Opens one node of a durable store in this process, with a client for keys, cron jobs, locks, leader election and service
  * discovery. Without `peers` or `join`, it is a cluster of one. The node becomes active as soon as it has connected to
  * enough peers; calls wait until then. {@link connect} returns the same client for a separate store or for etcd.
+ *
+ * While the store is open, another call with equal options returns it again, so the call survives a hot reload. The functions
+ * among the options remain those of the first call.
  *
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with one of these codes: `UNPROTECTED` when other
  * machines could connect without credentials, `LISTEN_FAILED`, `STORAGE_LOCKED` when another process uses the directory,
@@ -20,4 +23,22 @@ import type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
 export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
   const { openEmbeddedStore } = await import('@synod/etcd-server/internal/embed');
   return await openEmbeddedStore(options);
+}
+
+/**
+ * Like {@link embed}, for a machine that runs several processes of the application, as with pm2 or `node:cluster`. All call it
+ * with the same options. One of them runs the machine's node, and another takes it over when that process ends. Their clients
+ * reach it through `serve.port`, which no other program may use.
+ *
+ * @throws The errors of {@link embed}, except that the port and the directory may be in use.
+ * @example
+ * ```ts
+ * const { client, close } = await embedShared({ id: 'n1', directory: 'data', serve: { port: 2379 } });
+ * ```
+ */
+export async function embedShared(
+  options: EmbedOptions & { readonly serve: ServeOptions },
+): Promise<SharedStore> {
+  const { openSharedStore } = await import('@synod/etcd-server/internal/embed');
+  return await openSharedStore(options);
 }

@@ -9,7 +9,7 @@
  * import { embed } from 'synod';
  *
  * const { client } = await embed({ id: 'n1', directory: 'data', peers, token });
- * await client.lead('scheduler', ({ signal }) => runJobs(signal));
+ * await client.schedule('invoices', '0 3 * * *', ({ signal }) => sendInvoices(signal));
  * ```
  *
  * @example A counter on three nodes.
@@ -65,7 +65,7 @@ export {
   type Transaction,
   type TransactionResult,
 } from '@synod/etcd-client';
-export type { EmbeddedStore, EmbedOptions } from '@synod/etcd-server';
+export type { EmbeddedStore, EmbedOptions, SharedStore } from '@synod/etcd-server';
 
 export type { HandlerOptions, Members, MonitoringOptions, RequestHandler } from '@synod/etcd-server/http';
 export type { ClusterMember, MemberOptions, NodeEvent, NodeSettings } from '@synod/node';
@@ -81,7 +81,7 @@ export {
   verifyBackup,
 } from './backup.js';
 export type { ServeOptions } from './clients/client-server.js';
-export { embed } from './embed.js';
+export { embed, embedShared } from './embed.js';
 export {
   CallTimeoutError,
   CommandFailedError,

@@ -188,6 +188,17 @@ export const alertDefinitions: readonly AlertDefinition[] = [
       'Read the reason of `backupFailed` in the log. Check that the backup directory is writable and has space, and that the cluster has a leader.',
   },
   {
+    name: 'SynodScheduleOverdue',
+    severity: 'warning',
+    expr: 'min by (job) (synod_schedule_overdue_seconds) > 120',
+    for: '5m',
+    summary: 'A scheduled job of {{ $labels.job }} is overdue',
+    meaning:
+      'An occurrence has not started: no process runs its schedule, or the previous run has not ended.',
+    action:
+      'Run `synod jobs`, which marks the schedule and names the process of its run. If the job was removed on purpose, delete the key `synod/schedules/NAME`.',
+  },
+  {
     name: 'SynodSnapshotsFailing',
     severity: 'warning',
     expr: 'synod_snapshot_failing == 1',

@@ -53,6 +53,10 @@ const faults: Record<string, Record<string, string>> = {
     'synod_backup_timestamp_seconds{instance="b"}': gauge(0),
     synod_backup_interval_seconds: gauge(60),
   },
+  SynodScheduleOverdue: {
+    'synod_schedule_overdue_seconds{instance="a"}': gauge(120, 121),
+    'synod_schedule_overdue_seconds{instance="lagging"}': gauge(900),
+  },
   SynodSnapshotsFailing: { synod_snapshot_failing: gauge(0, 1) },
   SynodPeerDisconnected: { synod_transport_peer_connected: gauge(1, 0) },
   SynodNetworkSlow: slow('synod_transport_peer_round_trip_seconds', 0.15),

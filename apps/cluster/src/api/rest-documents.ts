@@ -57,6 +57,15 @@ export interface ChangesDocument {
   readonly revision: number;
 }
 
+/** The part of the response to `GET /v1/jobs` that is shown to people. The fields of a row are its columns. */
+export interface JobsDocument {
+  readonly tables: readonly {
+    readonly title: string;
+    readonly rows: readonly Readonly<Record<string, string>>[];
+  }[];
+  readonly more: boolean;
+}
+
 /** Response to `GET /v1/leases`. Lease ids are hexadecimal. */
 export interface LeasesDocument {
   /** The oldest leases, with their granted time to live and up to 10 keys. */
@@ -227,13 +236,15 @@ export interface ClusterDocument {
 
 /** The workers of `synod demo`, as a client of the store sees them. */
 export interface WorkersDocument {
-  /** Names of the service in the registry, and of the election. */
+  /** Names of the service in the registry, the election, the schedule and the share. */
   readonly service: string;
   readonly election: string;
+  readonly schedule: string;
+  readonly share: string;
   readonly workers: readonly WorkerDocument[];
-  /** The worker that holds the job, with its fencing token. */
+  /** The worker that leads, with its fencing token. */
   readonly leader?: { readonly id: string; readonly token: number } | undefined;
-  /** How often the job has run. */
+  /** How often the schedule has run. */
   readonly runs: number;
   /** Number of recent requests through the balancer. */
   readonly requests: number;
@@ -247,6 +258,8 @@ export interface WorkerDocument {
   readonly process: ProcessDocument;
   /** Its entries in the registry. After a restart, that of the killed process remains until its lease expires. */
   readonly addresses: readonly string[];
+  /** Number of the share's parts on which it was the last to work. */
+  readonly parts: number;
   /** Number of the recent requests that it has answered. */
   readonly requests: number;
 }

@@ -53,7 +53,8 @@ export function addDemoCommand(program: Command): void {
 
 const help = `
 Each node is a process. The demo writes the key "greeting" and reads it back. Its workers register as a service, elect a
-leader and answer requests. All nodes record their steps, and you can inject faults. For your own data, use --bare.
+leader, run a cron job, share mailboxes and answer requests. All nodes record their steps, and you can inject faults.
+For your own data, use --bare.
 
 The settings of the store in "synod node --help", such as --store and --quota-bytes, are passed on to the nodes. In the
 names of certificates and tokens, {id} is replaced by the id of a node, or by gateway.
@@ -191,15 +192,17 @@ async function showWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
   workers.start();
   const document = await waitForWorkers(
     workers,
-    'register, elect a leader and answer requests',
-    ({ leader, workers: all }) =>
-      leader !== undefined && all.every(({ addresses, requests }) => addresses.length > 0 && requests > 0),
+    'register, elect a leader, run their jobs and answer requests',
+    ({ leader, runs, workers: all }) =>
+      leader !== undefined &&
+      runs > 0 &&
+      all.every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0),
   );
   printWorkers(document);
   return document;
 }
 
-/** Kills the worker that holds the job, and checks that the election, the registry and the balancer react. */
+/** Kills the worker that leads, and checks that the election, the share, the registry and the balancer react. */
 async function showFailover(workers: DemoWorkers, before: WorkersDocument): Promise<void> {
   const { leader: old, failures } = before;
   invariant(old !== undefined, 'the workers must have a leader');
@@ -209,7 +212,10 @@ async function showFailover(workers: DemoWorkers, before: WorkersDocument): Prom
     workers,
     `replace ${old.id}`,
     ({ leader = old, workers: all }) =>
-      leader.id !== old.id && all.every(({ id, addresses }) => (addresses.length === 0) === (id === old.id)),
+      leader.id !== old.id &&
+      all.every(({ id, addresses, parts }) =>
+        id === old.id ? addresses.length + parts === 0 : addresses.length > 0,
+      ),
   );
   invariant((after.leader?.token ?? 0) > old.token, 'a new leader must get a larger token');
   printWorkers(after);
@@ -229,14 +235,16 @@ async function waitForWorkers(
   throw failure('TIMED_OUT', `the workers did not ${goal} within ${workersTimeoutMs / 1000} s: ${advice}`);
 }
 
-function printWorkers({ service, election, workers, leader }: WorkersDocument): void {
+function printWorkers({ service, election, schedule, share, runs, workers, leader }: WorkersDocument): void {
   const paint = paintFor(process.stdout);
   const listed = workers.filter(({ addresses }) => addresses.length > 0);
   printLine(
     `${paint.green('listed')}   ${listed.map(({ id }) => id).join(', ')} as instances of "${service}"`,
   );
+  printLine(`${paint.green('elected')}  ${leader?.id} is the "${election}" with token ${leader?.token}`);
+  printLine(`${paint.green('ran')}      the cron job "${schedule}" ${formatAmount(runs, 'time')}`);
   printLine(
-    `${paint.green('elected')}  ${leader?.id} runs the job "${election}" with token ${leader?.token}`,
+    `${paint.green('shared')}   ${share}: ${listed.map(({ id, parts }) => `${parts} to ${id}`).join(', ')}`,
   );
   printLine(
     `${paint.green('balanced')} recent requests: ${listed.map(({ id, requests }) => `${requests} to ${id}`).join(', ')}`,

@@ -18,6 +18,7 @@ const groups: Readonly<Record<string, readonly Commands[]>> = {
     [['status'], async () => (await import('./status.js')).addStatusCommand],
     [['explain'], async () => (await import('./explain.js')).addExplainCommand],
     [['top'], async () => (await import('./top.js')).addTopCommand],
+    [['jobs'], async () => (await import('./jobs.js')).addJobsCommand],
     [['log-level'], async () => (await import('./maintenance.js')).addLogLevelCommand],
   ],
   'Change members and leaders:': [

@@ -1,18 +1,17 @@
 /**
  * A worker of the demo, as a process of its own. It is a small application of `@synod/etcd-client`: it answers HTTP
- * requests, lists itself in the registry, and runs a job while it is the elected leader.
+ * requests, lists itself in the registry, campaigns in an election, and takes part in a schedule and a share.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, type Lock } from '@synod/etcd-client';
+import { connect, type Ownership } from '@synod/etcd-client';
 import type { NodeReport } from './node-process.js';
 import { demoNames, type WorkerSettings } from './worker-settings.js';
 
 /** Shorter than an application would choose, so that a killed worker is missed soon. */
 const ttlMs = 3000;
-const jobIntervalMs = 1000;
+const mailboxes = [...'abcdefghijkl'];
 
 const { id, endpoints, access }: WorkerSettings = JSON.parse(process.env.SYNOD_WORKER ?? '');
 const client = connect(endpoints, { ...access, onWarning: ({ message }) => console.log(message) });
@@ -32,16 +31,19 @@ const instance = { address: `127.0.0.1:${(server.address() as AddressInfo).port}
 Promise.all([
   // The limit is long, because a worker may be restarted while the store has no majority.
   client.register(demoNames.service, instance, { ttlMs, timeoutMs: 3_600_000 }),
-  client.lead(demoNames.election, runJob, { ttlMs, value: id }),
+  client.lead(demoNames.election, ({ signal }) => once(signal, 'abort'), { ttlMs, value: id }),
+  client.schedule(demoNames.schedule, '*/2 * * * * *', countRun, { ttlMs, processName: id }),
+  client.share(demoNames.share, mailboxes, openMailbox, { ttlMs, processName: id }),
 ]).catch(({ message }: Error) => process.send?.({ type: 'failed', message } satisfies NodeReport, stop));
 
-/** Counts the runs. The guard makes the store refuse the write of a worker that no longer leads. */
-async function runJob({ signal, guard }: Lock): Promise<void> {
-  const runs = client.keys<number>(demoNames.runs);
-  for (; !signal.aborted; await sleep(jobIntervalMs, undefined, { signal })) {
-    await runs
-      .get(demoNames.election, { signal })
-      .then((old) => runs.put(demoNames.election, Number(old?.value ?? 0) + 1, { when: [guard], signal }))
-      .catch(({ message }: Error) => console.log(`a run of the job has failed: ${message}`));
-  }
+/** Counts the runs. The guard makes the store refuse the write of a worker that was taken for dead. */
+async function countRun({ signal, guard }: Ownership): Promise<void> {
+  await client
+    .keys<number>(`${demoNames.schedule}/`)
+    .update('runs', (runs) => Number(runs ?? 0) + 1, { when: [guard], signal });
+}
+
+/** Writes down who reads a mailbox now. */
+async function openMailbox(mailbox: string, { signal, guard }: Ownership): Promise<void> {
+  await client.keys(`${demoNames.share}/`).put(mailbox, id, { when: [guard], signal });
 }

@@ -25,6 +25,8 @@ export class DemoWorkers {
   #instances: readonly DiscoveredInstance[] = [];
   #leader: Leader | undefined;
   #runs = 0;
+  /** The worker that reads each mailbox. */
+  readonly #readers = new Map<string, unknown>();
   /** The workers that answered the recent requests, oldest first; `undefined` for a request that failed. */
   readonly #answers: (string | undefined)[] = [];
   #failures = 0;
@@ -49,7 +51,7 @@ export class DemoWorkers {
   /** Starts the processes and the requests. */
   start(): void {
     for (const worker of this.processes.values()) worker.start();
-    const { service, election, runs } = demoNames;
+    const { service, election, schedule, share } = demoNames;
     void follow(this.#client.discover(service), (instances) => {
       this.#instances = instances;
       // After an outage of the store, all leases can expire although the workers still answer.
@@ -58,8 +60,11 @@ export class DemoWorkers {
     void follow(this.#client.leader(election), (leader) => {
       this.#leader = leader;
     });
-    void follow(this.#client.keys(runs).watch(), ({ changes: [change] }) => {
+    void follow(this.#client.keys(`${schedule}/`).watch(), ({ changes: [change] }) => {
       if (change?.type === 'put') this.#runs = Number(change.value);
+    });
+    void follow(this.#client.keys(`${share}/`).watch(), ({ changes: [change] }) => {
+      if (change?.type === 'put') this.#readers.set(change.key, change.value);
     });
     this.#timer = setInterval(() => void this.#request(), requestIntervalMs);
   }
@@ -71,12 +76,11 @@ export class DemoWorkers {
       process: worker.document(),
       addresses: this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address),
       requests: this.#answers.filter((answer) => answer === id).length,
+      parts: [...this.#readers.values()].filter((reader) => reader === id).length,
     }));
     const leader = this.#leader && { id: this.#leader.value, token: this.#leader.token };
-    const { service, election } = demoNames;
     return {
-      service,
-      election,
+      ...demoNames,
       workers,
       leader,
       runs: this.#runs,

@@ -1,8 +1,13 @@
 /** What the demo and its workers agree on. */
 import type { ConnectOptions } from '@synod/etcd-client';
 
-/** The service in the registry, the election, and the prefix of the job's counter. */
-export const demoNames = { service: 'api', election: 'scheduler', runs: 'runs/' } as const;
+/** The service in the registry, the election, the schedule and the share. */
+export const demoNames = {
+  service: 'api',
+  election: 'coordinator',
+  schedule: 'report',
+  share: 'mailboxes',
+} as const;
 
 /** Passed to a worker as JSON in the environment variable `SYNOD_WORKER`, because arguments are visible to other users. */
 export interface WorkerSettings {

@@ -12,6 +12,7 @@ import { ChartsPanel } from './charts-panel.js';
 import { ClientsPanel } from './clients-panel.js';
 import { type DashboardState, initialState, type Link, linkOf, reduce } from './dashboard-state.js';
 import { FaultBar, type FaultControl, useFaultControl } from './fault-bar.js';
+import { JobsButton } from './jobs-dialog.js';
 import { KeyBrowserButton } from './key-browser.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
@@ -96,6 +97,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
         <h2 id="nodes-title">Nodes</h2>
         <MembersButton cluster={cluster} />
         {hasKeys(cluster) && <KeyBrowserButton />}
+        {cluster.nodes.some(({ status }) => status?.keyValue) && <JobsButton />}
         <LogLegend />
       </div>
       <ul class="nodes">

@@ -1,6 +1,6 @@
 /** Dialog that shows the keys with a prefix, the history of a key, live changes, leases and locks. */
 
-import type { ComponentChildren } from 'preact';
+import type { ComponentChildren, RenderableProps } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
 import { ColumnNames, ModalDialog, ScrollBox } from '../components/containers.js';
 import { TextField } from '../components/fields.js';
@@ -28,15 +28,24 @@ const name = (row: KeyRow) => shown(row.key, row.keyBase64);
 
 /** Button that opens the dialog. */
 export function KeyBrowserButton() {
+  return (
+    <DialogButton label="Keys…" title="Key browser">
+      <KeyBrowser />
+    </DialogButton>
+  );
+}
+
+/** Button that shows its children in a dialog. */
+export function DialogButton({ label, title, children }: RenderableProps<{ label: string; title: string }>) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
       <button type="button" class="dialog-button" aria-haspopup="dialog" onClick={() => setOpen(true)}>
-        Keys…
+        {label}
       </button>
       {isOpen && (
-        <ModalDialog title="Key browser" closeLabel="Close" onClose={() => setOpen(false)}>
-          <KeyBrowser />
+        <ModalDialog title={title} closeLabel="Close" onClose={() => setOpen(false)}>
+          {children}
         </ModalDialog>
       )}
     </>
@@ -132,7 +141,8 @@ interface TableProperties<Row> {
   readonly empty: string;
 }
 
-function Table<Row extends Partial<KeyRow & { id: string }>>({
+/** A table with the rows of a polled response. */
+export function Table<Row extends Partial<KeyRow & { id: string }>>({
   title,
   note,
   source: { body, problem },
@@ -193,7 +203,7 @@ const rowsMax = 100;
 const pollMs = 1_000;
 
 /** Polls a URL. */
-function useDocument<Body>(url: string): Polled<Body> {
+export function useDocument<Body>(url: string): Polled<Body> {
   return usePolling(url, () => read<Body>(url));
 }
 

@@ -1,4 +1,4 @@
-/** Panel with the workers of the demo: the registry, the leader of their job, and the share of the requests of each. */
+/** Panel with the workers of the demo: the registry, the leader, the schedule, and the parts and requests of each. */
 import { Panel } from '../components/containers.js';
 import { RoleMark } from '../components/marks.js';
 import { formatAmount } from '../formatting.js';
@@ -12,11 +12,11 @@ interface WorkersProperties {
 
 /** Panel with one row for each worker. */
 export function WorkersPanel({ document, control }: WorkersProperties) {
-  const { service, election, workers, leader, runs, failures } = document;
+  const { service, schedule, workers, runs, failures } = document;
   const listed = workers.filter(({ addresses }) => addresses.length > 0).length;
   const note = [
     `${listed} of ${workers.length} registered for "${service}"`,
-    `"${election}" has ${leader === undefined ? 'no leader' : `run ${formatAmount(runs, 'time', 'times')}`}`,
+    `the cron job "${schedule}" has run ${formatAmount(runs, 'time', 'times')}`,
     `${formatAmount(failures, 'request has', 'requests have')} failed`,
   ];
   return (
@@ -31,7 +31,7 @@ export function WorkersPanel({ document, control }: WorkersProperties) {
 }
 
 function Worker({ worker, document, control }: WorkersProperties & { readonly worker: WorkerDocument }) {
-  const { id, process, addresses, requests } = worker;
+  const { id, process, addresses, requests, parts } = worker;
   const isDown = process.state === 'stopped';
   const token = document.leader?.id === id ? document.leader.token : undefined;
   const percent = Math.round((100 * requests) / Math.max(1, document.requests));
@@ -42,7 +42,8 @@ function Worker({ worker, document, control }: WorkersProperties & { readonly wo
       <RoleMark displayedState={isDown ? 'down' : token === undefined ? 'follower' : 'leader'} />
       <b>{id}</b>
       <span>
-        {token === undefined ? isDown ? 'down' : 'waits for the job' : <b>holds the job, token {token}</b>}
+        {token === undefined ? isDown ? 'down' : 'follows' : <b>leads, token {token}</b>}
+        {` · ${parts} ${document.share}`}
       </span>
       <button
         type="button"

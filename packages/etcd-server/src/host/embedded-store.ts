@@ -1,4 +1,5 @@
 /** Implements `embed`: the host of the store on a real disk and network, with a client that calls it directly. */
+import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
@@ -12,13 +13,14 @@ import {
   loadTls,
   parseSettings,
   prepareApplicationNode,
+  simulated,
   storeKind,
   warn,
   warnOfLowMemory,
   withAdvice,
 } from '@synod/node/internal';
 import { isLoopback } from '@synod/node/system';
-import type { EmbeddedStore, EmbedOptions, ServeOptions } from '../embed-types.js';
+import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { countCalls } from './call-traffic.js';
@@ -26,6 +28,7 @@ import type { ClientPort, ClientPortOptions } from './client-port.js';
 import { ClosingTogether } from './closing-together.js';
 import { type DirectStore, directChannel } from './direct-channel.js';
 import { ProcessLeases } from './process-leases.js';
+import { shareStore } from './shared-store.js';
 import { StoreHost } from './store-host.js';
 import { StoreObserver } from './store-observer.js';
 
@@ -41,8 +44,43 @@ const serveNames: readonly (keyof ServeOptions)[] = [
   'insecureAllowAnyClient',
 ];
 
-/** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
+/** The stores that are opening or open, by their options. */
+const stores = new Map<string, Promise<EmbeddedStore>>();
+
+/** Opens the node, unless it is open with the same options: a hot reload runs the application's code again. */
 export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
+  const key = keyOf(options);
+  if (key === undefined) return await openStore(options);
+  const forget = () => void (stores.get(key) === opening && stores.delete(key));
+  const opening: Promise<EmbeddedStore> = stores.get(key) ?? openStore(options, forget);
+  if (!stores.has(key)) opening.then(({ failed }) => failed).catch(forget);
+  stores.set(key, opening);
+  return await opening;
+}
+
+/** See `embedShared`. */
+export function openSharedStore(options: EmbedOptions): Promise<SharedStore> {
+  return shareStore(options, openStore);
+}
+
+/** Functions, and objects such as servers, do not count. Simulated processes share this module, but must not share stores. */
+function keyOf(options: EmbedOptions): string | undefined {
+  if (typeof options?.directory !== 'string' || simulated('openPlatform') !== undefined) return undefined;
+  try {
+    const onlyData = (_: string, value: unknown) =>
+      typeof Object(value).on === 'function' ? undefined : value;
+    return JSON.stringify(
+      Object.entries({ ...options, directory: resolve(options.directory) }).sort(),
+      onlyData,
+    );
+  } catch {
+    // The check of the options has the better message.
+    return undefined;
+  }
+}
+
+/** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
+async function openStore(options: EmbedOptions, onClosing?: () => void): Promise<EmbeddedStore> {
   const Port = options?.serve === undefined ? undefined : await loadClientPort();
   const others = [...applicationOptionNames, 'serve', 'client'];
   const settings = parseSettings(options, 'store', { program: 'library', others });
@@ -82,6 +120,7 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
   const close = async (given?: CloseOptions) => {
     // The node serves until the holders of locks have finished. A later call can shorten that wait.
     const limit = parseCloseOptions(given);
+    onClosing?.();
     const finished = together.wait(client.close(limit), limit);
     const isFirst = closed === undefined;
     closed ??= finished.then(() => Promise.all([leaving, host.drain()]));

@@ -9,9 +9,17 @@ import { timerDelayMs } from '@synod/core/toolkit';
 import { type Platform, Scheduler } from '@synod/node';
 import { systemScheduler } from '@synod/node/system';
 
+/** Under fake timers, a turn of the event loop takes no time, so that no node pauses to pace its work. */
+let turnMs: number | undefined;
+
 /** Fake timers replace neither this `performance` nor `eventLoop`. */
 export const realClock: Clock = {
-  now: () => performance.now(),
+  now() {
+    if (!areTimersFake()) return performance.now();
+    if (turnMs === undefined) void eventLoop.yield().then(() => (turnMs = undefined));
+    turnMs ??= performance.now();
+    return turnMs;
+  },
   after(delayMs, callback) {
     if (!areTimersFake()) {
       const timer = setTimeout(callback, timerDelayMs(delayMs));

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ownerOnly } from '@synod/core/toolkit';
-import { frozenMessage } from '@synod/etcd-client/wire';
+import { frozenMessage, type JobsDocument } from '@synod/etcd-client/wire';
 import type { MemberRequest, NodeOptions } from '@synod/node';
 import {
   type MembersDocument,
@@ -28,6 +28,7 @@ import { inSlices } from '../slices.js';
 import { appliedFiles } from './applied-files.js';
 import { CallMetrics } from './call-traffic.js';
 import { describeCommand } from './command-summary.js';
+import { overdueSeconds, readJobs } from './job-queries.js';
 
 /** What the observer reads of the client port. */
 interface ObservedPort {
@@ -180,6 +181,7 @@ export class StoreObserver extends NodeObserver {
       synod_kv_alarm: Object.keys(alarmMessages).map((name) => [name, hasAlarm(machine, name)]),
       synod_kv_revision: revision,
       synod_kv_compact_revision: machine.compactRevision,
+      synod_schedule_overdue_seconds: overdueSeconds(machine, Date.now()),
       synod_client_watches: server.watchService.watches,
       synod_client_watch_streams_behind: server.watchService.slowClients.length,
       etcd_server_version: [[reportedVersion, 1]],
@@ -189,6 +191,12 @@ export class StoreObserver extends NodeObserver {
       etcd_network_client_grpc_received_bytes_total: this.port?.protocols.traffic.receivedBytes,
       etcd_network_client_grpc_sent_bytes_total: this.port?.protocols.traffic.sentBytes,
     };
+  }
+
+  /** Returns the locks, schedules and shares, as far as this node knows them. */
+  jobs(): Promise<JobsDocument> {
+    const { node, machine } = this.#opened();
+    return inSlices(node.platform.scheduler, readJobs(machine), { builds: 'read' });
   }
 
   override members(request: MemberRequest, timeoutMs: number): Promise<MembersDocument> {

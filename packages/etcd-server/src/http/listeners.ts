@@ -40,7 +40,11 @@ export async function listenOn(
   });
   try {
     if (path !== undefined) await removeStaleSocket(path);
-    await once(server.listen(path === undefined ? { host, port, backlog } : { path, backlog }), 'listening');
+    // Without `exclusive`, the workers of `node:cluster` would share the port.
+    await once(
+      server.listen({ backlog, exclusive: true, ...(path === undefined ? { host, port } : { path }) }),
+      'listening',
+    );
     // A failed `accept`, for example without a free file descriptor, must not end the process.
     return server.on('error', () => {});
   } catch (error) {

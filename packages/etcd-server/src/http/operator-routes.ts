@@ -20,8 +20,8 @@ const backupLimits: DownloadLimits = { concurrentMax: 2, stallMs: 30_000 };
 
 const memberExample = '{"role": "voter", "urls": {"peer": "ws://…"}}';
 
-/** Returns the routes. */
-export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
+/** Returns the routes. Only the observer of a store has `jobs`. */
+export function operatorRoutes(observer: NodeObserver & { jobs?(): Promise<object> }): readonly HttpRoute[] {
   const respond = (document: object, status = 200) => json(document, status, { 'synod-node': observer.id });
   const members = async (request: HttpRequest, fields: object): Promise<HttpAnswer> => {
     const document = await observer.members(parseMemberRequest(fields), readTimeoutMs(request));
@@ -49,6 +49,11 @@ export function operatorRoutes(observer: NodeObserver): readonly HttpRoute[] {
     route('GET', '/v1/events', { root: 'local' }, (request, outgoing) => {
       streamEvents(observer.events, request, outgoing);
       return 'streamed';
+    }),
+    route('GET', '/v1/jobs', { root: 'local' }, async () => {
+      if (observer.jobs !== undefined) return respond(await observer.jobs());
+      const message = `${observer.id} runs a machine: only the key-value store has locks, schedules and shares`;
+      throw new RestError({ code: 'UNSUPPORTED', message });
     }),
     backupRoute(observer),
     recordingRoute(observer),

@@ -150,7 +150,7 @@ export interface EtcdEndpoint {
  *
  * @throws SynodError `ETCD_CALL_FAILED` when a call fails.
  */
-async function withEtcd<Result>(
+export async function withEtcd<Result>(
   { url, tls, user }: EtcdEndpoint,
   use: (etcd: Connection) => Promise<Result>,
 ): Promise<Result> {

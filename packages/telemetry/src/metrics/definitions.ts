@@ -114,6 +114,9 @@ const storage = {
     etcd: ['etcd_server_quota_backend_bytes'],
   }),
   synod_kv_alarm: gauge('Whether an alarm of the etcd API is active.', { labels: ['alarm'] }),
+  synod_schedule_overdue_seconds: gauge(
+    'Longest time for which an occurrence of a schedule has been due without starting.',
+  ),
   synod_kv_revision: gauge('Current revision.', { etcd: ['etcd_debugging_mvcc_current_revision'] }),
   synod_kv_compact_revision: gauge('Revision before which the history was discarded.', {
     etcd: ['etcd_debugging_mvcc_compact_revision'],

@@ -119,7 +119,8 @@ export class Listener implements TransportListener {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(new TransportListenError(host, port, error));
       server.once('error', onError);
-      server.listen(port, host, () => {
+      // Without `exclusive`, the workers of `node:cluster` would share the port.
+      server.listen({ port, host, exclusive: true }, () => {
         server.off('error', onError);
         server.on('error', (error) =>
           this.#settings.onEvent({ type: 'listenerFailed', reason: error.message }),

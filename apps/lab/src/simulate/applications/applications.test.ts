@@ -66,25 +66,23 @@ async function runReadme(position: number, script: ApplicationScript, calmMs: nu
   expect(finding).toBeUndefined();
   return lines.flatMap((line) => {
     const [, seconds, id, number] =
-      /(\S+) \S+ +(n\d) (?:runs the job, token|has ticket) (\d+)$/.exec(line) ?? [];
+      /(\S+) \S+ +(n\d) (?:sends the report for \S+:|has ticket )(\d+)(?:\.000Z)?$/.exec(line) ?? [];
     return id === undefined ? [] : [{ seconds: Number(seconds), id, number: Number(number) }];
   });
 }
 
-it("one process runs the README's job, and another takes over when it is killed", async () => {
-  const [first] = await runReadme(0, scriptOf('store', []), 3000);
-  const target = Number(first?.id.slice(1)) - 1;
-  const kill = { kind: 'kill', atMs: 3000, durationMs: 17_000, target, seed: 1 } as const;
-  const steps = await runReadme(0, scriptOf('store', [kill]), 0);
-  const successor = steps.find(({ id }) => id !== first?.id);
-  expect(successor?.number).toBeGreaterThan(first?.number ?? Number.NaN);
-  expect(successor?.seconds).toBeGreaterThan(kill.atMs / 1000);
-  expect(new Set(steps.map(({ number }) => number)).size).toBe(2);
+it("the README's job on three servers runs once for each occurrence, although each server is killed", async () => {
+  const kills = [0, 1, 2].map(
+    (target) => ({ kind: 'kill', atMs: 3000 + 6000 * target, durationMs: 4000, target, seed: 1 }) as const,
+  );
+  const runs = await runReadme(1, scriptOf('store', kills), 2000);
+  expect(runs.slice(0, 10).map(({ number }) => number)).toEqual([2, 4, 6, 8, 10, 12, 14, 16, 18, 20]);
+  expect(new Set(runs.map(({ id }) => id)).size).toBeGreaterThan(1);
 });
 
 it("each start of the README's ticket program gets the next ticket", async () => {
   const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
-  const tickets = await runReadme(1, scriptOf('machine', [kill]), 3000);
+  const tickets = await runReadme(2, scriptOf('machine', [kill]), 3000);
   expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
 });
 

@@ -1,0 +1,138 @@
+/** Installs NestJS, Fastify, Next.js and pm2 in a temporary directory, and runs their examples with the built packages. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  cleanUp,
+  eventually,
+  killSubprocesses,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/processes';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
+let root = '';
+
+beforeAll(async () => {
+  root = await temporaryDirectory('frameworks');
+  fs.cpSync(new URL('../examples/frameworks', import.meta.url), root, { recursive: true });
+  const install = ['npm', 'install', '--install-links', '--no-audit', '--no-fund', ...copyPackages('synod')];
+  await new Subprocess(install, { cwd: root }).result();
+  for (const file of ['nestjs/invoices.service.ts', 'nextjs/instrumentation.js', 'pm2/server.js'])
+    edit(file, '0 3 * * *', '* * * * * *');
+});
+afterEach(killSubprocesses);
+afterAll(cleanUp);
+
+it('NestJS: three instances run each occurrence once through a rolling restart', async () => {
+  await start(
+    'nestjs',
+    'tsc main.ts --strict --experimentalDecorators --module nodenext --skipLibCheck',
+  ).result();
+  const [ids, port] = [['n1', 'n2', 'n3'], await reservePorts(3)];
+  const PEERS = JSON.stringify(Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`])));
+  const instance = (ID: string) => start('nestjs', 'node main.js', { ID, PEERS });
+  const all = ids.map(instance);
+  const output = () => all.map(({ stdout }) => stdout).join();
+  await expectMoreRuns(output);
+  for (const [at, id] of ids.entries()) {
+    await all[at]?.stop('SIGTERM');
+    all.push(instance(id));
+    await all.at(-1)?.printed('initialized');
+    await expectMoreRuns(output);
+  }
+});
+
+it('Fastify: a route triggers the job, and another shows its outcome', async () => {
+  const PORT = String(await reservePorts());
+  const [server, url] = [start('fastify', 'node server.js', { PORT }), `http://localhost:${PORT}/invoices`];
+  await eventually(() => fetch(url, { method: 'POST' }));
+  await expectAnswer(url, '"outcome":"succeeded"');
+  expect(await server.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
+});
+
+it('Next.js: builds without a store, serves, and survives a hot reload', async () => {
+  await start('nextjs', 'next build').result();
+  expect(fs.existsSync(join(root, 'nextjs/data'))).toBe(false);
+  for (const mode of ['start', 'dev']) {
+    const port = await reservePorts();
+    const [server, url] = [
+      start('nextjs', `next ${mode} -H 127.0.0.1 -p ${port}`),
+      `http://127.0.0.1:${port}/flags`,
+    ];
+    await server.printed('invoices for');
+    await expectAnswer(url, 'light');
+    if (mode === 'dev') {
+      edit('nextjs/store.js', '() =>', 'async () =>');
+      edit('nextjs/app/flags/route.js', 'light', 'dark');
+      await expectAnswer(url, 'dark');
+    }
+    await expectMoreRuns(() => server.stdout);
+    await killSubprocesses();
+  }
+});
+
+it('pm2: the node and the job survive reloads with wait_ready', async () => {
+  edit('pm2/server.js', '2379', String(await reservePorts()));
+  const daemon = start('pm2', 'pm2 start ecosystem.config.cjs --no-daemon');
+  await daemon.printed(/(online.*){3}/s);
+  const logs = join(root, '.pm2/logs');
+  const output = () =>
+    fs
+      .readdirSync(logs)
+      .map((name) => fs.readFileSync(join(logs, name), 'utf8'))
+      .join();
+  for (let round = 0; round < 2; round++) {
+    await expectMoreRuns(output);
+    await start('pm2', 'pm2 reload server').result();
+  }
+  await expectMoreRuns(output);
+  expect(daemon.output).not.toMatch(/SIGKILL|code \[[1-9]/);
+});
+
+/** Copies a built package and those that it needs, and returns their directories. */
+function copyPackages(name: string): string[] {
+  const [from, to] = [new URL(`../../packages/${name}/`, import.meta.url), join(root, 'packages', name)];
+  if (fs.existsSync(to)) return [];
+  fs.cpSync(new URL('dist', from), join(to, 'dist'), { recursive: true });
+  const manifest = JSON.parse(
+    fs.readFileSync(new URL('package.json', from), 'utf8').replace(/workspace:./g, '*'),
+  );
+  fs.writeFileSync(join(to, 'package.json'), JSON.stringify({ ...manifest, scripts: {} }));
+  const needed = Object.keys({ ...manifest.dependencies }).flatMap(
+    (each) => /^@synod\/(.*)/.exec(each)?.[1] ?? [],
+  );
+  return [to, ...needed.flatMap(copyPackages)];
+}
+
+function edit(file: string, from: string, to: string): void {
+  fs.writeFileSync(join(root, file), fs.readFileSync(join(root, file), 'utf8').replace(from, to));
+}
+
+function start(example: string, command: string, variables: Record<string, string> = {}): Subprocess {
+  const PATH = `${join(root, 'node_modules/.bin')}:${process.env.PATH}`;
+  const quiet = {
+    NEXT_TELEMETRY_DISABLED: '1',
+    PM2_DISCRETE_MODE: 'true',
+    PM2_DISABLE_VERSION_CHECK: 'true',
+  };
+  const env = { PATH, NODE_ENV: undefined, PM2_HOME: join(root, '.pm2'), ...quiet, ...variables };
+  return new Subprocess(command.split(' '), { cwd: join(root, example), env });
+}
+
+function expectAnswer(url: string, text: string): Promise<void> {
+  return eventually(async () => expect(await (await fetch(url)).text()).toContain(text));
+}
+
+/** Waits for a run that is not yet due, and expects that each second so far has had exactly one. */
+async function expectMoreRuns(output: () => string): Promise<void> {
+  const times = () =>
+    Array.from(output().matchAll(/invoices for \S*?(\d{4}-\S+Z)/g), ([, time = '']) =>
+      Date.parse(time),
+    ).sort();
+  const laterMs = Date.now() + 2000;
+  await waitFor('more runs', () => times().some((time) => time > laterMs));
+  await eventually(() => expect(times()).toEqual(times().map((_, at, [first = 0]) => first + 1000 * at)));
+}

@@ -1,0 +1,84 @@
+/** Reads the locks, schedules and shares from the keys of a store, for the command `synod jobs` and the dashboard. */
+import { isLockKey, type Stored } from '../keys/ranges.js';
+import { type Contender, type Jobs, type JobTable, jobTables, type ShareDocument } from './job-tables.js';
+import { recordFormat, scheduleKeys } from './schedule-record.js';
+import { decodeListing, sharePrefix } from './share.js';
+
+/** Response to `GET /v1/jobs`. */
+export interface JobsDocument extends Jobs {
+  /** The same as text. */
+  readonly tables: readonly JobTable[];
+  /** Whether there were too many keys to read them all. */
+  readonly more: boolean;
+}
+
+/** The keys of one share: the members by their leases, and the lease of each part. */
+interface ShareKeys {
+  readonly members: Map<bigint, ReturnType<typeof decodeListing>>;
+  readonly owners: Map<string, bigint>;
+}
+
+/** Collects keys, in any order. */
+export class JobOverview {
+  readonly #locks = new Map<string, Contender[]>();
+  readonly #schedules: JobsDocument['schedules'][number][] = [];
+  readonly #shares = new Map<string, ShareKeys>();
+
+  /** Ignores a key that belongs to nothing of these. */
+  add(kv: Stored): void {
+    const key = Buffer.from(kv.key).toString();
+    try {
+      if (key.startsWith(scheduleKeys.record))
+        this.#schedules.push({
+          ...recordFormat.decode(kv.value),
+          name: key.slice(scheduleKeys.record.length),
+        });
+      else if (key.startsWith(sharePrefix)) this.#addToShare(key.slice(sharePrefix.length), kv);
+      else if (isLockKey(kv) && !key.startsWith(scheduleKeys.all))
+        this.#addToLock(key.slice(0, key.lastIndexOf('/')), kv);
+    } catch {
+      // Another program has written the key.
+    }
+  }
+
+  document(more: boolean): JobsDocument {
+    const locks = Array.from(this.#locks, ([name, all]) => ({
+      name,
+      contenders: all.sort((left, right) => left.token - right.token),
+    }));
+    const jobs = { locks, schedules: this.#schedules, shares: Array.from(this.#shares, shareDocumentOf) };
+    return { ...jobs, tables: jobTables(jobs, Date.now()), more };
+  }
+
+  #addToLock(name: string, { value, lease, createRevision: token }: Stored): void {
+    const contenders = this.#locks.get(name) ?? [];
+    contenders.push({
+      who: Buffer.from(value.subarray(0, 100)).toString() || `lease ${lease.toString(16)}`,
+      token,
+    });
+    this.#locks.set(name, contenders);
+  }
+
+  #addToShare(key: string, { value, lease }: Stored): void {
+    const [encoded = '', kind, ...part] = key.split('/');
+    const name = decodeURIComponent(encoded);
+    const share: ShareKeys = this.#shares.get(name) ?? { members: new Map(), owners: new Map() };
+    if (kind === 'members') share.members.set(lease, decodeListing(value));
+    else share.owners.set(part.join('/'), lease);
+    this.#shares.set(name, share);
+  }
+}
+
+function shareDocumentOf([name, { members, owners }]: [string, ShareKeys]): ShareDocument {
+  const owned = new Map([...members.keys(), ...owners.values()].map((lease) => [lease, [] as string[]]));
+  for (const [part, lease] of owners) owned.get(lease)?.push(part);
+  const listed = new Set([...members.values()].flatMap(({ parts }) => [...parts]));
+  return {
+    name,
+    members: Array.from(owned, ([lease, parts]) => ({
+      process: members.get(lease)?.process ?? 'a process that is closing',
+      parts,
+    })),
+    unowned: [...listed].filter((part) => !owners.has(part)),
+  };
+}
