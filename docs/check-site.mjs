@@ -3,14 +3,20 @@
 // to missing headings.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import MiniSearch from 'minisearch';
-import { search } from './.vitepress/search.js';
+import { fileURLToPath } from 'node:url';
+import { firstHits } from './search-site.js';
 
 const site = fileURLToPath(new URL('.vitepress/dist', import.meta.url));
 const siteBytesMax = 25 * 1024 * 1024;
 /** What users type, and the page that must be among the first three hits. If one fails, change headings or ranking. */
 const searches = {
+  cron: '/guide/cron-jobs',
+  'how to run a scheduled task only once': '/guide/cron-jobs',
+  sharding: '/guide/share-work',
+  'next.js': '/guide/nextjs',
+  migration: '/guide/replace-etcd',
+  'graceful shutdown': '/guide/graceful-shutdown',
+  withLock: '/api/interfaces/@synod/etcd-client/Client',
   'leader election': '/guide/leader-election',
   'distributed lock': '/guide/locks',
   'fencing token': '/guide/locks',
@@ -43,7 +49,7 @@ const pages = new Map(
   files.filter((file) => file.endsWith('.html')).map((file) => [urlOf(file), readPage(file)]),
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
-problems.push(...(await failedSearches()));
+problems.push(...failedSearches());
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
 const megabytes = (bytes / 1024 / 1024).toFixed(1);
@@ -77,16 +83,9 @@ function brokenLink(from, link) {
   return anchor === '' || page.ids.has(anchor) ? [] : [`${from}: no heading ${link}`];
 }
 
-async function failedSearches() {
-  const file = files.find((name) => path.basename(name).startsWith('@localSearchIndexroot'));
-  const { default: json } = await import(pathToFileURL(file));
-  const { options, searchOptions } = search.miniSearch;
-  const index = MiniSearch.loadJSON(json, { fields: ['title', 'titles', 'text'], searchOptions, ...options });
+function failedSearches() {
   return Object.entries(searches).flatMap(([query, page]) => {
-    const hits = index
-      .search(query)
-      .slice(0, 3)
-      .map(({ id }) => id);
+    const hits = firstHits(query);
     if (hits.some((hit) => hit.split('#')[0] === page)) return [];
     return [`the search for "${query}" must find ${page}, but its first hits are ${hits.join(', ')}`];
   });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 import { writePackagePages } from '../package-pages.js';
 import { search } from './search.js';
-import { page, sidebar } from './sidebar.js';
+import { apiSidebar, page, sidebar } from './sidebar.js';
 
 // The site takes its logo and its colour from the dashboard.
 const dashboardFile = (name: string) =>
@@ -30,6 +30,8 @@ export default defineConfig({
   title: 'Synod',
   description: 'Consensus, delivery and balancing for TypeScript.',
   cleanUrls: true,
+  // Keeps the configuration and the list of pages out of each page.
+  metaChunk: true,
   // Tables and outputs that guides include, and the text that TypeDoc puts into the index of the API reference.
   srcExclude: ['generated/**', 'api-index.md'],
   head: [
@@ -67,6 +69,6 @@ export default defineConfig({
       page('Playground', '/playground'),
       page('API', '/api/'),
     ],
-    sidebar,
+    sidebar: { '/api/': apiSidebar, '/': sidebar },
   },
 });

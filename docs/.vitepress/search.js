@@ -1,27 +1,62 @@
 // What the site's search finds, and in which order. check-site.mjs tries it with typical queries.
+import { searchWords } from './search-words.js';
 
 /** The generated lists that "How Synod is tested" links to. They mention nearly every term, and explain none. */
 const lists = /^guide\/([\w-]+-bugs|\w+-scenarios|simulation-coverage)\.md$/;
 
 /** Options of VitePress's local search. Functions in `miniSearch` reach the browser as text, so they use no outer names. */
 export const search = {
-  _render: (source, env, markdown) => (lists.test(env.relativePath) ? '' : markdown.render(source, env)),
+  _render: render,
   miniSearch: {
-    // An error code such as NO_LEADER is one word.
-    options: { tokenize: (text) => text.split(/[^\p{L}\p{N}_]+/u) },
+    options: {
+      // An error code such as NO_LEADER is one word.
+      tokenize: (text) => text.split(/[^\p{L}\p{N}_]+/u),
+      // Drops the words of a question, and makes one term of "migrate", "migrating" and "migrations".
+      processTerm: (word) => {
+        const term = word.toLowerCase();
+        if (
+          /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|the|to|what|when|with|your?)$/.test(term)
+        )
+          return null;
+        return term
+          .replace(/(?<=..)ie[sd]$/, 'y')
+          .replace(/(?<=..[^s])s$/, '')
+          .replace(/(?<=.{4})(ing|ion|ed|e)$/, '');
+      },
+    },
     searchOptions: {
-      fuzzy: 0.2,
-      prefix: true,
+      // In a short word, one other letter makes another word: "lock" and "clock".
+      fuzzy: (term) => (term.length > 5 ? 0.2 : false),
+      prefix: (_term, at, terms) => at === terms.length - 1,
       boost: { title: 4, text: 2, titles: 1 },
       weights: { fuzzy: 0.15, prefix: 0.375 },
       boostDocument: (id, _term, { title, titles }) => {
         // The API reference comes last, unless the query is a name such as `openNode`.
         if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
         // Overviews and pages for contributors mention many subjects in passing.
-        if (/\/(guide\/(getting-started|decisions|simulation|where-to-change-what))?#/.test(id)) return 0.5;
+        if (/\/(guide\/(decisions|simulation|where-to-change-what))?#/.test(id)) return 0.5;
         // The start of a page says what it is about. The codes of errors are explained in long tables.
         return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
     },
   },
 };
+
+/** Returns the HTML of a page for the index. */
+function render(source, env, markdown) {
+  if (lists.test(env.relativePath)) return '';
+  if (env.relativePath.startsWith('api/')) return renderReference(source);
+  const words = searchWords[/^guide\/(.*)\.md$/.exec(env.relativePath)?.[1]] ?? '';
+  return markdown.render(source, env).replace('</h1>', `</h1>${` ${words} `.repeat(4)}`);
+}
+
+/** Makes a section of each export and method, without the cost of parsing the Markdown a second time. */
+function renderReference(source) {
+  const heading = (_, { length }, title, anchor) =>
+    `<h${length}>${title}<a href="#${anchor}"></a></h${length}>`;
+  return source
+    .replace(/\]\([^)]*\)|<a id.*?<\/a>|\\/g, '')
+    .replace(/[<>]/g, ' ')
+    .replace(/^# .*/m, '$& {#}')
+    .replace(/^(#{1,6}) (.*) \{#(.*)\}$/gm, heading);
+}

@@ -19,17 +19,30 @@ const tasks = [
     ],
   },
   {
-    text: 'Use locks and leaders',
+    text: 'Use jobs, locks and leaders',
     items: [
+      guide('Cron jobs', 'cron-jobs'),
+      guide('Share work between processes', 'share-work'),
       guide('Leader election', 'leader-election'),
       guide('Locks', 'locks'),
       guide('Feature flags and configuration', 'feature-flags'),
       guide('Service discovery', 'service-discovery'),
       page('Manual of the client', '/packages/etcd-client'),
       guide('Embed a store', 'embedded-store'),
+      guide('Graceful shutdown', 'graceful-shutdown'),
       guide('Testing your jobs under faults', 'testing-your-jobs'),
       guide('Move to etcd', 'move-to-etcd'),
       guide('Coming from ZooKeeper, Consul, Redlock or etcd3', 'coming-from'),
+    ],
+  },
+  {
+    text: 'Use your framework',
+    items: [
+      guide('NestJS', 'nestjs'),
+      guide('Fastify and Express', 'fastify'),
+      guide('Next.js', 'nextjs'),
+      guide('pm2 and node:cluster', 'pm2'),
+      guide('Autoscaling', 'autoscaling'),
     ],
   },
   {
@@ -126,4 +139,12 @@ export const sidebar = [
     guide('Glossary', 'glossary'),
     section('Other packages', otherPackages),
   ]),
+];
+
+/** The sidebar of the API reference. The program `synod` has none. */
+export const apiSidebar = [
+  page('API reference', '/api/'),
+  ...[...packageDirectories.keys()]
+    .filter((name) => name !== 'cluster')
+    .map((name) => page(packageName(name), apiUrl(name))),
 ];

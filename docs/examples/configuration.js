@@ -11,8 +11,8 @@ await limits.put('search', { perMinute: -1 }).catch(({ code }) => console.log('r
 // #endregion open
 
 // #region mirror
-const mirror = await limits.mirror();
-const limitOf = (route) => mirror.current.get(route)?.perMinute ?? 10;
+const mirror = await limits.mirror({ defaults: { upload: { perMinute: 10 } } });
+const limitOf = (route) => mirror.current.get(route)?.perMinute;
 console.log('search:', limitOf('search'), 'upload:', limitOf('upload'));
 // #endregion mirror
 

@@ -125,7 +125,9 @@ describe.concurrent('the guide', () => {
   it('"Configuration" validates, mirrors, changes and watches settings', async () => {
     const output = await start(await localized('configuration')).result();
     expect(output).toMatch(/^refused: INVALID_VALUE\nsearch: 60 upload: 10\nrenamed: true\n/);
-    expect(output).toMatch(/\nnow: \{ find: \{ perMinute: 120 \} \}\nput find, delete search\n$/);
+    expect(output).toMatch(
+      /\nnow: \{ upload: \{ perMinute: 10 \}, find: \{ perMinute: 120 \} \}\nput find, delete search\n$/,
+    );
   });
 
   it('"Coming from" removes a key with its session', async () => {

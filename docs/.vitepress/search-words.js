@@ -1,0 +1,45 @@
+/** What people call the subject of a guide. The search counts these words as part of its first section. */
+export const searchWords = {
+  'cron-jobs':
+    'cron crontab cronjob schedule scheduler scheduled task job nightly periodic recurring interval timezone dst duplicate twice once',
+  'share-work': 'shard partition distribute split assign rebalance work workers consumer group tenant',
+  'leader-election':
+    'leader election singleton master primary standby failover single instance background worker',
+  locks:
+    'distributed lock mutex mutual exclusion semaphore concurrency fencing token lease database migration',
+  'feature-flags':
+    'feature flag toggle config configuration dynamic watch key value ttl expire transaction compare swap cas atomic counter schema validation zod',
+  'service-discovery': 'service discovery registry register microservice',
+  'embedded-store': 'embed embedded peers three servers setup',
+  'graceful-shutdown':
+    'graceful shutdown sigterm sigint stop exit close drain zero downtime rolling deploy restart',
+  nestjs: 'nest nestjs decorator',
+  fastify: 'fastify express koa hono',
+  nextjs: 'next nextjs vercel hot reload hmr',
+  pm2: 'pm2 cluster mode workers',
+  autoscaling:
+    'autoscaling hpa stateless ephemeral diskless serverless lambda heroku fargate ecs replicas connect',
+  'testing-your-jobs': 'test testing mock chaos',
+  'move-to-etcd': 'move switch migration export external etcd',
+  'replace-etcd': 'migrate migration import etcd',
+  'coming-from': 'redis redlock zookeeper consul alternative comparison',
+  'getting-started': 'install installation quickstart quick start hello world introduction example',
+  guarantees: 'consistency linearizable split brain network partition cap durability data loss',
+  deployment: 'deploy docker compose container helm k8s kubernetes statefulset systemd',
+  'running-a-cluster': 'add remove node membership scale join quorum ports',
+  security: 'tls ssl mtls https encryption auth authentication authorization password rbac certificate',
+  monitoring: 'metrics prometheus grafana observability health check readiness liveness probe',
+  troubleshooting: 'debug error problem logging logs slow timeout',
+  tracing: 'opentelemetry otel jaeger',
+  dashboard: 'ui admin web console',
+  benchmarks: 'performance throughput latency speed',
+  sizing: 'hardware requirements capacity ram memory usage many nodes',
+  backup: 'backup restore snapshot',
+  'disaster-recovery': 'lost quorum majority outage',
+  upgrades: 'upgrade version compatibility',
+  'machine-versions': 'schema migration versioning',
+  'event-stream': 'queue pubsub pub sub publish subscribe kafka',
+  settings: 'options configuration environment variables defaults',
+  tools: 'typescript commonjs esm jest bun deno webpack bundler',
+  balancing: 'load balancer round robin consistent hashing',
+};
