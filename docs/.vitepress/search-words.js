@@ -1,7 +1,7 @@
 /** What people call the subject of a guide. The search counts these words as part of its first section. */
 export const searchWords = {
   'cron-jobs':
-    'cron crontab cronjob schedule scheduler scheduled task job nightly periodic recurring interval timezone dst duplicate twice once',
+    'cron crontab cronjob schedule scheduler scheduled task job nightly periodic recurring interval timezone dst clock skew duplicate twice once',
   'share-work': 'shard partition distribute split assign rebalance work workers consumer group tenant',
   'leader-election':
     'leader election singleton master primary standby failover single instance background worker',
@@ -41,5 +41,5 @@ export const searchWords = {
   'event-stream': 'queue pubsub pub sub publish subscribe kafka',
   settings: 'options configuration environment variables defaults',
   tools: 'typescript commonjs esm jest bun deno webpack bundler',
-  balancing: 'load balancer round robin consistent hashing',
+  balancing: 'load balancer round robin consistent hashing circuit breaker',
 };

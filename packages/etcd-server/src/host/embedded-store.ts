@@ -1,7 +1,7 @@
 /** Implements `embed`: the host of the store on a real disk and network, with a client that calls it directly. */
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { InvalidArgumentError, SynodError } from '@synod/core';
+import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
@@ -105,6 +105,8 @@ async function openStore(options: EmbedOptions, onClosing?: () => void): Promise
     await host.open(await prepareApplicationNode(options, settings, { machineKind: storeKind, limits }));
   } catch (error) {
     await host.close();
+    if (isSynodError(error) && error.code === 'STORAGE_LOCKED')
+      error.message += '. Processes that should use one node, as under pm2, must call embedShared';
     throw withAdvice(error, options);
   }
   const { node, server } = host.opened();

@@ -1,4 +1,4 @@
-// Runs the search of the built site, as a browser does: node docs/search-site.mjs "cron job" "disk full"
+// Runs the search of the built site, as a browser does: node docs/search-site.js "cron job" "disk full"
 import { readdirSync } from 'node:fs';
 import MiniSearch from 'minisearch';
 import { search } from './.vitepress/search.js';
