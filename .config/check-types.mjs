@@ -69,7 +69,12 @@ function writeTestsConfig() {
   const up = (target) => path.posix.join('../../..', target);
   const content = {
     extends: up('.config/tsconfig.tests.json'),
-    exclude: ['**/node_modules', '**/dist', ...pages.map(({ directory }) => directory)].map(up),
+    exclude: [
+      '**/node_modules',
+      '**/dist',
+      'docs/examples/frameworks',
+      ...pages.map(({ directory }) => directory),
+    ].map(up),
     references: libraries.map(({ directory }) => ({ path: up(directory) })),
   };
   fs.mkdirSync(cache, { recursive: true });

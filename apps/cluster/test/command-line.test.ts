@@ -203,7 +203,7 @@ describe('the demo', () => {
       /read +greeting = "hello from synod-\w+" +\(revision 2, linearizable, answered by n\d\)/,
     );
     expect(stdout).toMatch(
-      /listed +w1, w2, w3 .*\nelected +(w\d) .*\nbalanced .*\nkilled +\1\nlisted +w\d, w\d as/,
+      /listed +w1, w2, w3 .*\nelected +(w\d) .*\nran .*\nshared .*\nbalanced .*\nkilled +\1\nlisted +w\d, w\d as/,
     );
     expect(await fs.readdir(temporary)).toEqual([]);
   });

@@ -7,7 +7,7 @@ const [processName, endpoints] = process.argv.slice(2);
 const report = (fields) => writeSync(1, `${JSON.stringify(fields)}\n`);
 const client = connect(endpoints, { onWarning: () => {} });
 const options = { processName, ttlMs: 4000 };
-process.once('SIGTERM', () => client.close());
+process.once('SIGTERM', () => void client.close());
 
 async function tick({ scheduledAt }) {
   report({ type: 'started', atMs: scheduledAt.getTime() });
