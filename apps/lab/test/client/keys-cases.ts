@@ -143,7 +143,7 @@ export function keys(it: Define): void {
     const again = keys.put('late', 2, { ttlMs: 3000, when: [keys.unchanged('late', undefined)] });
     await expect(again).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
     await client.close();
-    await expect.poll(() => fixture.keysUnder('expiring/')).toEqual(['late', 'never']);
+    await eventually(async () => expect(await fixture.keysUnder('expiring/')).toEqual(['late', 'never']));
   });
 }
 
