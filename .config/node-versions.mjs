@@ -18,7 +18,7 @@ const unitTests = [
   'node_modules/vitest/vitest.mjs',
   'run',
   '--config=.config/vitest.config.ts',
-  '--project=unit',
+  '--project=unit*',
   '--project=simulations',
 ];
 const libraries = workspaces().filter(

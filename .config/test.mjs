@@ -18,7 +18,7 @@ const checks = {
   docs: '@synod/docs#docs',
 };
 /** The projects of vitest.config.ts in each group of tests. */
-const groups = { tests: ['unit', 'simulations', 'smoke'], processes: ['processes*'] };
+const groups = { tests: ['unit*', 'simulations', 'smoke'], processes: ['processes*'] };
 const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
 const quickChecks = [...checksOfSource, 'simulation'];
 

@@ -20,6 +20,17 @@ const simulations = [
   'packages/raft/test/simulation/*.test.ts',
   'docs/test/{raft-and-paxos,simulation-tables,where-to-change-what}.test.ts',
 ];
+/**
+ * These files count fake timers or run all of them, so each needs a process of its own. In a shared process, a library
+ * that an earlier file has used can still set timers.
+ */
+const countingTimers = [
+  'apps/cluster/src/gateway/node-balancer.test.ts',
+  'apps/cluster/src/local/faulty-sockets.test.ts',
+  'apps/dashboard/src/cluster/clients-panel.test.ts',
+  'packages/etcd-client/test/progress.test.ts',
+  'packages/etcd-server/test/jobs.test.ts',
+];
 
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
@@ -107,8 +118,12 @@ export default defineConfig({
           ...inProcess,
           runner: fileURLToPath(new URL('property-runner.ts', import.meta.url)),
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
-          exclude: [...never, ...wholePrograms, ...simulations],
+          exclude: [...never, ...wholePrograms, ...simulations, ...countingTimers],
         },
+      },
+      {
+        extends: true,
+        test: { name: 'unit-isolated', ...inProcess, isolate: true, include: countingTimers },
       },
       {
         // Long simulations run on the built packages, because vitest makes every call between source files slower.

@@ -25,7 +25,9 @@ beforeEach(async () => {
 afterEach(async () => {
   await Promise.all([...clients.map((client) => client.close({ timeoutMs: 0 })), pass(5)]);
   await etcd.close();
+  const timers = vi.getTimerCount();
   vi.useRealTimers();
+  expect(timers, 'timers that are left').toBe(0);
 });
 
 /** The faults of one client. `onWritten` is called when a transaction was applied, and returns whether its answer is lost. */
@@ -246,6 +248,14 @@ it('slow work holds back only its own part when a process closes', async () => {
   expect(second.owned).toEqual([...'bcd']);
   await Promise.all([closed, pass(10)]);
   expect(second.owned).toEqual([...'abcd']);
+});
+
+it('a watch that is no longer read leaves no timer after close', async () => {
+  const client = open();
+  const from = await client.keys('').put('a', 1);
+  await client.keys('').watch({ from })[Symbol.asyncIterator]().next();
+  await Promise.all([client.close(), pass(1)]);
+  expect(vi.getTimerCount()).toBe(0);
 });
 
 it('wrong arguments are refused', async () => {
