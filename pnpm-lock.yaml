@@ -99,6 +99,9 @@ importers:
       commander:
         specifier: 14.0.3
         version: 14.0.3
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
       jose:
         specifier: 6.3.1
         version: 6.3.1
