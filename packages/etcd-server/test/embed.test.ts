@@ -123,10 +123,11 @@ describe('a single node', () => {
       for (let round = 0; round < 400 && error === undefined; round++) await vi.advanceTimersByTimeAsync(100);
     } finally {
       vi.useRealTimers();
-      sync.mockRestore();
     }
     expect(error).toMatchObject({ code: 'TIMED_OUT', message: expect.stringContaining('check its disk') });
     await expect(embed(options)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
+    // Only now, because virtual time can pass the limit before the close has reached its sync.
+    sync.mockRestore();
     disk.resolve();
     await store.close();
   });
