@@ -24,7 +24,7 @@ interface Member extends ObservedNode {
 
 type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
 
-/** Reports that the observer was removed. Its other findings would then blame the members that no longer talk to it. */
+/** Reports that the node that runs the diagnosis was removed. Other rules would blame the members for not connecting to it. */
 export function removalOf({ reports, observer }: ClusterView): Symptom | undefined {
   const own = reports.find(({ id }) => id === observer);
   if (own?.removed !== true) return undefined;
