@@ -167,6 +167,21 @@ it('all follow the newest expression, and the earlier one again after a rollback
   expect(starts).toEqual([10, 80, 130]);
 });
 
+it.each<[ScheduleOptions, number[], number]>([
+  [{ startingDeadlineMs: 10_000 }, [], 2],
+  [{ catchupWindowMs: 0 }, [120], 1],
+  [{}, [60, 120], 0],
+])('%o applies to an occurrence that a closing process has returned', async (options, expected, missed) => {
+  const link: Link = {};
+  const client = open(link);
+  await client.schedule('job', '* * * * *', note, options);
+  link.onWritten = () => Boolean(void client.close());
+  await pass(150);
+  const job = await open().schedule('job', '* * * * *', note, options);
+  await pass(1);
+  expect([starts, (await job.status()).counts.missed]).toEqual([expected, missed]);
+});
+
 it('a second call with the same name replaces the work', async () => {
   const [client, old] = [open(), vi.fn()];
   await client.schedule('job', everySecond, old);

@@ -97,12 +97,29 @@ export function dueAtOf({ running, queued, nextAt = Infinity }: ScheduleRecord, 
 }
 
 /** Records the occurrences that are too late as missed. Returns the same record if there are none. */
-export function withoutExpired(record: ScheduleRecord, policy: Policy, nowMs: number): ScheduleRecord {
+export function withoutExpired(before: ScheduleRecord, policy: Policy, nowMs: number): ScheduleRecord {
+  const record = withoutExpiredRequests(before, policy, nowMs);
   const { timetable, catchupWindowMs, startingDeadlineMs } = policy;
   const { nextAt = Infinity } = record;
   if (nowMs - nextAt <= Math.min(catchupWindowMs, startingDeadlineMs)) return record;
   const keptFromMs = Math.min(nowMs - catchupWindowMs, timetable.lastThrough(nextAt, nowMs));
   return missing(record, timetable, Math.max(keptFromMs, nowMs - startingDeadlineMs) - 1);
+}
+
+/** Applies the same limits to the occurrences in the queue. Triggered and repeated runs have none. */
+function withoutExpiredRequests(before: ScheduleRecord, policy: Policy, nowMs: number): ScheduleRecord {
+  const { queued, nextAt = Infinity } = before;
+  const occurrences = queued.filter(({ isManual, attempt }) => !isManual && attempt === 1);
+  let record = before;
+  for (const request of occurrences) {
+    const { scheduledAt, attempt, isManual } = request;
+    const isMostRecent = nextAt > nowMs && occurrences.every((each) => each.scheduledAt <= scheduledAt);
+    const lateMsMax = Math.min(policy.startingDeadlineMs, isMostRecent ? Infinity : policy.catchupWindowMs);
+    if (nowMs - scheduledAt <= lateMsMax) continue;
+    const run = { scheduledAt, missedThrough: scheduledAt, attempt, isManual, outcome: 'missed' } as const;
+    record = reporting({ ...record, queued: record.queued.filter((each) => each !== request) }, run, 1);
+  }
+  return record;
 }
 
 /** Starts the first run that is due, if any is. */
