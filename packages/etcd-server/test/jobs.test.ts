@@ -182,6 +182,33 @@ it.each<[ScheduleOptions, number[], number]>([
   expect([starts, (await job.status()).counts.missed]).toEqual([expected, missed]);
 });
 
+it.each<[string, string, ScheduleOptions, number[], number]>([
+  ['* * * * *', '@daily', {}, [60, 120], 0],
+  ['* * * * *', '@daily', { catchupWindowMs: 0 }, [120], 1],
+  ['1 * * * *', everySecond, {}, [60, 151], 0],
+  [everySecond, '@daily', {}, [...Array.from({ length: 99 }, (_, at) => at + 1), 150], 50],
+])(
+  'late occurrences are those of "%s" after a change to "%s" with %o',
+  async (old, next, options, expected, missed) => {
+    await (await open().schedule('job', old, note)).close();
+    await pass(150);
+    const job = await open().schedule('job', next, note, options);
+    await pass(1.5);
+    expect([starts, (await job.status()).counts.missed]).toEqual([expected, missed]);
+  },
+);
+
+it('a stored expression that cannot be read is replaced', async () => {
+  await (await open().schedule('job', everySecond, note)).close();
+  await open()
+    .keys('synod/schedules/')
+    .update('job', (record) => ({ ...Object(record), timeZone: 'Mars' }));
+  await pass(2);
+  await open().schedule('job', everySecond, note);
+  await pass(1);
+  expect(starts).toEqual([1, 2, 3]);
+});
+
 it('a second call with the same name replaces the work', async () => {
   const [client, old] = [open(), vi.fn()];
   await client.schedule('job', everySecond, old);

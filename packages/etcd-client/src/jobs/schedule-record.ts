@@ -12,7 +12,7 @@ export interface ScheduleRecord extends Timing {
   /** No occurrence through this time may start any more, even under another expression. */
   readonly doneThrough: number;
   readonly nextAt?: number | undefined;
-  /** Runs outside of the timetable: triggered, repeated, or returned by a process that could not start them. */
+  /** Runs outside of the timetable: triggered, repeated, returned unstarted, or left from an earlier expression. */
   readonly queued: readonly Request[];
   readonly running: readonly Run[];
   readonly recent: readonly Run[];
@@ -73,12 +73,28 @@ export function created(timetable: Timetable, sinceMs: number): ScheduleRecord {
   };
 }
 
-/** Changes the expression. An occurrence that is due remains. */
-export function redefined(record: ScheduleRecord, timetable: Timetable, nowMs: number): ScheduleRecord {
+/**
+ * Changes the expression from now on. The occurrences that are due under the old one move to the queue. Those for which it has
+ * no room are missed, except for the most recent.
+ */
+export function redefined(
+  before: ScheduleRecord,
+  old: Policy,
+  timetable: Timetable,
+  nowMs: number,
+): ScheduleRecord {
+  let record = withoutExpired(before, old, nowMs);
+  while (record.nextAt !== undefined && record.nextAt <= nowMs) {
+    const isLast = record.queued.length + 1 >= limits.queued;
+    const scheduledAt = isLast ? old.timetable.lastThrough(record.nextAt, nowMs) : record.nextAt;
+    record = {
+      ...missing(record, old.timetable, scheduledAt - 1),
+      ...passing(old.timetable, scheduledAt),
+      queued: [...record.queued, { scheduledAt, attempt: 1, isManual: false, dueAt: 0 }],
+    };
+  }
   const { expression, timeZone } = timetable;
-  const isDue = (record.nextAt ?? Infinity) <= nowMs;
-  const nextAt = isDue ? record.nextAt : timetable.after(Math.max(nowMs, record.doneThrough));
-  return { ...record, expression, timeZone, nextAt };
+  return { ...record, expression, timeZone, nextAt: timetable.after(Math.max(nowMs, record.doneThrough)) };
 }
 
 /** Requests a run by hand, unless such a request waits already. */

@@ -159,7 +159,7 @@ export class Scheduler implements Schedule {
   async #define(version: Version, monitor: ScheduleMonitor): Promise<void> {
     const { connection, signal, ttlMs } = this.#job;
     const [key, lease] = [Buffer.from(scheduleKeys.author + this.#name), await monitor.authorLease(ttlMs)];
-    const record = redefined(version.value, this.#own.timetable, Date.now());
+    const record = this.#redefined(version.value);
     const revision = await this.#write(version, record, signal, { key, lease });
     if (revision === undefined) return;
     this.#newSinceMs = undefined;
@@ -171,6 +171,16 @@ export class Scheduler implements Schedule {
       lease.isAlive && (await connection.call('Txn', request, { isRepeatable: true }));
     this.#forgetAuthorship?.();
     this.#forgetAuthorship = onAbort(signal, () => void this.#persist(resign));
+  }
+
+  #redefined(record: ScheduleRecord): ScheduleRecord {
+    let old = this.#own;
+    try {
+      old = this.#policyOf(record);
+    } catch (error) {
+      this.#job.connection.settings.warn(`the stored expression of ${this.#job.subject} is replaced`, error);
+    }
+    return redefined(record, old, this.#own.timetable, Date.now());
   }
 
   /** Tries to take the run that is due. Resolves when that is decided, and the run continues in the background. */
