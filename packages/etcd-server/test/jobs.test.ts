@@ -209,6 +209,17 @@ it('a stored expression that cannot be read is replaced', async () => {
   expect(starts).toEqual([1, 2, 3]);
 });
 
+it('the process that has started last decides, also if it was not the first with its expression', async () => {
+  await open().schedule('job', '10 * * * * *', note);
+  const canary = await open().schedule('job', '20 * * * * *', note);
+  const last = await open().schedule('job', '20 * * * * *', note);
+  await canary.close();
+  await pass(60);
+  await last.close();
+  await pass(60);
+  expect(starts).toEqual([20, 70]);
+});
+
 it('a second call with the same name replaces the work', async () => {
   const [client, old] = [open(), vi.fn()];
   await client.schedule('job', everySecond, old);

@@ -51,7 +51,7 @@ export const scheduleKeys = {
   record: 'synod/schedules/',
   /** With the id of a run: exists while its process lives. */
   run: 'synod/schedule-runs/',
-  /** With the name: exists while the process that has last changed the expression lives. */
+  /** With the name: exists while the process that has last changed the expression, or confirmed a change, lives. */
   author: 'synod/schedule-authors/',
 };
 

@@ -133,8 +133,9 @@ export class Scheduler implements Schedule {
     const nowMs = Date.now();
     if (modRevision === 0) return this.#write(version, record, signal);
     // The process that has started last decides, but only while it lives: a rollout can be undone by stopping it.
-    const mayDefine = this.#newSinceMs !== undefined || !monitor.get(scheduleKeys.author + this.#name);
-    if (mayDefine && !this.#own.timetable.equals(record)) return this.#define(version, monitor);
+    const hasAuthor = monitor.get(scheduleKeys.author + this.#name) !== undefined;
+    const mustDefine = hasAuthor ? this.#newSinceMs !== undefined : !this.#own.timetable.equals(record);
+    if (mustDefine) return this.#define(version, monitor);
     this.#newSinceMs = undefined;
     this.#job.registered();
     if (record.doneThrough > nowMs + skewMsMax)
@@ -174,6 +175,7 @@ export class Scheduler implements Schedule {
   }
 
   #redefined(record: ScheduleRecord): ScheduleRecord {
+    if (this.#own.timetable.equals(record)) return record;
     let old = this.#own;
     try {
       old = this.#policyOf(record);
