@@ -311,6 +311,15 @@ it('a watch that is no longer read leaves no timer after close', async () => {
   expect(vi.getTimerCount()).toBe(0);
 });
 
+it('a refused update with ttlMs leaves no lease', async () => {
+  const keys = open().keys('');
+  await keys.put('a', 1);
+  const options = { ttlMs: 60_000, when: [keys.unchanged('a', undefined)] };
+  await expect(keys.update('a', () => 2, options)).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
+  await pass(1);
+  expect((await new Connection([channelOf({})]).call('LeaseLeases', {})).leases).toEqual([]);
+});
+
 it('wrong arguments are refused', async () => {
   const client = open({ isCut: true });
   for (const options of [
@@ -322,6 +331,7 @@ it('wrong arguments are refused', async () => {
     await expect(client.schedule('job', '@daily', note, options as never)).rejects.toThrow(
       Object.keys(options)[0],
     );
+  await expect(client.keys('a').mirror({ defaults: ['on'] as never })).rejects.toThrow('defaults is');
   await expect(client.share('parts', 'abc', () => {})).rejects.toThrow('a list of names');
   await expect(client.keys('a').put('b', 1, { ttlMs: 60 })).rejects.toThrow('ttlMs is 60');
 });

@@ -43,3 +43,8 @@ export async function grantExpiry(
   }
   return ID;
 }
+
+/** Revokes the lease of a write that was refused. It would take memory in the store until it expires. */
+export function revokeUnused(connection: Connection, ID: bigint): void {
+  connection.call('LeaseRevoke', { ID }, { isRepeatable: true }).catch(() => {});
+}

@@ -13,7 +13,7 @@ import {
 import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError } from '../errors.js';
 import { leaseOf, type Session } from '../recipes/session.js';
-import { grantExpiry, parseExpiry } from './expiry.js';
+import { grantExpiry, parseExpiry, revokeUnused } from './expiry.js';
 import { decodeValue, type Format } from './formats.js';
 import { type Mirror, type MirrorOptions, openMirror } from './mirror.js';
 import { isLockKey, type Prefix, readPages, readRevision, revisionOf, type Stored } from './ranges.js';
@@ -65,7 +65,8 @@ export interface PutOptions extends WriteOptions {
   readonly session?: Session | undefined;
   /**
    * The store deletes the key after this many milliseconds, whether or not this process lives; at least 1,000. It is rounded up
-   * to whole seconds, and to the store's minimum, usually 2 seconds. A change of the store's leader can extend it.
+   * to whole seconds, and to the store's minimum, usually 2 seconds. A change of the store's leader can extend it. Each such
+   * write keeps a lease in the store's memory for this whole time, even if the key is overwritten or deleted sooner.
    */
   readonly ttlMs?: number | undefined;
 }
@@ -220,7 +221,10 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
         const modRevision = revisionOf(response);
         if (response.succeeded)
           return { key: name, value, createRevision: old?.createRevision ?? modRevision, modRevision };
-        if (response.responses[0]?.responseTxn?.succeeded === false) throw this.#conditionFailed(name);
+        if (response.responses[0]?.responseTxn?.succeeded === false) {
+          if (ttlMs !== undefined && lease !== undefined) revokeUnused(this.#connection, lease);
+          throw this.#conditionFailed(name);
+        }
         await waitAtMost(backoffMs(conflicts - 2), signal);
       }
     } finally {

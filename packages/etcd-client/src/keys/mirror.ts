@@ -1,4 +1,5 @@
 /** A local copy of the keys under a prefix, kept current by a watch. */
+import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, onAbort, parseObject } from '@synod/core/toolkit';
 import { type CallOptions, cancellable, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
@@ -108,6 +109,10 @@ class PrefixMirror<Value> implements Mirror<Value> {
     const { defaults = {}, keepsValid = false } = plan;
     const isMap = Symbol.iterator in parseObject(defaults, 'defaults');
     const entries = isMap ? [...(defaults as ReadonlyMap<string, Value>)] : Object.entries(defaults);
+    if (!entries.every((entry) => Array.isArray(entry) && typeof entry[0] === 'string'))
+      throw new InvalidArgumentError(
+        `defaults is ${describeValue(defaults)}: it must be an object or a Map of values by key`,
+      );
     this.#defaults = new Map(entries.filter(([, value]) => value !== undefined));
     this.#keepsValid = keepsValid;
     this.#values = new MapVersion(new Map(this.#defaults));

@@ -4,7 +4,7 @@ import { describeValue, parseArray, parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions } from '../cancellation.js';
 import type { Connection, Sparse } from '../connection/connection.js';
 import type { Wire } from '../wire/messages.js';
-import { grantExpiry } from './expiry.js';
+import { grantExpiry, revokeUnused } from './expiry.js';
 import { revisionOf } from './ranges.js';
 
 /** A condition of a write. Get one from `keys.unchanged()` or `lock.guard`. */
@@ -96,8 +96,6 @@ export async function transact(
     return lease === undefined ? request : { requestPut: { ...request.requestPut, lease } };
   });
   const response = await connection.call('Txn', { compare, success }, policy);
-  // An unused lease would take memory in the store until it expires.
-  for (const ID of response.succeeded ? [] : leases.values())
-    connection.call('LeaseRevoke', { ID }, { isRepeatable: true }).catch(() => {});
+  for (const ID of response.succeeded ? [] : leases.values()) revokeUnused(connection, ID);
   return { succeeded: response.succeeded, revision: revisionOf(response) };
 }
