@@ -25,6 +25,8 @@ const literalBytesMax = 512;
 const indexedMembersMin = 256;
 /** Number of old elements that are compared with a new one before the index is used. */
 const lookahead = 4;
+/** Depth from which a changed value is written as it is. A recipe nests three times as deep, and the codec is recursive. */
+const recipeDepthMax = 32;
 
 /** The changes of one entry. */
 export class ChangeWriter {
@@ -116,12 +118,12 @@ export class ChangeWriter {
     for (let at = position; at < position + count; at++) removed.set(this.#childAt(place, at), at);
     const hasMoves = count > 0 && value.some((element) => isContainer(element) && removed.has(element));
     if (!hasMoves && plainSize(value) <= literalBytesMax) return undefined;
-    return this.#describeList(value, place, position, removed);
+    return this.#describeList(value, place, 0, position, removed);
   }
 
   /** Describes a value that takes the place of a member of `parent`. Returns `undefined` if it shares nothing. */
-  #describe(value: unknown, parent: Place | undefined, key: Key): Recipe | undefined {
-    if (plainSize(value) <= literalBytesMax) return undefined;
+  #describe(value: unknown, parent: Place | undefined, key: Key, depth = 0): Recipe | undefined {
+    if (depth >= recipeDepthMax || plainSize(value) <= literalBytesMax) return undefined;
     const old = parent && this.#childAt(parent, key);
     if (!isContainer(value)) {
       const ends = sharedEnds(old, value);
@@ -131,14 +133,17 @@ export class ChangeWriter {
       isContainer(old) && typeOf(old) === typeOf(value) ? { container: old, parent, key } : undefined;
     const source = this.#origins?.get(value) ?? replaced;
     if (source === undefined && this.#origins === undefined) return undefined;
-    return Array.isArray(value) ? this.#describeList(value, source, 0) : this.#describeKeyed(value, source);
+    return Array.isArray(value)
+      ? this.#describeList(value, source, depth)
+      : this.#describeKeyed(value, source, depth);
   }
 
   /** @param removed - The elements that a splice removes, with their positions. Those that it puts back are moved. */
   #describeList(
     list: readonly unknown[],
     source: Place | undefined,
-    first: number,
+    depth: number,
+    first = 0,
     removed?: ReadonlyMap<unknown, number>,
   ): Recipe | undefined {
     const pieces: Piece[] = [];
@@ -155,13 +160,13 @@ export class ChangeWriter {
         if (!isContainer(element)) position ??= (removed ?? this.#indexOf(source)).get(element);
       }
       if (from && position !== undefined) this.#extendRun(pieces, from, position, isMoved);
-      else pieces.push([0, this.#describe(element, source, expected) ?? ['value', element]]);
+      else pieces.push([0, this.#describe(element, source, expected, depth + 1) ?? ['value', element]]);
       if (position !== undefined && from?.container === source?.container) expected = position + 1;
     }
     return pieces.some(isShared) ? ['list', pieces] : undefined;
   }
 
-  #describeKeyed(keyed: Keyed, replaced: Place | undefined): Recipe | undefined {
+  #describeKeyed(keyed: Keyed, replaced: Place | undefined, depth: number): Recipe | undefined {
     const keys = [...keysOf(keyed)];
     // The members may have been spread from a container in another place.
     const sample =
@@ -175,7 +180,7 @@ export class ChangeWriter {
       const parent = position === undefined ? undefined : source;
       if (parent && this.#isSame(this.#childAt(parent, key), value))
         this.#extendRun(pieces, parent, Number(position), false);
-      else pieces.push([key, this.#describe(value, parent, key) ?? ['value', value]]);
+      else pieces.push([key, this.#describe(value, parent, key, depth + 1) ?? ['value', value]]);
     }
     return pieces.some(isShared) ? [typeOf(keyed), pieces] : undefined;
   }

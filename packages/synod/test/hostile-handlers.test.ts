@@ -1,0 +1,22 @@
+/** Whatever a handler does, its call gets an outcome, and the other calls and timers go on. */
+import { setImmediate } from 'node:timers/promises';
+import { NotLeaderError } from '@synod/node';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { machine } from '../src/index.js';
+import { Proposer } from '../src/node/proposer.js';
+import { play } from '../src/testing.js';
+import { manualCluster } from './support/manual-cluster.js';
+import { replicas } from './support/replicas.js';
+
+it('a value that differs from the old one only at the greatest depth is replicated', () => {
+  const nested = (depth: number, end: string): unknown =>
+    depth === 0 ? 'x'.repeat(600) + end : { inner: nested(depth - 1, end) };
+  const { execute, state } = replicas(
+    machine({
+      initial: { value: nested(498, 'old') },
+      commands: { replace: (state) => void Object.assign(state, { value: nested(498, 'new') }) },
+    }),
+  );
+  expect(execute('replace').type).toBe('done');
+  expect(JSON.stringify(state.committed.root.state.value)).toBe(JSON.stringify(nested(498, 'new')));
+});
