@@ -20,3 +20,13 @@ it('a value that differs from the old one only at the greatest depth is replicat
   expect(execute('replace').type).toBe('done');
   expect(JSON.stringify(state.committed.root.state.value)).toBe(JSON.stringify(nested(498, 'new')));
 });
+
+it('a thrown value that cannot be inspected only fails its call', () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const fail = (): undefined => {
+    throw proxy;
+  };
+  const { execute } = replicas(machine({ initial: {}, commands: { fail } }));
+  expect(execute('fail').error).toMatchObject({ code: 'COMMAND_FAILED', effect: 'none' });
+});

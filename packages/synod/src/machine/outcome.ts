@@ -33,9 +33,17 @@ const propertyBytesMax = 64 * 1024;
 /** Converts what a handler has thrown. Properties that are too large or not plain data are left out. */
 export function failureOf(cause: unknown): Failure {
   const message = describeThrown(cause).slice(0, propertyBytesMax).toWellFormed();
-  for (const [code, type] of ownErrors) if (cause instanceof type) return { code, message };
-  const code = 'COMMAND_FAILED';
-  if (!(cause instanceof Error)) return { code, message, thrown: { value: copyOf(() => cause) } };
+  try {
+    for (const [code, type] of ownErrors) if (cause instanceof type) return { code, message };
+    if (cause instanceof Error)
+      return { code: 'COMMAND_FAILED', message, thrown: { error: propertiesOf(cause) } };
+  } catch {
+    // A proxy can throw at any inspection. Without an outcome, its call or timer would be repeated forever.
+  }
+  return { code: 'COMMAND_FAILED', message, thrown: { value: copyOf(() => cause) } };
+}
+
+function propertiesOf(cause: Error): Record<string, unknown> {
   const names = [
     ...Object.keys(cause),
     'message',
@@ -48,7 +56,7 @@ export function failureOf(cause: unknown): Failure {
       copyOf(() => ({ [name]: Reflect.get(cause, name) })),
     );
   error.name = copyOf(() => (cause.name === 'Error' ? cause.constructor.name : cause.name));
-  return { code, message, thrown: { error } };
+  return error;
 }
 
 /** Returns the error for the caller of a command. It shares nothing with the failure. */
