@@ -30,3 +30,17 @@ it('a thrown value that cannot be inspected only fails its call', () => {
   const { execute } = replicas(machine({ initial: {}, commands: { fail } }));
   expect(execute('fail').error).toMatchObject({ code: 'COMMAND_FAILED', effect: 'none' });
 });
+
+it('an asynchronous logger that fails leaves no unhandled rejection', async () => {
+  const unhandled = vi.fn();
+  process.on('unhandledRejection', unhandled);
+  onTestFinished(() => void process.off('unhandledRejection', unhandled));
+  const logging = machine({
+    initial: {},
+    commands: { run: (_state, _: undefined, { log }) => log('runs') },
+    log: () => Promise.reject(new Error('the collector is down')),
+  });
+  play(logging).commands.run(undefined);
+  await setImmediate();
+  expect(unhandled).not.toHaveBeenCalled();
+});

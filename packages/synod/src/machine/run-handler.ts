@@ -105,7 +105,8 @@ function contextOf(run: HandlerRun, changes: TimerChange[]): object {
     },
     log: (...values: unknown[]) => {
       try {
-        run.log({ handler: run.name, now, index, message: format(...values) });
+        // This also handles the rejection of an asynchronous logger.
+        describeAsyncValue(run.log({ handler: run.name, now, index, message: format(...values) }));
       } catch {
         // A broken logger must not fail the call.
       }
