@@ -44,3 +44,15 @@ it('an asynchronous logger that fails leaves no unhandled rejection', async () =
   await setImmediate();
   expect(unhandled).not.toHaveBeenCalled();
 });
+
+it('the timer of an empty text does not replace that of a number', () => {
+  const { execute, state } = replicas(
+    machine({
+      initial: {},
+      timers: { remind: () => undefined },
+      commands: { start: (_state, input: string | number, { after }) => after(1000, 'remind', input) },
+    }),
+  );
+  for (const input of ['"'.charCodeAt(0), '']) execute('start', input);
+  expect(state.committed.root.timers.size).toBe(2);
+});

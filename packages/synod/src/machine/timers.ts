@@ -68,7 +68,8 @@ export class Timers {
 
 /** Returns the id of a timer. */
 export function timerId(name: string, input: unknown): string {
-  if (typeof input === 'string') return `${name} "${input}`;
+  // The quotation mark alone is the encoding of a number.
+  if (typeof input === 'string' && input !== '') return `${name} "${input}`;
   return `${name} ${Buffer.from(encode(withSortedKeys(input))).toString('latin1')}`;
 }
 
