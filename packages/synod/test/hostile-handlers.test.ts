@@ -56,3 +56,25 @@ it('the timer of an empty text does not replace that of a number', () => {
   for (const input of ['"'.charCodeAt(0), '']) execute('start', input);
   expect(state.committed.root.timers.size).toBe(2);
 });
+
+it('each of many slow calls in one request is stopped once, and the calls around them succeed', async () => {
+  vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const { start, pass, clock } = manualCluster('raft', ['n1']);
+  let runs = 0;
+  const slow = () => void runs++;
+  const now = clock.now.bind(clock);
+  clock.now = () => now() + 1600 * runs;
+  const node = await start('n1', machine({ initial: {}, commands: { slow, quick: () => 'done' } }));
+  await pass(3000);
+  const { commands } = node;
+  const outcomes: unknown[] = [];
+  // The first request is refused, so the calls are sent again and watched.
+  vi.spyOn(Proposer.prototype, 'submit').mockRejectedValueOnce(new NotLeaderError('deposed', undefined));
+  for (const call of [commands.quick, ...Array.from({ length: 70 }, () => commands.slow), commands.quick])
+    void call(undefined, { timeoutMs: 200_000 })
+      .catch(({ code }) => code)
+      .then((outcome) => outcomes.push(outcome));
+  await pass(10_000);
+  expect(outcomes).toEqual(['done', ...Array(70).fill('HANDLER_STOPPED'), 'done']);
+  expect(runs).toBe(70);
+});

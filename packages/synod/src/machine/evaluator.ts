@@ -186,14 +186,15 @@ export class Evaluator {
     const { root, notices } = step;
     const isSuspect = request.isResent || request.calls.some(({ name }) => guard?.suspects(name));
     if (request.isResent) this.#repeatedMs = root.uptimeMs;
+    let stopped: Outcome | undefined;
     const execute = (command: Command, number: number) => {
       const { name, client } = command;
-      return (
-        guard?.begin(name, client?.token ?? request.session, client?.number ?? number) ??
-        this.#execute(step, command)
-      );
+      stopped = guard?.begin(name, client?.token ?? request.session, client?.number ?? number);
+      return stopped ?? this.#execute(step, command);
     };
-    const run = () => this.#sessions.execute(root, request, notices, execute, () => this.#isFull(step));
+    // A stopped call ends the step. If a later one had to be stopped too, all outcomes of the step would be dropped.
+    const mustPause = () => stopped !== undefined || this.#isFull(step);
+    const run = () => this.#sessions.execute(root, request, notices, execute, mustPause);
     return guard?.run(isSuspect, run) ?? run();
   }
 

@@ -14,6 +14,7 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
   const storages = new Map<string, MemoryNodeStorage>();
   const space = { isFull: false, reserveLeft: 1, retry: () => Promise.resolve() };
   return {
+    clock,
     /** State of all disks. */
     space,
     async start<State, Commands>(id: string, machine: Machine<State, Commands>) {
