@@ -1,8 +1,13 @@
 /** Schedules, shares and mirrors of several clients on `startEtcd`, under fake timers. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Client, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
 import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
+import { openSharedStore } from '../src/host/embedded-store.js';
 import { deferInTests } from '../src/host/fake-timers.js';
 import { type Etcd, type EtcdNode, startEtcd, storeOf } from '../src/start-etcd.js';
 
@@ -318,6 +323,21 @@ it('a refused update with ttlMs leaves no lease', async () => {
   await expect(keys.update('a', () => 2, options)).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
   await pass(1);
   expect((await new Connection([channelOf({})]).call('LeaseLeases', {})).leases).toEqual([]);
+});
+
+it('embedShared refuses a port that another program has', async () => {
+  const other = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(other, 'listening');
+  const { port } = other.address() as AddressInfo;
+  let outcome: unknown;
+  void openSharedStore({ id: 'n1', directory: join(tmpdir(), `synod-unused-${port}`), serve: { port } })
+    .then((shared) => shared.close().then(() => 'opened'), String)
+    .then((result) => {
+      outcome = result;
+    });
+  while (outcome === undefined) await pass(1);
+  other.close();
+  expect(outcome).toContain('a port of its own');
 });
 
 it('wrong arguments are refused', async () => {

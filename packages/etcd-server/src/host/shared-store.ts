@@ -3,6 +3,7 @@
  * directory decide who does. Every client uses that port, so its leases do not end when the node moves.
  */
 import { once } from 'node:events';
+import { readdir } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
@@ -14,6 +15,8 @@ import { ListenError } from '../http/listeners.js';
 
 /** Pauses before a process looks for the node again, in milliseconds. */
 const pauseMs = { usual: 250, afterFailure: 5000 };
+/** How long the process that has the port may take to create its first file, in milliseconds. */
+const firstFileMsMax = 30_000;
 
 /** Connects to the machine's node, and runs it whenever no other process does. */
 export async function shareStore(
@@ -29,6 +32,16 @@ export async function shareStore(
   const tryOpen = () =>
     open(options).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
   let store = await tryOpen();
+  const endMs = performance.now() + firstFileMsMax;
+  // Otherwise the client would use the store of another application, until that one stops.
+  while (store === undefined && (await isUnused(options.directory))) {
+    if (performance.now() > endMs)
+      throw new InvalidArgumentError(
+        `serve.port ${port} is in use, but not by a node with the directory ${options.directory}: give each application a port of its own`,
+      );
+    await pause(pauseMs.usual);
+    if (!(await isListening(host, port))) store = await tryOpen();
+  }
   const takeTurns = async () => {
     while (!signal.aborted) {
       try {
@@ -77,6 +90,13 @@ function localAddressOf(serve: ServeOptions | undefined): { readonly host: strin
 function isTaken(error: unknown): boolean {
   if (error instanceof ListenError) return Object(error.cause).code === 'EADDRINUSE';
   return isSynodError(error) && error.code === 'STORAGE_LOCKED';
+}
+
+async function isUnused(directory: string): Promise<boolean> {
+  return await readdir(directory).then(
+    (names) => names.length === 0,
+    (error: unknown) => Object(error).code === 'ENOENT',
+  );
 }
 
 async function isListening(host: string, port: number): Promise<boolean> {
