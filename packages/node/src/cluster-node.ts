@@ -606,9 +606,13 @@ export class ClusterNode<Result> {
     if (this.divergence !== undefined)
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
-    const applied =
-      this.#options.evaluate?.(command, options.freesSpace === true) ?? this.#loop.propose(command, options);
-    return (await applied).index;
+    const { evaluate } = this.#options;
+    if (evaluate === undefined) return (await this.#loop.propose(command, options)).index;
+    const error = { what: 'the proposal', effect: 'unknown', advice: 'it may still take effect' } as const;
+    // The signal may have been aborted while the command waited for its batch.
+    checkCall(error.what, options);
+    const evaluated = evaluate(command, options.freesSpace === true);
+    return (await limitWait(this.platform.clock, evaluated, options, error)).index;
   }
 
   #follow(event: NodeEvent['event']): void {

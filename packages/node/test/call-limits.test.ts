@@ -77,6 +77,20 @@ describe.each(engineNames)('%s', (engine) => {
     },
   );
 
+  it('ends submit at its time limit and at its signal while the leader evaluates it', async () => {
+    const world = new Nodes(engine);
+    const { node } = await world.start('n1', { founders: ['n1'], evaluate: never });
+    onTestFinished(() => node.stop());
+    await world.ended(node.ready());
+    const [aborting, errors] = [new AbortController(), [] as unknown[]];
+    for (const options of [{ timeoutMs: 10 }, { signal: aborting.signal }])
+      node.submit(command, options).catch((error: unknown) => errors.push(error));
+    await world.pass(20);
+    aborting.abort();
+    await world.pass(20);
+    expect(errors).toMatchObject(['TIMED_OUT', 'ABORTED'].map((code) => ({ code, effect: 'unknown' })));
+  });
+
   it('does not say that nothing ran when a handler gives a wrong answer', async () => {
     const { world, nodes } = await cluster();
     for (const node of nodes) node.peers.handle('wrong', () => undefined as never);
