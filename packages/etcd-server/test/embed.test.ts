@@ -51,6 +51,13 @@ describe('a single node', () => {
     await expect(embed({ ...options, quotaBytes: 1e8 })).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
   });
 
+  it('is not returned again with a client that was closed', async () => {
+    const options = await single();
+    await using store = await embed(options);
+    await store.client.close();
+    await expect(embed(options)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
+  });
+
   it('keeps a key with ttlMs across a restart', async () => {
     const options = await single();
     const first = await embed(options);

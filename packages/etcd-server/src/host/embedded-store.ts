@@ -96,6 +96,7 @@ async function openStore(options: EmbedOptions, onClosing?: () => void): Promise
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic));
   let leaving: Promise<void> | undefined;
   const onClose = (hasHolders = false) => {
+    onClosing?.();
     if (hasHolders) leaving = direct?.leases?.leaveToExpire();
   };
   const client = createClient([{ ...channel, close: onClose }], options.client);
