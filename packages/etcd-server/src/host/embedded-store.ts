@@ -59,8 +59,15 @@ export async function openEmbeddedStore(options: EmbedOptions): Promise<Embedded
 }
 
 /** See `embedShared`. */
-export function openSharedStore(options: EmbedOptions): Promise<SharedStore> {
-  return shareStore(options, openStore);
+export async function openSharedStore(options: EmbedOptions): Promise<SharedStore> {
+  settingsOf(options);
+  return await shareStore(options, openStore);
+}
+
+/** Refuses unknown options, and wrong values of settings. */
+function settingsOf(options: EmbedOptions) {
+  const others = [...applicationOptionNames, 'serve', 'client'];
+  return parseSettings(options, 'store', { program: 'library', others });
 }
 
 /** Functions, and objects such as servers, do not count. Simulated processes share this module, but must not share stores. */
@@ -82,8 +89,7 @@ function keyOf(options: EmbedOptions): string | undefined {
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
 async function openStore(options: EmbedOptions, onClosing?: () => void): Promise<EmbeddedStore> {
   const Port = options?.serve === undefined ? undefined : await loadClientPort();
-  const others = [...applicationOptionNames, 'serve', 'client'];
-  const settings = parseSettings(options, 'store', { program: 'library', others });
+  const settings = settingsOf(options);
   const { id, cluster = 'synod', serve, monitoring } = options;
   checkEffects({ ...options, clientListen: serve, clientCa: serve?.tls?.ca });
   const observer = new StoreObserver({ id, cluster, record: monitoring?.record, traces: monitoring?.traces });
