@@ -131,7 +131,7 @@ export class HandlerGuard {
   }
 
   close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
+    if (this.#file !== undefined) closeQuietly(this.#file);
     this.#file = undefined;
   }
 
@@ -206,6 +206,14 @@ function hasFreeDescriptors(): boolean {
   } catch {
     return false;
   } finally {
-    for (const descriptor of opened) closeSync(descriptor);
+    for (const descriptor of opened) closeQuietly(descriptor);
+  }
+}
+
+function closeQuietly(descriptor: number): void {
+  try {
+    closeSync(descriptor);
+  } catch {
+    // No data depends on it, and the error would reach the application.
   }
 }
