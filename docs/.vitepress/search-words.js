@@ -41,5 +41,5 @@ export const searchWords = {
   'event-stream': 'queue pubsub pub sub publish subscribe kafka',
   settings: 'options configuration environment variables defaults',
   tools: 'typescript commonjs esm jest bun deno webpack bundler',
-  balancing: 'load balancer round robin consistent hashing circuit breaker',
+  balancing: 'load balancer round robin consistent hashing sticky sessions affinity circuit breaker',
 };

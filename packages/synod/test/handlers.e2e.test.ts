@@ -126,7 +126,7 @@ it.for(isLong ? ([1, 3] as const) : ([1] as const))(
   },
 );
 
-describe.runIf(isLong)('under long faults', { timeout }, () => {
+describe.runIf(isLong)('under long faults (needs --long)', { timeout }, () => {
   it('a command that crashes is not repeated forever', async () => {
     const { last, supervise, crashes } = await cluster(3);
     const failure = last.ask('call', 'crash').catch(({ code }) => code ?? 'the caller has crashed');
