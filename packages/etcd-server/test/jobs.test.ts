@@ -203,6 +203,41 @@ it.each<[string, string, ScheduleOptions, number[], number]>([
   },
 );
 
+it('during a rollout, a deleted record gets the newest expression again', async () => {
+  const link: Link = {};
+  const old = await open().schedule('job', '10 * * * * *', note);
+  await open(link).schedule('job', '20 * * * * *', note);
+  link.isCut = true;
+  await open().keys('synod/schedules/').delete('job');
+  await pass(1);
+  link.isCut = false;
+  await pass(5);
+  expect((await old.status()).expression).toBe('20 * * * * *');
+});
+
+it('during a rollout, overlapping occurrences of the old expression are still skipped', async () => {
+  const work = (run: ScheduledRun) => sleep(note(run) === 1 ? 6 : 0);
+  await open().schedule('job', everySecond, work, { overlap: 'skip' });
+  await pass(5.5);
+  const job = await open().schedule('job', '0 3 * * *', work, { overlap: 'skip' });
+  await pass(5);
+  expect([starts, (await job.status()).counts.missed]).toEqual([[1], 4]);
+});
+
+it('during a rollout, many late occurrences do not displace a retry', async () => {
+  const options = { backoffLimit: 1, catchupWindowMs: Infinity };
+  const work = async (run: ScheduledRun) => {
+    if (note(run) > 1) return;
+    await sleep(110);
+    throw new Error('no database');
+  };
+  await open().schedule('job', everySecond, work, options);
+  await pass(105);
+  await open().schedule('job', '0 3 * * *', work, options);
+  await pass(60);
+  expect(starts.filter((second) => second === 1)).toHaveLength(2);
+});
+
 it('a stored expression that cannot be read is replaced', async () => {
   await (await open().schedule('job', everySecond, note)).close();
   await open()

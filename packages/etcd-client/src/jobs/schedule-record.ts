@@ -84,6 +84,7 @@ export function redefined(
   nowMs: number,
 ): ScheduleRecord {
   let record = withoutExpired(before, old, nowMs);
+  for (const { startedAt = nowMs } of before.running) record = withoutOverlap(record, old, startedAt, nowMs);
   while (record.nextAt !== undefined && record.nextAt <= nowMs) {
     const isLast = record.queued.length + 1 >= limits.queued;
     const scheduledAt = isLast ? old.timetable.lastThrough(record.nextAt, nowMs) : record.nextAt;
@@ -163,7 +164,8 @@ export function ended(before: ScheduleRecord, policy: Policy, id: Run['id'], end
   if (outcome === 'returned')
     return { ...record, queued: [{ scheduledAt, attempt, isManual, dueAt: 0 }, ...record.queued] };
   record = reporting(record, { ...run, ...ending, outcome }, 1);
-  if (outcome !== 'succeeded' && attempt <= policy.backoffLimit && record.queued.length < limits.queued) {
+  const retries = record.queued.filter((each) => each.attempt > 1);
+  if (outcome !== 'succeeded' && attempt <= policy.backoffLimit && retries.length < limits.queued) {
     const dueAt = endedAt + Math.min(retryMs.first * 2 ** (attempt - 1), retryMs.longest);
     record = {
       ...record,
@@ -171,9 +173,18 @@ export function ended(before: ScheduleRecord, policy: Policy, id: Run['id'], end
     };
   }
   // The wait for a dead process is not an overlap.
-  const skips = policy.overlap === 'skip' && outcome !== 'lost';
-  const overlaps = skips && (policy.timetable.after(startedAt) ?? Infinity) <= endedAt;
-  return overlaps ? missing(record, policy.timetable, endedAt) : record;
+  return outcome === 'lost' ? record : withoutOverlap(record, policy, startedAt, endedAt);
+}
+
+/** With the policy `skip`, records the occurrences that were due during a run as missed. */
+function withoutOverlap(
+  record: ScheduleRecord,
+  { overlap, timetable }: Policy,
+  startedAt: number,
+  throughMs: number,
+): ScheduleRecord {
+  const overlaps = overlap === 'skip' && (timetable.after(startedAt) ?? Infinity) <= throughMs;
+  return overlaps ? missing(record, timetable, throughMs) : record;
 }
 
 /** Lets a process that was taken for dead report its run after all, unless the repetition has begun. */

@@ -64,6 +64,8 @@ export class Scheduler implements Schedule {
   #monitor: ScheduleMonitor | undefined;
   /** The time of the call, until the store has had the expression of this process. */
   #newSinceMs: number | undefined = Date.now();
+  /** The revision at which this process has last written the author's key. */
+  #authoredAt = 0;
   #forgetAuthorship: (() => void) | undefined;
 
   constructor(
@@ -133,8 +135,9 @@ export class Scheduler implements Schedule {
     const nowMs = Date.now();
     if (modRevision === 0) return this.#write(version, record, signal);
     // The process that has started last decides, but only while it lives: a rollout can be undone by stopping it.
-    const hasAuthor = monitor.get(scheduleKeys.author + this.#name) !== undefined;
-    const mustDefine = hasAuthor ? this.#newSinceMs !== undefined : !this.#own.timetable.equals(record);
+    const author = monitor.get(scheduleKeys.author + this.#name);
+    const hasOtherAuthor = author !== undefined && author.modRevision !== this.#authoredAt;
+    const mustDefine = hasOtherAuthor ? this.#newSinceMs !== undefined : !this.#own.timetable.equals(record);
     if (mustDefine) return this.#define(version, monitor);
     this.#newSinceMs = undefined;
     this.#job.registered();
@@ -164,6 +167,7 @@ export class Scheduler implements Schedule {
     const revision = await this.#write(version, record, signal, { key, lease });
     if (revision === undefined) return;
     this.#newSinceMs = undefined;
+    this.#authoredAt = revision;
     const request = {
       compare: [revisionIs(key, 'modRevision', revision).compare],
       success: [{ requestDeleteRange: { key } }],
