@@ -38,7 +38,7 @@ it('an asynchronous logger that fails leaves no unhandled rejection', async () =
   const logging = machine({
     initial: {},
     commands: { run: (_state, _: undefined, { log }) => log('runs') },
-    log: () => Promise.reject(new Error('the collector is down')),
+    log: (): unknown => Promise.reject(new Error('the collector is down')),
   });
   play(logging).commands.run(undefined);
   await setImmediate();
