@@ -126,16 +126,17 @@ describe('reads while one node is slow and another is killed', () => {
 });
 
 it('a restarted node has a slow start before it gets its full share', async () => {
-  const states = new Set<string>();
-  await cluster.kill(killed);
-  await untilHealthy(4);
-  await cluster.restartOnly(killed);
-  await waitFor('the end of the slow start', async () => {
-    await read(readsBefore);
+  const state = async (): Promise<string> => {
     const { nodes } = JSON.parse(await (await fetch(`${url}/v1/cluster`)).text());
-    const { state } = nodes.find(({ id }: { readonly id: string }) => id === killed).balance;
-    states.add(state);
-    return state === 'fit';
+    return nodes.find(({ id }: { readonly id: string }) => id === killed).balance.state;
+  };
+  await cluster.kill(killed);
+  await expect.poll(state).toBe('unhealthy');
+  await cluster.restartOnly(killed);
+  // Only requests advance the slow start, so it cannot end before the test has seen it.
+  await expect.poll(state).toBe('starting');
+  await waitFor('the end of the slow start', async () => {
+    await read(1);
+    return (await state()) === 'fit';
   });
-  expect(states).toContain('starting');
 });
