@@ -92,6 +92,13 @@ it('each occurrence starts once, also those that fall into a deploy', async () =
   });
 });
 
+it('close() warns when a run keeps it waiting', async () => {
+  const job = await open().schedule('job', everySecond, () => sleep(60));
+  await pass(2);
+  await Promise.all([job.close(), pass(60)]);
+  expect(warnings).toEqual([expect.stringContaining('still waits for the work of the schedule "job"')]);
+});
+
 it.each<[ScheduleOptions, number[]]>([
   [{ catchupWindowMs: 100_000 }, [-60, 0]],
   [{ catchupWindowMs: 0 }, [0]],

@@ -42,6 +42,8 @@ export class Job {
   readonly subject: string;
   readonly ttlMs: number;
   readonly processName: string;
+  /** Work that continues beside the steps. Closing waits for it. */
+  readonly runs = new Set<Promise<void>>();
   readonly #id: string;
   readonly #given: AbortSignal | undefined;
   readonly #scope = new Scope();
@@ -101,7 +103,15 @@ export class Job {
 
   async close(): Promise<void> {
     this.#scope.end(new EtcdError('CLOSED', `${this.subject} has been closed`));
-    await this.#loop;
+    const { timeoutMs, warn } = this.connection.settings;
+    const ended = Promise.resolve(this.#loop).then(() => Promise.all(this.runs));
+    if (await waitAtMost(timeoutMs, this.connection.closing, ended)) return;
+    if (!this.connection.closing.aborted)
+      warn(
+        `close() still waits for the work of ${this.subject}`,
+        'the work must end when its signal is aborted. It may call close(), but must not await it',
+      );
+    await ended;
   }
 
   /** Waits for calls to the store, but only briefly once the job is closed. */

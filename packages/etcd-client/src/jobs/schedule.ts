@@ -60,7 +60,6 @@ export class Scheduler implements Schedule {
   readonly #work: Work;
   readonly #own: Policy;
   readonly #records: PrefixKeys<ScheduleRecord>;
-  readonly #runs = new Set<Promise<void>>();
   #monitor: ScheduleMonitor | undefined;
   /** The time of the call, until the store has had the expression of this process. */
   #newSinceMs: number | undefined = Date.now();
@@ -99,9 +98,8 @@ export class Scheduler implements Schedule {
     );
   }
 
-  async close(): Promise<void> {
-    await this.#job.close();
-    await Promise.all(this.#runs);
+  close(): Promise<void> {
+    return this.#job.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -207,9 +205,9 @@ export class Scheduler implements Schedule {
       .finally(() => {
         void lease.close();
         done();
-        this.#runs.delete(running);
+        this.#job.runs.delete(running);
       });
-    this.#runs.add(running);
+    this.#job.runs.add(running);
     await claiming;
   }
 
