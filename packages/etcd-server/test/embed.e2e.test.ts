@@ -89,3 +89,32 @@ it('etcdctl reaches the port with a certificate of the authority, and nobody wit
   }
   expect((await store.client.keys('', 'text').get('colour'))?.value).toBe('green');
 });
+
+it('a lock that close() has left is revoked only when the process of its work has ended', async () => {
+  const options = { id: 'n1', directory: await temporaryDirectory('embed') };
+  const leave = async (name: string) => {
+    const source = `
+      const { embed } = await import('${new URL('../dist/index.js', import.meta.url)}');
+      const store = await embed(${JSON.stringify(options)});
+      await store.client.lock('${name}', { ttlMs: 600_000 });
+      await store.close({ timeoutMs: 0 }).catch(() => store.close());
+      console.log('closed');
+      setInterval(() => {}, 1000);`;
+    const child = new Subprocess([process.execPath, '--input-type=module', '--eval', source]);
+    await waitFor('the close', () => child.stdout.includes('closed'));
+    return child;
+  };
+  const isFree = async (name: string) => {
+    await using store = await embed(options);
+    await using lock = await store.client.tryLock(name);
+    return lock !== undefined;
+  };
+  const first = await leave('first');
+  expect(await isFree('first')).toBe(false);
+  await first.stop('SIGKILL');
+  expect(await isFree('first')).toBe(true);
+
+  await leave('running');
+  await (await leave('later')).stop('SIGKILL');
+  expect(await isFree('running')).toBe(false);
+});

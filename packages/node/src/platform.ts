@@ -13,7 +13,7 @@ import {
 } from '@synod/core';
 import type { MemoryNetwork } from '@synod/core/memory';
 import { parseFunctions } from '@synod/core/toolkit';
-import type { WalEvent } from '@synod/storage-wal';
+import type { processTable, WalEvent } from '@synod/storage-wal';
 import type { TransportEvent } from '@synod/transport-ws';
 import type { SavedMembers } from './members/addresses.js';
 import type { JoinRequest, MemberList } from './members/member-request.js';
@@ -47,6 +47,8 @@ export interface Platform {
   readonly network?: PeerNetwork;
   /** Absent if the node must not depend on the memory of the real process, as in a simulation. */
   readonly memory?: MemoryGauge;
+  /** Tells whether a process that had this storage before has ended. Absent if that cannot be known. */
+  readonly processes?: typeof processTable;
   /** The data directory. Absent if the node has no files. */
   readonly directory?: string;
   /** Reloads certificates, and warns before they expire. Absent if the node has no sockets. */

@@ -20,6 +20,7 @@
  * @mergeModuleWith <project>
  * @packageDocumentation
  */
+export { processTable } from './disk/directory-lock.js';
 export { createDirectory, nodeFileSystem } from './disk/node-file-system.js';
 export { openWalDirectory, useWalDirectory } from './disk/open-wal-directory.js';
 export { StorageLockedError, StorageLostError } from './errors.js';

@@ -2,7 +2,7 @@
  * The leases of an embedded node's own client. Their ids begin with a number that belongs to the data directory. Only one
  * node can hold a directory, so when this one starts, the client that had the other leases with that number has ended. They
  * are revoked, and a process that restarts does not wait for its own locks. The exception is a client that was closed while
- * work still ran: its process may live on, so its leases expire as any others.
+ * work still ran: unless its process is known to have ended, its leases expire as any others.
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@synod/core';
@@ -15,7 +15,7 @@ const bits = { directory: 32n, counter: 27n };
 const counterEnd = 2 ** Number(bits.counter);
 const revocationsMax = 500;
 const retryMs = 500;
-/** The mark with the log index through which leases are left to expire. */
+/** The mark with the log index through which leases are left to expire, and in a second line their process, if it is only one. */
 const markName = 'leases-left';
 /** Marks that could not be written, by the number of the directory. The outer key is the clock, as each simulated process has its own. */
 const unsavedMarks = new WeakMap<Clock, Map<bigint, number>>();
@@ -29,6 +29,8 @@ export class ProcessLeases {
   /** The counter starts at random, so that a delayed command of an earlier process does not affect a new lease. */
   readonly #first: number;
   #count = 0;
+  /** Leases of earlier clients that are left to expire; `undefined` until they are known. */
+  #left: readonly bigint[] | undefined;
 
   constructor(kv: ReplicatedKv) {
     const { storage, random } = kv.node.platform;
@@ -52,7 +54,9 @@ export class ProcessLeases {
   /** Keeps later nodes from revoking the leases that exist now. If the disk has failed, only those in this process. */
   async leaveToExpire(): Promise<void> {
     const { platform, appliedIndex } = this.#kv.node;
-    await platform.storage.incarnations.mark?.(markName, String(appliedIndex)).catch(() => {
+    const areAllOwn = this.#left?.every((id) => this.#kv.machine.leaseTtl(id) === undefined);
+    const owner = (areAllOwn && platform.processes?.own()) || '';
+    await platform.storage.incarnations.mark?.(markName, `${appliedIndex}\n${owner}`).catch(() => {
       const marks = unsavedMarks.get(platform.clock) ?? new Map<bigint, number>();
       unsavedMarks.set(platform.clock, marks.set(this.#prefix, appliedIndex));
     });
@@ -61,16 +65,19 @@ export class ProcessLeases {
   async #revokeEarlier(): Promise<void> {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
-    const { clock, storage } = node.platform;
+    const { clock, storage, processes } = node.platform;
+    const [index = 0, owner] = storage.incarnations.marks?.get(markName)?.split('\n') ?? [];
     // A damaged mark gives NaN, so all leases expire. That is safe, whatever the mark said.
     const leftIndex = Math.max(
-      Number(storage.incarnations.marks?.get(markName) ?? 0),
+      owner && processes?.hasEnded(owner) ? 0 : Number(index),
       unsavedMarks.get(clock)?.get(this.#prefix) ?? 0,
     );
     const earlier = machine
       .leases()
-      .filter(({ id }) => id >> bits.counter === this.#prefix && (machine.leaseIndex(id) ?? 0) > leftIndex);
-    const revocations = earlier.map(({ id }) => ({ id, ifIndex: machine.leaseIndex(id) }));
+      .filter(({ id }) => id >> bits.counter === this.#prefix)
+      .map(({ id }) => ({ id, ifIndex: machine.leaseIndex(id) ?? 0 }));
+    const revocations = earlier.filter(({ ifIndex }) => ifIndex > leftIndex);
+    this.#left = earlier.flatMap(({ id, ifIndex }) => (ifIndex > leftIndex ? [] : [id]));
     for (let at = 0; at < revocations.length; at += revocationsMax) {
       const batch = revocations.slice(at, at + revocationsMax);
       await Promise.all(batch.map(({ id, ifIndex }) => this.#revoke(id, ifIndex)));
@@ -78,7 +85,7 @@ export class ProcessLeases {
   }
 
   /** Resolves after the first attempt. Further ones follow until the lease is gone. */
-  async #revoke(id: bigint, ifIndex: number | undefined): Promise<void> {
+  async #revoke(id: bigint, ifIndex: number): Promise<void> {
     const { node, machine } = this.#kv;
     if (node.ended.aborted || machine.leaseIndex(id) !== ifIndex) return;
     const create = () => {

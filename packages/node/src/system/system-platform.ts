@@ -6,7 +6,7 @@ import { BlockList, isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseKnown } from '@synod/core/toolkit';
-import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import { openWalDirectory, processTable, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
   type ListenOptions,
@@ -181,6 +181,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
     scheduler: systemScheduler,
     random: new Random(randomUUID()),
     memory: processMemory(),
+    processes: processTable,
     isUnprotected: exposed !== undefined,
     addressOf: (peer) => peers.find(({ id }) => id === peer)?.address,
     onEvent: (given) => {

@@ -77,6 +77,7 @@ async function openPlatform(
     onEvent: (event) => listener?.(event),
   });
   process.peerAddress = address;
+  const identity = String(process.startedMs);
   return {
     storage,
     clock,
@@ -85,6 +86,7 @@ async function openPlatform(
     network: addresses.listen(host, address),
     scheduler: new Scheduler(clock, defer),
     random: random.fork('node'),
+    processes: { own: () => identity, hasEnded: (other) => other !== identity },
     ...(recording && { watchEngine: recording.of(process) }),
     onEvent: (given) => {
       listener = given;

@@ -16,8 +16,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { type FileHandle, open, readFile, readlink, rm } from 'node:fs/promises';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -72,7 +72,7 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
       throw lockedBy(ownerOf(await readFile(path, 'latin1').catch(() => '')), directory);
     file = await open(path, 'a+', ownerOnly.file);
     const content = await file.readFile('latin1');
-    const own = await describeProcess(content.length, kernelLock === 'taken');
+    const own = describeProcess(content.length, kernelLock === 'taken');
     const owner = ownerOf(content);
     // The path of a socket is limited to 107 bytes, so it is reached through the descriptor of the directory.
     const socket = folder && `/proc/self/fd/${folder.fd}/lock.socket`;
@@ -91,6 +91,17 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
   }
 }
 
+/** Tells processes apart as the lock of a directory does, also if they have had the same id. */
+export const processTable = {
+  /** Returns a text that identifies this process. */
+  own: (): string => JSON.stringify(describeProcess(0, false)),
+  /** Returns whether the process of such a text is known to have ended. It is not if it ran in another container or kernel. */
+  hasEnded(identity: string): boolean {
+    const other = ownerOf(identity);
+    return other !== undefined && isRunning(other, describeProcess(0, false)) === false;
+  },
+};
+
 function lockInKernel(folder: FileHandle): Promise<'taken' | 'busy' | 'unsupported'> {
   return new Promise<'taken' | 'busy' | 'unsupported'>((resolve, reject) => {
     const child = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', folder.fd] });
@@ -105,16 +116,16 @@ function lockInKernel(folder: FileHandle): Promise<'taken' | 'busy' | 'unsupport
   }).catch(() => 'unsupported');
 }
 
-async function describeProcess(offset: number, hasKernelLock: boolean): Promise<Owner> {
+function describeProcess(offset: number, hasKernelLock: boolean): Owner {
   return {
     pid: process.pid,
-    host: hostname(),
+    host: ifReadable(hostname) ?? '',
     started: startOf(process.pid),
     offset,
     token: randomUUID(),
     origin: performance.timeOrigin,
-    kernel: await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => undefined),
-    namespace: await readlink('/proc/self/ns/pid').catch(() => undefined),
+    kernel: ifReadable(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')),
+    namespace: ifReadable(() => readlinkSync('/proc/self/ns/pid')),
     hasKernelLock,
   };
 }
@@ -135,7 +146,8 @@ function ownerOf(content: string): Owner | undefined {
 
 /** Returns whether the owner's process runs; `undefined` if this process cannot see it. */
 function isRunning(owner: Owner, own: Owner): boolean | undefined {
-  const isSameKernel = owner.kernel === undefined ? owner.host === own.host : owner.kernel === own.kernel;
+  const isSameKernel =
+    owner.kernel === undefined ? own.host !== '' && owner.host === own.host : owner.kernel === own.kernel;
   if (!isSameKernel) return undefined;
   if (owner.hasKernelLock && own.hasKernelLock) return false;
   if (owner.namespace !== undefined && owner.namespace !== own.namespace) return undefined;
@@ -247,12 +259,8 @@ function isAlive(pid: number): boolean {
  */
 function isZombie(pid: number): boolean {
   if (statOf(pid)[0] !== 'Z') return false;
-  try {
-    return readdirSync(`/proc/${pid}/task`).length <= 1;
-  } catch {
-    // The process was reaped in the meantime.
-    return true;
-  }
+  // The directory is missing if the process was reaped in the meantime.
+  return (ifReadable(() => readdirSync(`/proc/${pid}/task`))?.length ?? 0) <= 1;
 }
 
 /**
@@ -269,11 +277,15 @@ function startOf(pid: number): string {
  */
 function statOf(pid: number): readonly string[] {
   if (process.platform !== 'linux') return [];
+  const stat = ifReadable(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  // The process name in field 2 may contain spaces and parentheses, so start after its last parenthesis.
+  return stat?.slice(stat.lastIndexOf(')') + 2).split(' ') ?? [];
+}
+
+function ifReadable<Value>(read: () => Value): Value | undefined {
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The process name in field 2 may contain spaces and parentheses, so start after its last parenthesis.
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    return read();
   } catch {
-    return [];
+    return undefined;
   }
 }
