@@ -485,7 +485,7 @@ export class ClusterNode<Result> {
     const reason = this.ended.aborted
       ? this.ended.reason.message
       : describeWaiting(status, isRemoved, peers, this.#problems);
-    return { ...status, isReady: isServing && isMember && this.#hasCaughtUp, isRemoved, reason };
+    return Object.assign(status, { isReady: isServing && isMember && this.#hasCaughtUp, isRemoved, reason });
   }
 
   /** Returns the counters of this node. */

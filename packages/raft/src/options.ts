@@ -47,12 +47,10 @@ export function resolveOptions(options: RaftOptions): RaftSettings {
     options.limits,
     'appendBytesMax',
   );
-  return {
-    ...shared,
-    ...sizes,
+  return Object.assign(shared, sizes, {
     appendBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
     preVote: parseChoice(options.preVote ?? true, 'preVote', [true, false]),
     appendsInFlightMax: parseInteger(options.appendsInFlightMax ?? 64, 'appendsInFlightMax', 1, 100_000),
-  };
+  });
 }

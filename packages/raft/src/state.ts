@@ -86,8 +86,8 @@ export function createState(options: RaftOptions): RaftState {
   const { membership } = memberships.latest;
   const knownTerm = Math.max(hardState.term, log.lastTerm);
   const term = recovered.damage === undefined ? knownTerm : Math.max(knownTerm, recovered.damage.term) + 1;
-  const state: RaftState = {
-    ...shared,
+  // With `{ ...shared, more }`, Node.js 20 would give the state of each engine a hidden class of its own.
+  const state: RaftState = Object.assign(shared, {
     settings,
     membership,
     quorum: new MajorityQuorum(membership),
@@ -103,7 +103,7 @@ export function createState(options: RaftOptions): RaftState {
     sessions: 0,
     changeProposal: undefined,
     snapshotWanted: false,
-  };
+  });
   state.role = passiveRole(state);
   resetElectionClock(state);
   return state;

@@ -155,7 +155,7 @@ export class ClientProtocols {
 function routesOf(etcd: EtcdServices, standard: StandardServices): Route[] {
   return methods.flatMap((method) => {
     const service: object = Reflect.get(standard, method.group) ?? Reflect.get(etcd, method.group);
-    const route: Route = { ...method, handler: Reflect.get(service, method.method).bind(service) };
+    const route: Route = { handler: Reflect.get(service, method.method).bind(service), ...method };
     if (service !== standard.ServerReflection) return route;
     return [route, { ...route, service: 'grpc.reflection.v1alpha.ServerReflection' }];
   });

@@ -76,8 +76,8 @@ export function parseSettings<Scope extends keyof SettingScopes>(
   const given = { ...values };
   for (const [name, row] of rows) {
     const fallback = (program && row.defaults?.[program]) ?? row.default;
-    const base = { ...values, given } as BaseSettings;
-    values[name] ??= typeof fallback === 'function' ? fallback(base) : fallback;
+    values[name] ??=
+      typeof fallback === 'function' ? fallback({ given, ...values } as BaseSettings) : fallback;
   }
   const settings = values as unknown as SettingScopes[Scope];
   checkCombinations(settings, spell);

@@ -56,13 +56,11 @@ export function resolveOptions(options: MultiPaxosOptions): MultiPaxosSettings {
     options.limits,
     'acceptBytesMax',
   );
-  return {
-    ...shared,
-    ...sizes,
+  return Object.assign(shared, sizes, {
     acceptBytesMax: batchBytesMax,
     dataBytesMax: entryDataBytesMax(options.limits),
     acceptsInFlightMax: parseInteger(options.acceptsInFlightMax ?? 64, 'acceptsInFlightMax', 1, 100_000),
     windowSlotsMax: parseInteger(options.windowSlotsMax ?? 10_000, 'windowSlotsMax', 1, slotsAheadMax / 2),
-    quorums: options.quorums ?? { type: 'majority' },
-  };
+    quorums: options.quorums ?? ({ type: 'majority' } as const),
+  });
 }

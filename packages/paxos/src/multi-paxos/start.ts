@@ -30,8 +30,8 @@ export function createState(options: MultiPaxosOptions): PaxosState {
   const commitIndex = Math.max(covered, hardState.decided);
   const shared = initialState<MultiPaxosMessage>(start, settings, hardState.startNumber);
   const { memberships } = shared;
-  const state: PaxosState = {
-    ...shared,
+  // With `{ ...shared, more }`, Node.js 20 would give the state of each engine a hidden class of its own.
+  const state: PaxosState = Object.assign(shared, {
     settings,
     ...membershipInEffect({ memberships, settings, id }),
     promised,
@@ -57,7 +57,7 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     progress: new Map(),
     raisePause: 0,
     quorumReads: new QuorumReads(),
-  };
+  });
   recoverMemberships(state);
   state.role = passiveRole(state);
   resetElectionClock(state);
