@@ -123,8 +123,8 @@ function initialState({ clients, servers }: PaxosOptions): PaxosState {
   };
 }
 
-function words({ servers, clients, network, history }: PaxosState): number[] {
-  return Array.from(Buffer.from(JSON.stringify([servers, clients, history, [...network].sort()])));
+function words({ servers, clients, network, history }: PaxosState): Uint8Array {
+  return Buffer.from(JSON.stringify([servers, clients, history, [...network].sort()]));
 }
 
 /** Returns `undefined` for a message that its receiver ignores. It remains in flight. */

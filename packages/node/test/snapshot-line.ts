@@ -157,4 +157,4 @@ export async function stored(storage: MemoryNodeStorage): Promise<Uint8Array | u
   return reader?.read(0, reader.bytesTotal);
 }
 
-export const bytesOf = (length: number) => Uint8Array.from({ length }, (_, position) => (position * 7) % 251);
+export const bytesOf = (length: number) => new Uint8Array(length).map((_, position) => (position * 7) % 251);

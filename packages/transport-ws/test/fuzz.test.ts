@@ -18,7 +18,7 @@ const keys = parseTokens('a token of enough bytes');
 const versions = { least: 1, greatest: 2 };
 
 function noise(length: number): Uint8Array {
-  return Uint8Array.from({ length }, () => random.integer(0, 256));
+  return new Uint8Array(length).map(() => random.integer(0, 256));
 }
 
 const seeds: readonly (() => Uint8Array)[] = [

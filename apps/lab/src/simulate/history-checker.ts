@@ -91,7 +91,7 @@ const store = keyValue({ absent: '' });
 
 function inputOf(request: RegisterRequest): KeyValueInput {
   return request.type === 'compareAndSet'
-    ? { ...request, from: request.expected, to: request.value }
+    ? { from: request.expected, to: request.value, ...request }
     : request;
 }
 

@@ -49,7 +49,7 @@ export function entryAt(index: LogIndex, term: Term = 1, length = 24): Entry {
 
 /** Returns bytes that are derived from a number. */
 export function bytesOf(number: number, length: number): Bytes {
-  return Uint8Array.from({ length }, (_, position) => (number * 7 + position * 13) % 256);
+  return new Uint8Array(length).map((_, position) => (number * 7 + position * 13) % 256);
 }
 
 /** Returns a write with these entries and other fields. */

@@ -207,7 +207,7 @@ async function allowsCallsFromCallbacks(trial: TransportTrial): Promise<void> {
 
 /** Returns bytes that depend on length and position. */
 function pattern(length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, position) => (position * 31 + length * 7) & 0xff);
+  return new Uint8Array(length).map((_, position) => (position * 31 + length * 7) & 0xff);
 }
 
 /** Cases about connections. */

@@ -209,9 +209,13 @@ export class TransportTrial {
 
   /** Sends a payload repeatedly until it arrives unchanged, because a transport may lose payloads. */
   async deliver(from: RecordingNode, to: RecordingNode, payload: Uint8Array, lane?: Lane): Promise<void> {
-    const before = to.payloads.length;
-    const arrived = (): ReceivedPayload | undefined =>
-      to.payloads.slice(before).find((each) => compareBytes(each.bytes, payload) === 0);
+    let compared = to.payloads.length;
+    let found: ReceivedPayload | undefined;
+    const arrived = () => {
+      found ??= to.payloads.slice(compared).find((each) => compareBytes(each.bytes, payload) === 0);
+      compared = to.payloads.length;
+      return found;
+    };
     for (let tries = 0; arrived() === undefined; tries++) {
       assert(tries < 20, `${to.id} eventually receives, unchanged, a payload that ${from.id} keeps sending`);
       from.send(to.id, payload, lane);

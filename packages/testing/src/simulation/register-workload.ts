@@ -162,10 +162,23 @@ function encodeRequest(change: Change): Uint8Array {
 
 function decodeRequest(bytes: Uint8Array): Change {
   const [type, key = '', client, sequence, value = '', expected = ''] = decodeUtf8(bytes).split('\n');
-  const change = { key, value, client: Number(client), sequence: Number(sequence) };
   // No validation, because the log contains only requests that this file has encoded.
-  if (type === 'compareAndSet') return { type, expected, ...change };
-  return { type: type === 'put' ? 'put' : 'append', ...change };
+  if (type === 'compareAndSet')
+    return {
+      type: 'compareAndSet',
+      key,
+      expected,
+      value,
+      client: Number(client),
+      sequence: Number(sequence),
+    };
+  return {
+    type: type === 'put' ? 'put' : 'append',
+    key,
+    value,
+    client: Number(client),
+    sequence: Number(sequence),
+  };
 }
 
 const keys = ['a', 'b', 'c', 'd', 'e'];

@@ -31,7 +31,7 @@ export interface Model<State, Action> {
    */
   next(state: State, action: Action): State | undefined;
   /** Returns the integers that identify a state. States with equal integers count as one. */
-  words(state: State): readonly number[];
+  words(state: State): ArrayLike<number>;
   /** Returns the name of an invariant that a state violates, if any. */
   violationOf?(state: State): string | undefined;
   /** Properties that must hold in at least one state. Otherwise the model does not cover what it should. */
@@ -148,7 +148,7 @@ class VisitedStates {
   #slots = new Uint32Array(2 * 1024);
 
   /** Adds a state unless it is already present, and returns whether it is new. Its number is then `size - 1`. */
-  add(words: readonly number[], parent: number): boolean {
+  add(words: ArrayLike<number>, parent: number): boolean {
     const { low, high } = hashOf(words);
     const slot = this.#slotOf(low, high);
     if (this.#slots[slot] !== 0) return false;
@@ -159,7 +159,7 @@ class VisitedStates {
   }
 
   /** Returns -1 for a state that was not visited. */
-  numberOf(words: readonly number[]): number {
+  numberOf(words: ArrayLike<number>): number {
     const { low, high } = hashOf(words);
     return (this.#slots[this.#slotOf(low, high)] ?? 0) - 1;
   }

@@ -5,10 +5,11 @@
 
 import { mixBits } from '@synod/core/toolkit';
 /** Returns the hash of a sequence of integers, of which only the lower 32 bits are used. */
-export function hashOf(words: readonly number[]): { readonly low: number; readonly high: number } {
+export function hashOf(words: ArrayLike<number>): { readonly low: number; readonly high: number } {
   let low = 0x2545f491;
   let high = 0x9e3779b9 | 0;
-  for (const word of words) {
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at] ?? 0;
     const lane = rotate(low ^ Math.imul(rotate(Math.imul(word, 0xcc9e2d51), 15), 0x1b873593), 13);
     low = (Math.imul(lane, 5) + 0xe6546b64) | 0;
     high ^= Math.imul(rotate(Math.imul(word ^ 0x5bd1e995, 0x239b961b), 17), 0xab0e9789);

@@ -136,7 +136,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   readonly #servers = new Numbered<SynodServer>();
   readonly #clients = new Numbered<SynodClients>();
   readonly #envelopes = new Numbered<Envelope>();
-  readonly #outcomes = new Map<string, KnownOutcome>();
+  /** By server state and input. The number of an envelope stands for its delivery. */
+  readonly #outcomes = new Map<number, Map<string | number, KnownOutcome>>();
   readonly #violations = new Map<string, SynodRule | undefined>();
   readonly #linearizable = new Map<SynodClients, boolean>();
   readonly #messagesFrom: number;
@@ -168,28 +169,30 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     const puts = Array.from({ length: clients }, (_, client) =>
       this.#envelopes.number({ type: 'put', to: client % servers, client }),
     );
-    return [...state, ...puts.sort(ascending)];
+    return withMessages(state, this.#messagesFrom, puts);
   }
 
-  *actions(state: SynodState): Iterable<SynodAction> {
+  actions(state: SynodState): SynodAction[] {
+    const actions: SynodAction[] = [];
     let previous = -1;
     for (let at = this.#messagesFrom; at < state.length; at++) {
       const envelope = state[at] ?? 0;
       if (envelope === previous) continue;
       previous = envelope;
-      yield { type: 'deliver', envelope };
-      if (this.#left(state, 'duplicates') > 0) yield { type: 'deliverCopy', envelope };
-      if (this.#left(state, 'losses') > 0) yield { type: 'lose', envelope };
+      actions.push({ type: 'deliver', envelope });
+      if (this.#left(state, 'duplicates') > 0) actions.push({ type: 'deliverCopy', envelope });
+      if (this.#left(state, 'losses') > 0) actions.push({ type: 'lose', envelope });
     }
     for (let server = 0; server < this.#budget.servers; server++) {
       const { saves, node } = this.#server(state, server);
-      if (saves.length > 0) yield { type: 'save', server };
+      if (saves.length > 0) actions.push({ type: 'save', server });
       if (this.#left(state, 'retries') > 0 && node.status().decided === undefined)
-        yield { type: 'retry', server };
+        actions.push({ type: 'retry', server });
       if (this.#left(state, 'crashes') === 0) continue;
       for (let savesKept = 0; savesKept <= saves.length; savesKept++)
-        yield { type: 'crash', server, savesKept };
+        actions.push({ type: 'crash', server, savesKept });
     }
+    return actions;
   }
 
   next(state: SynodState, action: SynodAction): SynodState | undefined {
@@ -275,12 +278,12 @@ export class SynodModel implements Model<SynodState, SynodAction> {
       case 'put': {
         const { client } = envelope;
         const input = { type: 'propose', value: Uint8Array.of(client) } as const;
-        return this.#changed(rest, envelope.to, `put ${client}`, (server) =>
+        return this.#changed(rest, envelope.to, number, (server) =>
           stepped(this.#setting, server, input, client),
         );
       }
       case 'synod': {
-        const after = this.#changed(rest, envelope.to, `message ${number}`, (server) =>
+        const after = this.#changed(rest, envelope.to, number, (server) =>
           stepped(this.#setting, server, { type: 'receive', message: envelope.message }),
         );
         const isNothing = after[envelope.to] === before[envelope.to] && after.length === rest.length;
@@ -293,12 +296,12 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   #changed(
     state: SynodState,
     place: number,
-    what: string,
+    input: string | number,
     work: (server: SynodServer) => ServerOutcome,
   ): SynodState {
     const number = state[place] ?? 0;
-    const key = `${number} ${what}`;
-    const outcome = cached(this.#outcomes, key, () => this.#known(work(this.#servers.value(number))));
+    const outcomes = cached(this.#outcomes, number, () => new Map<string | number, KnownOutcome>());
+    const outcome = cached(outcomes, input, () => this.#known(work(this.#servers.value(number))));
     const next = [...state];
     next[place] = outcome.server;
     return withMessages(next, this.#messagesFrom, outcome.sent);
@@ -336,8 +339,10 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   }
 
   #without(state: SynodState, envelope: number): SynodState {
-    const at = state.indexOf(envelope, this.#messagesFrom);
-    return state.filter((_, place) => place !== at);
+    const rest = state.slice(0, -1);
+    for (let at = state.indexOf(envelope, this.#messagesFrom); at < rest.length; at++)
+      rest[at] = state[at + 1] ?? 0;
+    return rest;
   }
 
   #left(state: SynodState, what: (typeof spendable)[number]): number {
@@ -380,12 +385,13 @@ function saveKey({ save, after }: SynodServer['saves'][number]): readonly unknow
 /** Adds messages to a state. The messages in flight are sorted in ascending order. */
 function withMessages(state: SynodState, from: number, sent: readonly number[]): SynodState {
   if (sent.length === 0) return state;
-  const messages = [...state.slice(from), ...sent].sort(ascending);
-  return [...state.slice(0, from), ...messages];
-}
-
-function ascending(left: number, right: number): number {
-  return left - right;
+  const next = [...state];
+  for (const message of sent) {
+    let at = next.length;
+    for (; at > from && (next[at - 1] ?? 0) > message; at--) next[at] = next[at - 1] ?? 0;
+    next[at] = message;
+  }
+  return next;
 }
 
 /**

@@ -260,7 +260,7 @@ export class SafetyLedger {
       this.#slotVotes.applied(entry, this.memberships.at(entry.index - 1), votedIn);
     }
     if (this.#engine.electsByLog) this.#checkNoRival(id, entry);
-    this.#committed.set(entry.index, { ...entry, data: entry.data.slice(), by: id });
+    this.#committed.set(entry.index, { by: id, ...entry, data: entry.data.slice() });
     if (entry.index > this.highestCommitted) this.highestCommitted = entry.index;
   }
 
@@ -331,7 +331,7 @@ export class SafetyLedger {
   #matchEntry(id: NodeId, entry: Entry, termBefore: Term): void {
     const terms = this.#written.get(entry.index) ?? new Map<Term, WrittenEntry>();
     this.#written.set(entry.index, terms);
-    const known = terms.get(entry.term) ?? { ...entry, data: entry.data.slice(), termBefore };
+    const known = terms.get(entry.term) ?? { termBefore, ...entry, data: entry.data.slice() };
     terms.set(entry.term, known);
     check(
       isSameEntry(known, entry) && known.termBefore === termBefore,
