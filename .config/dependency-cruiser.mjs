@@ -125,6 +125,7 @@ export default {
   options: {
     baseDir: root,
     tsPreCompilationDeps: true,
+    skipAnalysisNotInRules: true,
     doNotFollow: { path: 'node_modules' },
     // The examples for frameworks have dependencies of their own, which only their test installs.
     exclude: { path: '(^|/)(dist|coverage|examples/frameworks|[.]vitepress/cache)/' },

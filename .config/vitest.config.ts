@@ -1,6 +1,7 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
 // the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
 import { fileURLToPath } from 'node:url';
+import { setFlagsFromString } from 'node:v8';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { constantExports } from './constant-exports.ts';
@@ -52,6 +53,16 @@ const onBothEngines = isLong
 
 /** Tests provoke these warnings on purpose. Listeners of the event `warning` still get them. */
 const quiet = ['--disable-warning=SynodWarning', '--disable-warning=UNDICI-FETCH-patch'];
+/**
+ * V8 expects a free core for its optimizing compiler, and code that runs for long. Here neither holds, and with the
+ * defaults the compiler takes a quarter of all processor time. So it inlines less, and on Node.js 20, which has no
+ * cheaper optimizing compiler, it starts later.
+ */
+const lessCompiling = [
+  '--max-inlined-bytecode-size-cumulative=100',
+  '--no-flush-bytecode',
+  ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=400000'] : []),
+];
 /** Settings of the projects that run within the test process. Their timeouts only catch tests that hang. */
 const inProcess = {
   testTimeout: 120_000,
@@ -65,6 +76,7 @@ const inProcess = {
     // Simulations allocate many short-lived objects, so they run faster with fewer garbage collections.
     '--min-semi-space-size=64',
     '--max-semi-space-size=64',
+    ...lessCompiling,
     ...quiet,
   ],
 };
@@ -92,6 +104,8 @@ class SlowFilesFirst extends BaseSequencer {
 
 // Tests connect to no other machine, and loading additional certificates takes 100 ms in each process that they start.
 delete process.env.NODE_EXTRA_CA_CERTS;
+// For this process, which transforms every source file.
+setFlagsFromString('--no-turbo-inlining');
 
 export default defineConfig({
   root,
@@ -133,6 +147,8 @@ export default defineConfig({
           ...inProcess,
           root,
           server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
+          // Fewer garbage collections in esbuild, which builds the planted bugs.
+          env: { GOGC: '800' },
           include: simulations,
         },
       },
