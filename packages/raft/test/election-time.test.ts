@@ -123,10 +123,12 @@ class Trial {
   run(): number {
     const [, ...others] = this.#cluster.nodes.values();
     this.#act('s1', (leader) => leader.step({ type: 'campaign' }));
+    // A change of role comes with an event, and asking every server for its status in each millisecond is slow.
+    const isElected = (server: SteppedNode<RaftMessage>) =>
+      server.events.splice(0).length > 0 && server.role === 'leader';
     while (this.#nowMs < this.#settledAtMs + 2 * this.#options.range.mostMs + giveUpMs) {
       this.#oneMillisecond();
-      if (this.#nowMs > this.#crashAtMs && others.some(({ role }) => role === 'leader'))
-        return this.#nowMs - this.#crashAtMs;
+      if (this.#nowMs > this.#crashAtMs && others.some(isElected)) return this.#nowMs - this.#crashAtMs;
     }
     return Number.POSITIVE_INFINITY;
   }

@@ -13,6 +13,16 @@ import { Transaction } from '../src/state/transaction.js';
 import { WorkingTree } from '../src/state/working-tree.js';
 import { changeRandomly, describeData, newState } from './support/random-changes.js';
 
+/**
+ * Any code point but a surrogate. For the equivalent unit `binary`, fast-check keeps a map of a million strings, which
+ * slows down the garbage collections of all later tests in the process.
+ */
+const character = fc.nat(0x10ffff - 0x800).map(
+  (number) => String.fromCodePoint(number < 0xd800 ? number : number + 0x800),
+  // The inverse for ASCII, with which fast-check also tries strings such as `__proto__`.
+  (text) => (/^\p{ASCII}$/u.test(String(text)) ? String(text).charCodeAt(0) : -1),
+);
+
 type State = ReturnType<typeof newState>;
 
 /** Runs a handler in a transaction and returns what it returns. */
@@ -151,7 +161,7 @@ function restored(pieces: readonly Uint8Array[], random: Random): unknown {
 }
 
 const scalar = fc.oneof(
-  fc.string({ unit: 'binary' }),
+  fc.string({ unit: character }),
   fc.double(),
   fc.integer(),
   fc.bigInt(),

@@ -3,6 +3,16 @@ import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { parseJsonInSteps } from './json-parser.js';
 
+/**
+ * Any code point but a surrogate. For the equivalent unit `binary`, fast-check keeps a map of a million strings, which
+ * slows down the garbage collections of all later tests in the process.
+ */
+const character = fc.nat(0x10ffff - 0x800).map(
+  (number) => String.fromCodePoint(number < 0xd800 ? number : number + 0x800),
+  // The inverse for ASCII, with which fast-check also tries strings such as `__proto__`.
+  (text) => (/^\p{ASCII}$/u.test(String(text)) ? String(text).charCodeAt(0) : -1),
+);
+
 /** Parses a text that is too long for `JSON.parse`. */
 const parseLong = (text: string) => finishSteps(parseJsonInSteps(text + ' '.repeat(5000)));
 
@@ -15,7 +25,7 @@ function outcomeOf(parse: (text: string) => unknown, text: string): unknown {
 }
 
 test('accepts and refuses the same texts as JSON.parse', () => {
-  const scalar = fc.oneof(fc.integer(), fc.string({ unit: 'binary' }), fc.constantFrom(null, true, -1.5e-9));
+  const scalar = fc.oneof(fc.integer(), fc.string({ unit: character }), fc.constantFrom(null, true, -1.5e-9));
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
       { maxDepth: 3 },
