@@ -85,7 +85,8 @@ export interface Client extends AsyncDisposable {
    * Waits for a lock, which you must release. Waiters get it in the order of their arrival; beyond eight of one client, they
    * first wait in that process. It is not reentrant. It excludes `etcdctl lock` with the same name.
    *
-   * @throws EtcdError `TIMED_OUT` or `ABORTED`, and `SESSION_LOST` if the place in the queue was lost.
+   * @throws EtcdError `TIMED_OUT` or `ABORTED`, and `SESSION_LOST` if somebody has removed the waiter's key or lease, or
+   * the store was restored. A waiter whose lease has only run out joins the queue again.
    */
   lock(name: string, options?: LockOptions): Promise<Lock>;
   /** Like {@link lock}, but returns `undefined` instead of waiting if the lock is taken. */

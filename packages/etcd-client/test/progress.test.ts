@@ -283,6 +283,45 @@ test('all waiters of a long queue give up together when the store is unreachable
   expect(codes).toEqual(Array(50).fill('TIMED_OUT'));
 });
 
+test.each(['LeaseGrant', 'Txn'])('a wait for a lock outlasts its TTL if %s is that slow', async (slow) => {
+  const one = member('one');
+  const untilMs = performance.now() + 30_000;
+  const start: Channel['start'] = (request, receiver) => {
+    const isSlow = [slow, 'LeaseKeepAlive'].includes(request.method.method);
+    const delayMs = isSlow ? Math.max(0, untilMs - performance.now()) : 0;
+    const timer = setTimeout(() => one.channel.start(request, receiver), delayMs);
+    return { resume() {}, cancel: () => clearTimeout(timer) };
+  };
+  const { client } = clientOf({ ...one.channel, start });
+  const working = client.withLock('job', ({ isHeld }) => isHeld, { timeoutMs: 600_000 });
+  await Promise.all([expect(working).resolves.toBe(true), pass(31_000)]);
+});
+
+test.each([
+  [undefined, 'TIMED_OUT'],
+  [20_000, 'TIMED_OUT'],
+  [60_000, 'done'],
+])('with the limit %s, a wait whose key cannot be written for 30 s is %s', async (timeoutMs, expected) => {
+  const one = member('one');
+  const untilMs = performance.now() + 30_000;
+  const start: Channel['start'] = (request, receiver) =>
+    request.method.method === 'Txn' && performance.now() < untilMs
+      ? { resume() {}, cancel() {} }
+      : one.channel.start(request, receiver);
+  const { client } = clientOf({ ...one.channel, start });
+  const outcome = client.withLock('job', () => 'done', { timeoutMs }).catch(({ code }) => code);
+  await pass(45_000);
+  expect(await outcome).toBe(expected);
+});
+
+test('a long time limit does not keep a call on a stuck member', async () => {
+  const [one, two] = [Object.assign(member('one'), { mode: 'stuck' }), member('two')];
+  const { client } = clientOf(one.channel, two.channel);
+  client.lock('job', { timeoutMs: 600_000 }).catch(() => {});
+  await pass(6000);
+  expect(two.count('LeaseGrant')).toBe(1);
+});
+
 test('renewals overtake calls that wait for earlier ones', async () => {
   const one = member('one');
   let puts = 0;

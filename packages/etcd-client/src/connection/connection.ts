@@ -57,7 +57,7 @@ interface Failure {
 const methodsByRequest = new Map<string, Method>(methods.map((method) => [method.request.name, method]));
 
 /** The first attempt of a repeatable call gets this share of the time limit. Each timeout doubles it. */
-const firstAttempt = { share: 1 / 8, leastMs: 500 };
+const firstAttempt = { share: 1 / 8, leastMs: 500, mostMs: proofMs.limit };
 /** Calls beyond this limit wait in the process, so that renewals overtake them. A large call counts as several. */
 const inFlight = { callsMax: 256, bytesPerCall: 64 * 1024 };
 /** Shortest time between two new connections to an only endpoint. */
@@ -270,7 +270,8 @@ export class Connection {
     const { signal, timeoutMs = this.settings.timeoutMs, isRepeatable = false } = policy;
     const method = methodOf(name);
     const isSplit = isRepeatable && policy.route === undefined;
-    let attemptMs = isSplit ? Math.max(firstAttempt.leastMs, timeoutMs * firstAttempt.share) : timeoutMs;
+    const shareMs = Math.min(timeoutMs * firstAttempt.share, firstAttempt.mostMs);
+    let attemptMs = isSplit ? Math.max(firstAttempt.leastMs, shareMs) : timeoutMs;
     let problem =
       this.#metadata === undefined ? 'the login has not completed' : 'earlier calls took too long';
     let cause: RpcError | undefined;

@@ -5,7 +5,7 @@
  * Each attempt has a lease of its own, and a release revokes it. So tasks of one client exclude each other, and a delayed
  * copy of a request can neither create the key again nor delete that of a later attempt.
  */
-import { describeValue, invariant, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
+import { describeValue, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError, hasCode, isTransient } from '../errors.js';
@@ -153,12 +153,17 @@ export async function acquire(connection: Connection, claim: Claim, options: Loc
   const waiting = { signal: scope.signal, timeoutMs: options.timeoutMs };
   // A candidate for a leadership waits on purpose.
   const monitor = claim.kind === 'lock' ? connection.monitor : undefined;
+  // A candidate repeats its whole campaign instead.
+  const triesAgain = claim.kind === 'lock';
   try {
-    const ticket = await LocalQueues.of(connection).forName(claim.prefix.text, waiting, () =>
-      contend(connection, claim, waiting, false, (own, signal) => untilFirst(connection, claim, own, signal)),
-    );
-    invariant(ticket !== undefined, 'a wait for a lock must end with the lock or an error');
-    return ticket;
+    return await LocalQueues.of(connection).forName(claim.prefix.text, waiting, async () => {
+      for (;;) {
+        const ticket = await contend(connection, claim, waiting, { triesAgain }, (own, signal) =>
+          untilFirst(connection, claim, own, signal),
+        );
+        if (ticket !== undefined) return ticket;
+      }
+    });
   } catch (error) {
     if (hasCode(error, 'TIMED_OUT') && (options.timeoutMs ?? 0) >= patientMs)
       monitor?.failed('LOCK_TIMED_OUT', `${claim.subject} was not acquired in time`);
@@ -185,7 +190,8 @@ export async function tryAcquire(
     for (;;) {
       const before = await readAhead(connection, claim, undefined, waiting);
       if (before.ahead.length >= claim.limit) return undefined;
-      const taken = await contend(connection, claim, waiting, before.isEmpty && claim.limit === 1, isFirst);
+      const onlyIfFirst = before.isEmpty && claim.limit === 1;
+      const taken = await contend(connection, claim, waiting, { onlyIfFirst }, isFirst);
       if (taken !== undefined) return taken;
     }
   } finally {
@@ -203,7 +209,8 @@ function scopeOf(connection: Connection, { subject }: Claim, { signal, timeoutMs
 }
 
 /**
- * Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket.
+ * Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket. With `triesAgain`, a lease that
+ * was not renewed in time is no error.
  *
  * @param isFirst - Decides, or waits, if there are other keys under the name.
  */
@@ -211,7 +218,7 @@ async function contend(
   connection: Connection,
   claim: Claim,
   waiting: Waiting,
-  onlyIfFirst: boolean,
+  { onlyIfFirst = false, triesAgain = false },
   isFirst: (ticket: Ticket, signal: AbortSignal) => Promise<boolean>,
 ): Promise<Ticket | undefined> {
   const { subject, ttlMs, limit } = claim;
@@ -225,7 +232,8 @@ async function contend(
       });
       opened = lease;
       scope.follow(lease.signal);
-      return { lease, ticket: await enqueue(connection, claim, lease, scope.signal, onlyIfFirst) };
+      const options = { signal: scope.signal, timeoutMs: waiting.timeoutMs };
+      return { lease, ticket: await enqueue(connection, claim, lease, options, onlyIfFirst) };
     });
     const isHeld = ticket !== undefined && (ticket.keys <= limit || (await isFirst(ticket, scope.signal)));
     if (!lease.isAlive) throw abortError(lease.signal);
@@ -233,7 +241,9 @@ async function contend(
     else await waitAtMost(Number.POSITIVE_INFINITY, waiting.signal, lease.close());
     return isHeld ? ticket : undefined;
   } catch (error) {
+    const hasLapsed = hasCode(error, 'SESSION_LOST') && opened?.isOverdue;
     if (opened !== undefined) await waitAtMost(withdrawMsMax, undefined, opened.close());
+    if (hasLapsed && triesAgain) return undefined;
     throw error;
   } finally {
     scope.end();
@@ -249,7 +259,7 @@ async function enqueue(
   connection: Connection,
   { kind, prefix, limit, value }: Claim,
   lease: Lease,
-  signal: AbortSignal,
+  options: CallOptions,
   onlyIfFirst: boolean,
 ): Promise<Ticket | undefined> {
   const key = prefix.keyOf(lease.id.toString(16));
@@ -259,7 +269,7 @@ async function enqueue(
     success: [{ requestPut: { key, value, lease: lease.id } }, count],
     failure: [{ requestRange: { key, keysOnly: true } }, count],
   };
-  const response = await connection.call('Txn', request, { isRepeatable: true, signal });
+  const response = await connection.call('Txn', request, { isRepeatable: true, ...options });
   const [own, all] = response.responses.map(({ responseRange }) => responseRange);
   const token = response.succeeded ? revisionOf(response) : own?.kvs[0]?.createRevision;
   if (token === undefined) return undefined;

@@ -125,6 +125,11 @@ export class Lease implements Session {
     return !this.signal.aborted;
   }
 
+  /** Whether the lease has not been renewed in time, as after an outage or a pause of this process. */
+  get isOverdue(): boolean {
+    return this.#msUntil(giveUpAt) <= 0;
+  }
+
   /** Whether somebody else may have had the lock before its owner released it. The signal may only say `CLOSED`. */
   get wasLost(): boolean {
     return (!this.isAlive && this.#isLost) || (this.#closed === undefined && this.#msUntil(giveUpAt) <= 0);
