@@ -229,7 +229,14 @@ function hold(
   server: Server | undefined,
   isHeld: () => boolean,
 ): DirectoryLock {
-  const renew = () => file.utimes(new Date(), new Date()).catch(() => undefined);
+  let isRenewing = false;
+  const renew = async () => {
+    // On a disk that hangs, further calls would occupy all threads of the pool, which the application needs too.
+    if (isRenewing) return;
+    isRenewing = true;
+    await file.utimes(new Date(), new Date()).catch(() => undefined);
+    isRenewing = false;
+  };
   const timer = setInterval(() => void renew(), renewEveryMs).unref();
   const release = async () => {
     clearInterval(timer);

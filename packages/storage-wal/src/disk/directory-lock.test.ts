@@ -1,0 +1,28 @@
+import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { deferred } from '@synod/core/toolkit';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { lockDirectory } from './directory-lock.js';
+
+test('renewals occupy one thread of the pool while the disk hangs, and continue afterwards', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'synod-lock-'));
+  const file = await open(new URL(import.meta.url));
+  await file.close();
+  const disk = deferred();
+  const utimes = vi.spyOn(Object.getPrototypeOf(file) as FileHandle, 'utimes').mockReturnValue(disk.promise);
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const lock = await lockDirectory(directory);
+  onTestFinished(async () => {
+    await lock.release();
+    vi.useRealTimers();
+    utimes.mockRestore();
+    await rm(directory, { recursive: true });
+  });
+  utimes.mockClear();
+  vi.advanceTimersByTime(10_000);
+  expect(utimes).toHaveBeenCalledOnce();
+  disk.resolve();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(utimes.mock.calls.length).toBeGreaterThan(1);
+});
