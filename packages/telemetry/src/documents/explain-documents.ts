@@ -17,7 +17,7 @@ export interface SignalsDocument {
   readonly history: readonly Occurrence[];
   /** Number of times that the process was paused or blocked for more than half a second. */
   readonly stalls: number;
-  /** How long each current condition has lasted: `measuring`, `noLeader`, `commit`, and the node's own findings by code. */
+  /** How long each current condition has lasted: `measuring`, `started` (from the first leader on), `noLeader`, `commit`, and the node's own findings by code. */
   readonly lastedMs: Readonly<Partial<Record<string, number>>>;
 }
 
@@ -130,6 +130,8 @@ export interface TrafficSignals {
   readonly periodMs: number;
   /** Number of requests that arrived. */
   readonly requests: number;
+  /** Number of requests and connections that were refused or failed. */
+  readonly refused: number;
   /** The three addresses that sent the most requests. */
   readonly clients: readonly { readonly address: string; readonly requests: number }[];
   readonly loads: readonly Load[];

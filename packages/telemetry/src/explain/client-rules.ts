@@ -1,4 +1,5 @@
 /** Reports what callers experience: failures, refusals and delays of requests, locks and jobs. */
+import type { TrafficSignals } from '../documents/explain-documents.js';
 import { distinct, formatDuration, formatList, formatShare, limits } from '../signals/quantities.js';
 import type { ClusterView, Observed, Symptom } from './cluster-view.js';
 import { factsOf } from './history.js';
@@ -134,7 +135,16 @@ export function refusedClients(view: ClusterView): readonly Symptom[] {
       ? `; the client ${top.address} sends ${formatShare(top.requests / requests)} of them`
       : detailOf(current);
     const cause = `Clients of ${formatList(found.nodes)} are refused because ${reason}${detail}.`;
-    return { ...found, code: 'CLIENTS_REFUSED', cause, effect: 'These requests have no effect.', next };
+    const isMost = view.ports.some(({ id, traffic }) => found.nodes.includes(id) && refusesMost(traffic));
+    const effect = 'These requests have no effect.';
+    return {
+      ...found,
+      code: 'CLIENTS_REFUSED',
+      severity: isMost ? 'critical' : 'warning',
+      cause,
+      effect,
+      next,
+    };
   });
 }
 
@@ -187,6 +197,11 @@ export function unreachablePorts({ nodes, observer, reports }: ClusterView): rea
       next: `Check the firewall of ${id} and the address on which it listens for clients.`,
     };
   });
+}
+
+/** The calls of an embedded client appear only in the loads. */
+function refusesMost({ refused, requests, loads }: TrafficSignals): boolean {
+  return 2 * refused > Math.max(requests, ...loads.map(({ count }) => count));
 }
 
 function refusalKindOf(code: string): (typeof refusalKinds)[number] | undefined {

@@ -45,9 +45,15 @@ export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
     return found === undefined ? [] : { id: node.id, found };
   });
   const links = view.links.filter(({ from, peer }) => !away.some(({ id }) => id === from || id === peer));
+  // A node whose event loop is usually stalled loses its connections on any network.
+  const isStalled = ({ from }: Link) =>
+    view.reports.some(
+      ({ id, signals: { waits } }) =>
+        id === from && waits.eventLoop?.growth && waits.eventLoop.ms > limits.stallMs,
+    );
   const isBroken = (ends: readonly Link[]) =>
     ends.some((end) => !carries(end)) &&
-    (ends.some(isRefused) || ends.every(({ silentMs }) => silentMs > probedMs));
+    (ends.some(isRefused) || ends.every((end) => end.silentMs > probedMs && !isStalled(end)));
   // The kernel's count includes the segments for a peer that cannot be reached.
   const isLossy = (ends: readonly Link[]) =>
     view.links.every(carries) &&

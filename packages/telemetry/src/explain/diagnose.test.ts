@@ -15,7 +15,7 @@ import { mayStop } from './may-stop.js';
 
 const ids = ['n1', 'n2', 'n3'];
 const timeMs = 1_800_000_000_000;
-const idle = { periodMs: 10_000, requests: 0, clients: [], loads: [], refusals: [] };
+const idle = { periodMs: 10_000, requests: 0, refused: 0, clients: [], loads: [], refusals: [] };
 
 /** Differences from a healthy cluster that n1 leads. Links are selected by a pattern for `FROM>PEER`. */
 interface Situation {
@@ -128,6 +128,7 @@ const refusing = (code: string, ageMs: number, requests = 92, count = 30): Situa
       traffic: {
         ...idle,
         requests: 100,
+        refused: count,
         clients: [{ address: '10.0.0.7', requests }],
         refusals: [once(code, ageMs, { count, recurs: count > 2 && ageMs < 10_000 })],
       },
@@ -161,6 +162,10 @@ describe('findings', () => {
     ['a step that corrected a clock', { signals: { n2: { history: [once('clockStepped', 5)] } } }],
     ['short waits for a CPU', { signals: { n1: starved } }],
     ['an old stall', { signals: { n1: { history: [once('stalled', 60_000)] } } }],
+    [
+      'a wait for the first leader',
+      { signals: { n1: { traffic: { ...idle, duration: spike(15_000) }, lastedMs: { started: 15_100 } } } },
+    ],
     ['overload long ago', refusing('OVERLOADED', 200_000)],
     [
       'much load that is served in time',
@@ -217,6 +222,16 @@ describe('findings', () => {
     [
       'LINK_BROKEN n3, NO_LEADER',
       { observer: 'n3', missing: ['n1', 'n2'], links: { n3: lost }, engine: { n3: leaderless } },
+    ],
+    [
+      'EVENT_LOOP_SLOW n3, NO_LEADER',
+      {
+        observer: 'n3',
+        missing: ['n1', 'n2'],
+        links: { n3: cut },
+        engine: { n3: leaderless },
+        signals: { n3: { waits: { eventLoop: grown(4_000) } } },
+      },
     ],
     ['NAME_UNRESOLVED n3', n3Missing({ ...cut, probe: { result: 'unresolved' } })],
     [
@@ -311,6 +326,26 @@ describe('findings', () => {
     ).toBe(expected);
   });
 
+  const timingOut = refusing('TIMED_OUT', 0).signals;
+  it.each<[string, Situation]>([
+    ['DISK_SLOW warning', { signals: { n1: waiting, n2: slowDisk } }],
+    ['DISK_SLOW critical', { signals: { ...timingOut, n2: slowDisk } }],
+    [
+      'NODE_DOWN critical, DISK_SLOW warning',
+      { ...n3Missing(closed), signals: { ...timingOut, n2: slowDisk } },
+    ],
+    [
+      'OTHER_EPOCH warning, REQUESTS_FAIL critical',
+      { signals: { ...timingOut, n2: { history: [often('otherEpoch')] } } },
+    ],
+    ['CLIENTS_REFUSED warning', refusing('UNAUTHORIZED', 0)],
+    ['CLIENTS_REFUSED critical', refusing('UNAUTHORIZED', 0, 92, 92)],
+  ])('have the severity that callers experience: %s', (expected, situation) => {
+    const { verdict, findings } = explain(situation);
+    expect(findings.map(({ code, severity }) => `${code} ${severity}`).join(', ')).toBe(expected);
+    expect(verdict).toBe('degraded');
+  });
+
   it('are followed by two minutes in which the cluster has only recovered', () => {
     expect(explain(refusing('TIMED_OUT', 60_000))).toMatchObject({
       verdict: 'recovered',
@@ -354,7 +389,7 @@ describe('findings', () => {
 
   it('need more than one long wait, but the summary locates it', () => {
     const waits = { eventLoop: spike(29_000), disk: spike(15_000), quorum: spike(14_900) };
-    expect(explain({ signals: { n2: { waits } } })).toMatchObject({
+    expect(explain({ signals: { n2: { waits, lastedMs: { started: 16_000 } } } })).toMatchObject({
       verdict: 'recovered',
       summary: 'n1 leads. On n2, 15 s ago, a wait for the disk took 900 ms.',
     });

@@ -32,6 +32,7 @@ import { grownParts } from './time-rules.js';
 
 /** If a finding with one of these codes is critical, no write commits. */
 const outages = /^(ALARM_|FROZEN|NO_LEADER|QUORUM_SLOW|NODE_REMOVED|NODE_NOT_READY)/;
+const failing = { severity: 'critical', effect: 'Requests keep failing or timing out.' } as const;
 
 /** Returns the diagnosis. A pure function: it reads no clock and contacts no node. */
 export function diagnose(observation: Observation): ExplainDocument {
@@ -74,17 +75,19 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
   const states = [...view.reports.flatMap((report) => nodeFaults(report, view)), ...storeFaults(view)];
   const isNew = ({ code, nodes }: Symptom) =>
     !states.some((each) => each.code === code && each.nodes[0] === nodes[0]);
-  const failed = [
-    ...states.filter(({ severity }) => severity === 'critical'),
-    ...contact.filter(isSymptom).filter(isNew),
-  ];
+  const failed = [...states.filter(isCritical), ...contact.filter(isSymptom).filter(isNew)];
   const notes = contact.filter((each) => typeof each === 'string');
   const isAway = (id: string) => notes.some((note) => note.startsWith(`${id} `));
   const silent = view.nodes.filter(
     ({ id, status }) => !status && !isAway(id) && !failed.some(({ nodes }) => nodes.includes(id)),
   );
   const evident = [...failed, ...silent.flatMap((node) => unreadiness(node, view) ?? []).filter(isSymptom)];
-  const causes = [...evident, ...grownParts(view, impact.length > 0 && evident.length === 0)];
+  const found = [...evident, ...grownParts(view, impact.length > 0 && evident.length === 0)];
+  // While requests keep failing, a finding is critical: a failed part, or else the slow parts, or else the failures.
+  const isUnderrated = (all: readonly Symptom[]) => impact.some(isCritical) && !all.some(isCritical);
+  const causes = found.map((each) =>
+    isUnderrated(found) && each.code.endsWith('_SLOW') ? { ...each, ...failing } : each,
+  );
   const isCutOff = causes.some(
     ({ code, nodes }) => /^(LINK|PEER|NAME)_/.test(code) && String(nodes) === view.observer,
   );
@@ -96,9 +99,9 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
     ...refusedClients(view),
     ...unreachablePorts(view),
     ...jobFaults(view, causes.length > 0 || view.leader === undefined),
-    ...progress.filter((each) => causes.length === 0 || !isSymptom(each) || each.severity === 'critical'),
+    ...progress.filter((each) => causes.length === 0 || !isSymptom(each) || isCritical(each)),
     ...view.nodes.flatMap((node) => (isExplained(node) ? [] : (unreadiness(node, view) ?? []))),
-    ...(causes.length === 0 ? impact : []),
+    ...(causes.length === 0 || isUnderrated(causes) ? impact : []),
   ];
   return [
     ...causes,
@@ -111,6 +114,10 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
 
 function isSymptom(result: Symptom | Note): result is Symptom {
   return typeof result !== 'string';
+}
+
+function isCritical({ severity }: Symptom): boolean {
+  return severity === 'critical';
 }
 
 function headlineOf([first, ...others]: readonly Symptom[]): string {

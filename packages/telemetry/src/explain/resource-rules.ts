@@ -15,7 +15,7 @@ const storeRemedies: Readonly<Record<string, Remedy>> = {
   ALARM_NOSPACE: [
     'critical',
     'Requests fail until the alarm is cleared.',
-    'Delete keys, or raise the quota or the memory limit. If writes do not resume by themselves, run: synod compact && synod alarm disarm',
+    'If current keys take the space, delete some, or raise the quota or the memory limit. If writes do not resume by themselves, run: synod compact && synod alarm disarm',
   ],
   FROZEN: [
     'critical',
@@ -25,7 +25,7 @@ const storeRemedies: Readonly<Record<string, Remedy>> = {
   STORE_NEAR_QUOTA: [
     'warning',
     'At the quota, writes that add data are refused.',
-    'Raise the quota, or delete keys and run: synod compact',
+    'If current keys take the space, delete some, or raise the quota. To free the history, run: synod compact',
   ],
 };
 

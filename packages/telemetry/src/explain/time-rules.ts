@@ -81,8 +81,12 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
 export function spikesOf({ ports, reports }: ClusterView) {
   const order = ['eventLoop', 'threadPool', 'disk', 'apply', 'quorum', 'request'] as const;
   const found = ports.flatMap(({ id, traffic }) => {
-    const waits = { ...reports.find((each) => each.id === id)?.signals.waits, request: traffic.duration };
-    const spikes = order.flatMap((part) => (waits[part]?.spike ? { id, part, ...waits[part].spike } : []));
+    const { signals } = reports.find((each) => each.id === id) ?? {};
+    const waits = { ...signals?.waits, request: traffic.duration };
+    const spikes = order
+      .flatMap((part) => (waits[part]?.spike ? { id, part, ...waits[part].spike } : []))
+      // A wait that began before the node knew its first leader is a part of its start.
+      .filter(({ ageMs, ms }) => ageMs + ms < (signals?.lastedMs.started ?? Number.POSITIVE_INFINITY));
     const latestMs = Math.min(...spikes.map(({ ageMs }) => ageMs));
     return spikes.find(({ ageMs }) => ageMs < latestMs + limits.blockedMs) ?? [];
   });
@@ -90,7 +94,7 @@ export function spikesOf({ ports, reports }: ClusterView) {
     .sort((left, right) => order.indexOf(left.part) - order.indexOf(right.part))
     .map((each) => ({
       ...each,
-      what: `a wait for the ${nameOf(each.part)} took ${formatDuration(each.ms)}`,
+      what: `a ${each.part === 'request' ? '' : 'wait for the '}${nameOf(each.part)} took ${formatDuration(each.ms)}`,
     }));
 }
 

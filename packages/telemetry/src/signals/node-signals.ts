@@ -71,6 +71,7 @@ export class NodeSignals {
     this.#observer = observer;
     this.#writes = new WriteMonitor(node, this.#process);
     this.#set('measuring', true);
+    this.#set('started', node.leader !== undefined);
     this.#updateLinks(isNew ? 'new' : 'lost');
     answerPings(node, this.#process, (peer) => this.#links.get(peer));
     const tick = guarded(`the monitoring of ${node.id}`, () => {
@@ -156,6 +157,7 @@ export class NodeSignals {
     if (term !== (this.#term ?? term)) this.#history.add('leaderChanged', () => `${leader} in term ${term}`);
     this.#term = term;
     this.#set('noLeader', false);
+    this.#set('started', true);
   }
 
   #checkStall(): void {

@@ -24,6 +24,7 @@ interface Period {
   /** Requests by address. Once there are {@link clientsMax} addresses, further ones are counted as `undefined`. */
   readonly clients: Map<string | undefined, number>;
   readonly loads: Map<string, Tally>;
+  refused: number;
 }
 
 const periodMs = 5_000;
@@ -97,6 +98,7 @@ export class RecentTraffic {
     nowMs = performance.now(),
   ): void {
     if (normalCodes.test(code)) return;
+    this.#advance(nowMs).refused++;
     this.totals.set(code, (this.totals.get(code) ?? 0) + 1);
     const detail = () =>
       address === undefined
@@ -126,6 +128,7 @@ export class RecentTraffic {
     return {
       periodMs: Math.round(periodMs + (nowMs % periodMs)),
       requests: [...requests.values()].reduce((sum, count) => sum + count, 0),
+      refused: this.#current.refused + this.#previous.refused,
       clients: [...requests]
         .flatMap(([address, count]) =>
           address !== undefined && withClients ? [{ address, requests: count }] : [],
@@ -157,7 +160,7 @@ export function costOf(requests: number, bytes: number): number {
 }
 
 function newPeriod(): Period {
-  return { clients: new Map(), loads: new Map() };
+  return { clients: new Map(), loads: new Map(), refused: 0 };
 }
 
 function newTally(kind: string): Tally {
