@@ -22,7 +22,7 @@ async function start(options: Partial<EmbedOptions> = {}) {
   const { endpoint = '' } = store;
   const history = async () => (await store.explain()).history.map(({ fact }) => fact).join('\n');
   const reported = (fact: RegExp) => expect.poll(history, patience).toMatch(fact);
-  return { endpoint, call: jsonClient({ endpoint }), reported };
+  return { store, history, endpoint, call: jsonClient({ endpoint }), reported };
 }
 
 it('reports a waiter without a time limit, but neither candidates nor the holders of a semaphore', async () => {
@@ -63,6 +63,18 @@ it('reports a lock that expires, and the late renewal', async () => {
   await reported(/LEASE_LOST.*lease 7/);
   await call('lease/keepalive', { ID: 7 });
   await reported(/lease 7 was renewed too late/);
+});
+
+it('counts work that has failed, but no other warning of the client', async () => {
+  const { store, history, reported } = await start({ client: { onWarning: () => {} } });
+  const startJob = () =>
+    store.client.schedule('mail', '0 0 1 1 *', () => Promise.reject(new Error('no server')));
+  await startJob();
+  // Warns that it replaces the first.
+  const job = await startJob();
+  expect(await history()).not.toContain('JOB_FAILED');
+  await job.trigger();
+  await reported(/JOB_FAILED.*no server/);
 });
 
 it('reports a connection that uses all its streams', async () => {

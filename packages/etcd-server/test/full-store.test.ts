@@ -28,6 +28,15 @@ test('writes resume after one deletion of all keys', async () => {
   await eventually(async () => expect(await call('kv/put', small)).toHaveProperty('header'));
 });
 
+test('a value above the whole quota is too large, and does not stop other writes', async () => {
+  const call = jsonClient(await started(options));
+  await call('kv/put', { key: btoa('half'), value: btoa('x'.repeat(60_000)) });
+  expect(await call('kv/put', { ...small, value: btoa('x'.repeat(100_001)) })).toMatchObject({
+    message: 'etcdserver: request is too large',
+  });
+  expect(await call('kv/put', small)).toHaveProperty('header');
+});
+
 test('writes resume although the member that raised the alarm is down, and a watch continues', async () => {
   const etcd = await started({ ...options, nodes: 3 });
   const mirror = await etcd.client.keys('sma').mirror();

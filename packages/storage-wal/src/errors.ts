@@ -8,7 +8,7 @@ import { describeThrown } from '@synod/core/toolkit';
 const corruptAdvice =
   'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data: ' +
   'restore the undamaged file, or remove this member from the cluster and add it again under a new id with an ' +
-  'empty directory';
+  'empty directory. If too few members are left for that, restore a backup ("synod restore FILE --data DIR")';
 
 /** Location and description of damaged data. */
 export interface Corruption {

@@ -62,13 +62,15 @@ const advice: Partial<Record<EtcdErrorCode, string>> = {
   SESSION_LOST: 'the session has ended, so start a new one',
 };
 
+const adviceOnSize = "send less: a request must be within the store's size limit and its quota";
+
 /** Returns the error for a failed call, with advice if there is any. */
 export function failureOf(
   code: EtcdErrorCode,
   problem: string,
   effect: Effect,
   cause?: RpcError,
-  remedy = advice[code],
+  remedy = cause?.message.endsWith('request is too large') ? adviceOnSize : advice[code],
 ): EtcdError {
   return new EtcdError(code, remedy === undefined ? problem : `${problem}: ${remedy}`, effect, cause);
 }

@@ -52,8 +52,10 @@ export interface ClientSettings {
   readonly user: ClientOptions['user'];
   readonly token: string | undefined;
   readonly timeoutMs: number;
-  /** Reports that something in the background has failed. Never throws. */
+  /** Tells the application of a problem in the background. Never throws. */
   warn(subject: string, cause: unknown): void;
+  /** Like `warn`, if work of the application was not done. The diagnosis of an embedded node counts that. */
+  jobFailed(subject: string, cause: unknown): void;
 }
 
 /** Names of the options of `connect`. */
@@ -77,13 +79,16 @@ export function resolveSettings(options: ClientOptions, monitor?: Channel['monit
   let previous = { message: '', atMs: 0 };
   const warn = (subject: string, cause: unknown) => {
     const message = `${subject}: ${describeThrown(cause)}`;
-    monitor?.failed('JOB_FAILED', message);
     if (message === previous.message && performance.now() < previous.atMs + 60_000) return;
     previous = { message, atMs: performance.now() };
     // An exception of the listener must not stop a renewal or a watch.
     Promise.resolve(new Error(message, { cause })).then(onWarning).catch(warnOf);
   };
-  return { user: user && { name: user.name, password: user.password }, token, timeoutMs, warn };
+  const jobFailed = (subject: string, cause: unknown) => {
+    monitor?.failed('JOB_FAILED', `${subject}: ${describeThrown(cause)}`);
+    warn(subject, cause);
+  };
+  return { user: user && { name: user.name, password: user.password }, token, timeoutMs, warn, jobFailed };
 }
 
 function warnOf(problem: unknown): void {

@@ -142,7 +142,8 @@ export class Job {
       } catch (error) {
         if (this.signal.aborted) return;
         if (this.#isStarting && !isOutage(error)) return this.#registered.reject(error);
-        this.connection.settings.warn(`${this.subject} is interrupted, and tries again`, error);
+        const report = this.connection.settings[isOutage(error) ? 'warn' : 'jobFailed'];
+        report(`${this.subject} is interrupted, and tries again`, error);
         await waitAtMost(4 * backoffMs(failures++), this.signal);
       }
     }

@@ -42,24 +42,17 @@ export class JobOverview {
   }
 
   document(more: boolean): JobsDocument {
-    const jobs = this.jobs();
-    return { ...jobs, tables: jobTables(jobs, Date.now()), more };
-  }
-
-  jobs(): Jobs {
     const locks = Array.from(this.#locks, ([name, all]) => ({
       name,
       contenders: all.sort((left, right) => left.token - right.token),
     }));
-    return { locks, schedules: this.#schedules, shares: Array.from(this.#shares, shareDocumentOf) };
+    const jobs = { locks, schedules: this.#schedules, shares: Array.from(this.#shares, shareDocumentOf) };
+    return { ...jobs, tables: jobTables(jobs, Date.now()), more };
   }
 
-  #addToLock(name: string, { value, lease, createRevision: token }: Stored): void {
+  #addToLock(name: string, kv: Stored): void {
     const contenders = this.#locks.get(name) ?? [];
-    contenders.push({
-      who: Buffer.from(value.subarray(0, 100)).toString() || `lease ${lease.toString(16)}`,
-      token,
-    });
+    contenders.push(contenderOf(kv));
     this.#locks.set(name, contenders);
   }
 
@@ -71,6 +64,11 @@ export class JobOverview {
     else share.owners.set(part.join('/'), lease);
     this.#shares.set(name, share);
   }
+}
+
+/** Describes the owner of a lock's key. */
+export function contenderOf({ value, lease, createRevision: token }: Stored): Contender {
+  return { who: Buffer.from(value.subarray(0, 100)).toString() || `lease ${lease.toString(16)}`, token };
 }
 
 function shareDocumentOf([name, { members, owners }]: [string, ShareKeys]): ShareDocument {

@@ -226,7 +226,10 @@ export class Scheduler implements Schedule {
         await this.#work.call(undefined, Object.assign(ownership, { scheduledAt, attempt, isManual }));
         result = { outcome: 'succeeded' };
       } catch (error) {
-        connection.settings.warn(`the run of ${subject} for ${timeOf(run.scheduledAt)} has failed`, error);
+        connection.settings.jobFailed(
+          `the run of ${subject} for ${timeOf(run.scheduledAt)} has failed`,
+          error,
+        );
         result = { outcome: 'failed', error: describeThrown(error).slice(0, 200) };
       }
       scope.end();
@@ -273,11 +276,14 @@ export class Scheduler implements Schedule {
 
   #warnOf({ outcome, scheduledAt, missedThrough, process }: Run): void {
     const { connection, subject } = this.#job;
-    const { warn } = connection.settings;
+    const { jobFailed } = connection.settings;
     if (outcome === 'lost')
-      warn(`the run of ${subject} for ${timeOf(scheduledAt)} is lost`, `${process} has died or was cut off`);
+      jobFailed(
+        `the run of ${subject} for ${timeOf(scheduledAt)} is lost`,
+        `${process} has died or was cut off`,
+      );
     if (missedThrough !== undefined)
-      warn(
+      jobFailed(
         `${subject} has missed its occurrences from ${timeOf(scheduledAt)} through ${timeOf(missedThrough)}`,
         'no process could start them in time, or an earlier run had not ended',
       );

@@ -228,7 +228,7 @@ class Membership {
         while (!signal.aborted) await waitAtMost(Infinity, signal);
       } catch (error) {
         if (!(signal.aborted && isInterruption(error, signal)))
-          this.#job.connection.settings.warn(`the work on ${this.#describe(part)} has failed`, error);
+          this.#job.connection.settings.jobFailed(`the work on ${this.#describe(part)} has failed`, error);
       }
       call.end();
       if (performance.now() - startMs > failurePauseMs.longest) failures = 0;

@@ -239,7 +239,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
     try {
       return await this.#convert(kv);
     } catch (error) {
-      this.#connection.settings.warn('a value is ignored', error);
+      this.#connection.settings.jobFailed('a value is ignored', error);
       return this.#keepsValid ? invalid : undefined;
     }
   }

@@ -108,6 +108,7 @@ export async function* watchRange<Event>(
       outage ??= { sinceMs: performance.now(), hasWarned: false };
       if (!outage.hasWarned && performance.now() - outage.sinceMs > timeoutMs) {
         outage.hasWarned = true;
+        connection.monitor?.failed('UNAVAILABLE', `${subject} is interrupted`);
         warn(`${subject} is interrupted, and continues when the store is back`, error);
       }
     }

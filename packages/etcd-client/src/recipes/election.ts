@@ -121,7 +121,7 @@ async function serve(
       return 'interrupted';
     }
     if (!lock.isHeld && isInterruption(error, lock.signal)) return 'interrupted';
-    connection.settings.warn(`the work under ${subject} has failed`, error);
+    connection.settings.jobFailed(`the work under ${subject} has failed`, error);
     return 'failed';
   }
 }

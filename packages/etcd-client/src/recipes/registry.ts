@@ -194,7 +194,7 @@ class Listing implements Registration {
     try {
       return Boolean(await waitAtMost(this.#ttlMs, signal, Promise.resolve(this.#isReady())));
     } catch (error) {
-      this.#connection.settings.warn(`isReady has failed for ${this.#subject}`, error);
+      this.#connection.settings.jobFailed(`isReady has failed for ${this.#subject}`, error);
       return false;
     }
   }

@@ -170,7 +170,7 @@ export class Lease implements Session {
     if (this.#isLost || this.#renewal.signal.aborted) return;
     this.#isLost = true;
     const subject = `${this.#subject} (lease ${this.id.toString(16)}) is lost`;
-    this.#connection.settings.warn(subject, reason);
+    this.#connection.settings.jobFailed(subject, reason);
     if (!this.outlivesLoss) this.#stopRenewing();
     this.#scope.end(new EtcdError('SESSION_LOST', `${subject}: ${describeThrown(reason)}`));
   }

@@ -1,126 +1,154 @@
 /** Measures for the diagnosis how long callers wait for the holders of locks, and finds schedules that fail. */
-import { JobOverview, scheduleKeys } from '@synod/etcd-client/wire';
+import { contenderOf, isLockKey, recordFormat, scheduleKeys } from '@synod/etcd-client/wire';
 import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
-import type { KvStateMachine } from '../kv/index.js';
-import { keysUnder, lockKeys } from './job-queries.js';
+import { type KeyValue, keyText } from '../kv/index.js';
+import { type SeededKey, seededKey } from '../kv/store/large-map.js';
+import type { Backend } from '../services/backend.js';
+import { FollowedKeys } from './followed-keys.js';
+import { keysWith } from './prefix-requests.js';
 
-type Lock = ReturnType<JobOverview['jobs']>['locks'][number];
+type History = Pick<Occurrences, 'add'>;
 
-/** The queue of a lock. Times come from `performance.now()`. */
-interface Queue {
-  /** The token of the newest holder, and when it was first seen as that. */
-  readonly holder: number;
-  readonly sinceMs: number;
+/** A lock, and its queue at the last sample. Times come from `performance.now()`. */
+interface Lock {
+  readonly name: string;
+  readonly keys: FollowedKeys<ReturnType<typeof contenderOf>>;
+  readonly limit: number;
+  /** Whether a caller has begun to wait since then. It may leave before the next sample. */
+  wasAwaited: boolean;
+  /** The newest holder, when it was first seen as that, and the recent samples in which a waiter had given up on it. */
+  holder?: { readonly token: number | undefined; readonly sinceMs: number; gaveUpAtMs: number[] };
   /** When each waiter was first seen, by its token. */
-  readonly waiters: ReadonlyMap<number, number>;
-  /** The recent samples in which a waiter had given up on this holder. */
-  readonly gaveUpAtMs: readonly number[];
+  waiters?: ReadonlyMap<number, number>;
 }
 
-/** A sample reads at most this many schedules, and this many leases with their keys. */
-const sampled = { schedules: 100, locks: 1_000, valueBytes: 32 * 1024, nameBytes: 1024 };
 /** Time after which a wait for a lock is mentioned, in milliseconds. */
 const noticedMs = 1_500;
 /** Time after which such a wait is too long, and a schedule overdue. */
 const patienceMs = 15_000;
-/** A waiter that leaves within this time has given up. One that stays longer is taken for a standby. */
+/** Time for which a waiter that has given up is remembered. */
 const giveUpMs = 30_000;
-/** A waiter that is seen this soon after the holder may have been there for long. */
-const settledMs = 3_000;
 const repeats = 3;
+/** A larger value is not the record of a schedule, and would take long to parse. */
+const recordBytesMax = 256 * 1024;
+const records = keysWith(Buffer.from(scheduleKeys.record));
 
-/** The locks and schedules in one store. */
+/** The schedules in one store, and the locks that the callers of this node use. It reads no other keys, and no leases. */
 export class JobMonitor {
-  /** The names that are known to be locks, with their numbers of holders. In other queues, candidates may stand by. */
-  readonly #locks = new Map<string, { readonly limit: number; readonly atMs: number }>();
-  #queues = new Map<string, Queue>();
-  #read: { readonly revision: number; readonly jobs: ReturnType<JobOverview['jobs']> } | undefined;
+  readonly #store: Backend;
+  readonly #locks = new Map<SeededKey, Lock>();
+  #records: FollowedKeys<NonNullable<ReturnType<typeof scheduleOf>>> | undefined;
   #startMs: number | undefined;
 
-  /** Records that a key belongs to a lock with `limit` holders. */
-  isLock(key: Uint8Array, limit: number): void {
-    if (this.#locks.size >= sampled.locks || key.length > sampled.nameBytes) return;
-    const text = Buffer.from(key).toString();
-    this.#locks.set(text.slice(0, text.lastIndexOf('/')), { limit, atMs: performance.now() });
+  constructor(store: Backend) {
+    this.#store = store;
+  }
+
+  /** Follows the lock of a contender's key until its queue is empty. The lock has up to `limit` holders. */
+  followLock(key: Uint8Array, limit: number): void {
+    const slash = Buffer.from(key).lastIndexOf('/');
+    const prefix = Buffer.from(key.subarray(0, slash + 1));
+    const summarize = (kv: KeyValue) =>
+      isLockKey(kv) && Buffer.from(kv.key).lastIndexOf('/') === slash ? contenderOf(kv) : undefined;
+    const id = seededKey(keyText(prefix));
+    const known = this.#locks.get(id);
+    const keys = known?.keys ?? new FollowedKeys(this.#store, prefix, summarize);
+    const wasAwaited = keys.summaries.size > limit;
+    this.#locks.set(id, { ...known, name: prefix.toString('utf8', 0, slash), keys, limit, wasAwaited });
   }
 
   /** Adds `lockAwaited`, `lockHeld` and `scheduleFails` to a history while they hold. Returns whether a lock has waiters. */
-  sample(machine: KvStateMachine, history: Occurrences): boolean {
-    const nowMs = performance.now();
-    const { revision } = machine.stats();
-    if (this.#read?.revision !== revision) this.#read = { revision, jobs: readSample(machine) };
-    const { locks, schedules } = this.#read.jobs;
-    this.#queues = new Map(locks.map((lock) => [lock.name, this.#sampleLock(lock, history, nowMs)]));
-    for (const [name, { atMs }] of this.#locks)
-      if (!this.#queues.has(name) && nowMs - atMs > settledMs) this.#locks.delete(name);
+  sample(history: History, nowMs = performance.now()): boolean {
+    let hasWaiters = false;
+    for (const [id, lock] of this.#locks) {
+      const { summaries, reads } = lock.keys;
+      if (reads > 0) continue;
+      hasWaiters ||= summaries.size > lock.limit;
+      if (summaries.size === 0) {
+        this.#store.feed.delete(lock.keys);
+        this.#locks.delete(id);
+      } else if (
+        summaries.size > lock.limit ||
+        lock.wasAwaited ||
+        lock.holder?.gaveUpAtMs.length ||
+        lock.waiters?.size
+      )
+        sampleLock(lock, history, nowMs);
+    }
     this.#startMs ??= nowMs;
     // After a start of the whole cluster, the applications need time to start their schedules.
-    if (nowMs - this.#startMs >= patienceMs) this.#sampleSchedules(schedules, history);
-    return [...this.#locks.keys()].some((name) => this.#queues.get(name)?.waiters.size);
+    if (nowMs - this.#startMs >= patienceMs) this.#sampleSchedules(history);
+    return hasWaiters;
   }
 
-  #sampleSchedules(schedules: ReturnType<JobOverview['jobs']>['schedules'], history: Occurrences): void {
-    for (const { name, nextAt = Date.now(), running, recent } of schedules) {
-      const lateMs = Date.now() - nextAt;
-      const why = running[0] ? `its run in ${running[0].process} has not ended` : 'no process has started it';
-      const failed = recent.slice(0, repeats).filter(({ outcome }) => outcome === 'failed');
-      if (lateMs > patienceMs)
-        history.add(
-          'scheduleFails',
-          () => `the schedule "${name}" is ${formatDuration(lateMs)} overdue: ${why}`,
-        );
-      else if (failed.length === repeats)
-        history.add(
-          'scheduleFails',
-          () => `the last ${repeats} runs of the schedule "${name}" have failed: ${failed[0]?.error}`,
-        );
+  /** Returns for how many seconds the schedule that is furthest behind has been due. */
+  overdueSeconds(nowMs: number): number {
+    return this.#schedules().reduce((most, { nextAt = nowMs }) => Math.max(most, nowMs - nextAt), 0) / 1000;
+  }
+
+  #sampleSchedules(history: History): void {
+    const nowMs = Date.now();
+    for (const { name, nextAt = nowMs, runsIn, error } of this.#schedules()) {
+      const isOverdue = nowMs - nextAt > patienceMs;
+      if (!isOverdue && error === undefined) continue;
+      const why = runsIn === undefined ? 'no process has started it' : `its run in ${runsIn} has not ended`;
+      history.add('scheduleFails', () =>
+        isOverdue
+          ? `the schedule "${name}" is ${formatDuration(nowMs - nextAt)} overdue: ${why}`
+          : `the last ${repeats} runs of the schedule "${name}" have failed: ${error}`,
+      );
+      return;
     }
   }
 
-  #sampleLock({ name, contenders }: Lock, history: Occurrences, nowMs: number): Queue {
-    const known = this.#locks.get(name);
-    const { limit = 1 } = known ?? {};
-    const holder = contenders.slice(0, limit).at(-1)?.token ?? 0;
-    const earlier = this.#queues.get(name);
-    const waiters = new Map(
-      contenders.slice(limit).map(({ token }) => [token, earlier?.waiters.get(token) ?? nowMs]),
-    );
-    const before = earlier?.holder === holder ? earlier : undefined;
-    const sinceMs = before?.sinceMs ?? nowMs;
-    const isBrief = (atMs: number) => known || (atMs - sinceMs > settledMs && nowMs - atMs < giveUpMs);
-    const gaveUpAtMs = before?.gaveUpAtMs.filter((atMs) => nowMs - atMs < giveUpMs) ?? [];
-    if ([...(before?.waiters ?? [])].some(([token, atMs]) => !waiters.has(token) && isBrief(atMs)))
-      gaveUpAtMs.push(nowMs);
-    const [firstMs = nowMs] = known ? waiters.values() : [];
-    const waitedMs = nowMs - firstMs;
-    const describe = () => {
-      const fate =
-        waitedMs > noticedMs
-          ? `the first of ${waiters.size} in its queue has waited ${formatDuration(waitedMs)}`
-          : 'others leave its queue';
-      return `"${name}" has been held by ${contenders[0]?.who} for at least ${formatDuration(nowMs - sinceMs)}, and ${fate}`;
-    };
-    if (waitedMs > patienceMs || (nowMs - sinceMs >= patienceMs && gaveUpAtMs.length >= repeats))
-      history.add('lockHeld', describe);
-    else if (waitedMs > noticedMs || (known && gaveUpAtMs.includes(nowMs)))
-      history.add('lockAwaited', describe);
-    return { holder, sinceMs, waiters, gaveUpAtMs };
+  /** Follows the records only once there is one, because writes are faster while the feed has no subscriber. */
+  #schedules() {
+    if (this.#records === undefined && this.#store.machine.range({ countOnly: true, ...records }).count > 0)
+      this.#records = new FollowedKeys(this.#store, records.key, scheduleOf);
+    return [...(this.#records?.summaries.values() ?? [])];
   }
 }
 
-function readSample(machine: KvStateMachine): ReturnType<JobOverview['jobs']> {
-  const overview = new JobOverview();
-  const sources = [
-    [keysUnder(machine, scheduleKeys.record), sampled.schedules],
-    // A part of the leases could lack the holders.
-    [machine.leaseCount > sampled.locks ? [] : lockKeys(machine), Number.POSITIVE_INFINITY],
-  ] as const;
-  for (const [keys, most] of sources) {
-    let count = 0;
-    for (const kv of keys) {
-      if (count++ === most) break;
-      if (kv !== undefined && kv.value.length <= sampled.valueBytes) overview.add(kv);
-    }
+function sampleLock(lock: Lock, history: History, nowMs: number): void {
+  const { name, keys, limit, waiters: earlier } = lock;
+  const queue = [...keys.summaries.values()].sort((left, right) => left.token - right.token);
+  const waiters = new Map(queue.slice(limit).map(({ token }) => [token, earlier?.get(token) ?? nowMs]));
+  const token = queue.slice(0, limit).at(-1)?.token;
+  if (!lock.holder || lock.holder.token !== token) lock.holder = { token, sinceMs: nowMs, gaveUpAtMs: [] };
+  else if (
+    (lock.wasAwaited && waiters.size === 0) ||
+    [...(earlier?.keys() ?? [])].some((each) => !waiters.has(each))
+  )
+    lock.holder.gaveUpAtMs.push(nowMs);
+  lock.holder.gaveUpAtMs = lock.holder.gaveUpAtMs.filter((atMs) => nowMs - atMs < giveUpMs);
+  lock.waiters = waiters;
+  lock.wasAwaited = false;
+  const { sinceMs, gaveUpAtMs } = lock.holder;
+  const [firstMs = nowMs] = waiters.values();
+  const waitedMs = nowMs - firstMs;
+  const describe = () => {
+    const fate =
+      waitedMs > noticedMs
+        ? `the first of ${waiters.size} in its queue has waited ${formatDuration(waitedMs)}`
+        : 'others leave its queue';
+    return `"${name}" has been held by ${queue[0]?.who} for at least ${formatDuration(nowMs - sinceMs)}, and ${fate}`;
+  };
+  if (waitedMs > patienceMs || (nowMs - sinceMs >= patienceMs && gaveUpAtMs.length >= repeats))
+    history.add('lockHeld', describe);
+  else if (waitedMs > noticedMs || gaveUpAtMs.includes(nowMs)) history.add('lockAwaited', describe);
+}
+
+/** Summarizes the record of a schedule. It has an `error` if its latest runs have all failed. */
+function scheduleOf({ key, value }: KeyValue) {
+  if (value.length > recordBytesMax) return undefined;
+  try {
+    const { nextAt, running, recent } = recordFormat.decode(value);
+    const failed = recent.slice(0, repeats).filter(({ outcome }) => outcome === 'failed');
+    const error = failed.length === repeats ? String(failed[0]?.error) : undefined;
+    const name = Buffer.from(key).toString('utf8', records.key.length);
+    return { name, nextAt, runsIn: running[0] && String(running[0].process), error };
+  } catch {
+    // Another program has written the key.
+    return undefined;
   }
-  return overview.jobs();
 }

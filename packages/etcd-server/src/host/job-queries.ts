@@ -1,7 +1,7 @@
 /** What a node tells operators about the locks, schedules and shares of its clients. Each query limits its work. */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/core/toolkit';
-import { JobOverview, type JobsDocument, scheduleKeys } from '@synod/etcd-client/wire';
+import { JobOverview, type JobsDocument } from '@synod/etcd-client/wire';
 import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '../kv/index.js';
 
 /** A query stops after this many bytes. Each key and each lease counts as some more. */
@@ -22,18 +22,6 @@ export function* readJobs(machine: KvStateMachine): Steps<JobsDocument> {
   return overview.document(false);
 }
 
-/** Returns for how many seconds the schedule that is furthest behind has been due. It runs at each scrape, so it parses no JSON. */
-export function overdueSeconds(machine: KvStateMachine, nowMs: number): number {
-  let [dueMs, bytes] = [nowMs, 0];
-  for (const kv of keysUnder(machine, scheduleKeys.record)) {
-    const nextAt = /"nextAt":(\d+)/.exec(Buffer.from(kv.value).toString('latin1'))?.[1];
-    dueMs = Math.min(dueMs, Number(nextAt ?? nowMs));
-    bytes += costOf(kv);
-    if (bytes > budget.bytes) break;
-  }
-  return (nowMs - dueMs) / 1000;
-}
-
 /** Reads the keys with a prefix in small pages. */
 export function* keysUnder(machine: KvStateMachine, prefix: string | Uint8Array, keysOnly = false) {
   const rangeEnd = prefixRangeEnd(prefix);
@@ -47,7 +35,7 @@ export function* keysUnder(machine: KvStateMachine, prefix: string | Uint8Array,
 }
 
 /** Also yields `undefined` for each lease, so that the caller can pause. */
-export function* lockKeys(machine: KvStateMachine): Generator<KeyValue | undefined> {
+function* lockKeys(machine: KvStateMachine): Generator<KeyValue | undefined> {
   for (const { id } of machine.leases()) {
     yield undefined;
     for (const key of machine.leaseKeys(id, keysPerLeaseMax))

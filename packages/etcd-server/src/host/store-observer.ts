@@ -31,7 +31,7 @@ import { appliedFiles } from './applied-files.js';
 import { CallMetrics } from './call-traffic.js';
 import { describeCommand } from './command-summary.js';
 import { JobMonitor } from './job-monitor.js';
-import { overdueSeconds, readJobs } from './job-queries.js';
+import { readJobs } from './job-queries.js';
 import { deletePrefix, listPrefix } from './prefix-requests.js';
 import { throwAsRestError } from './root-login.js';
 
@@ -60,10 +60,10 @@ export class StoreObserver extends NodeObserver {
   readonly callers = {
     failed: (code: string, message: string, address?: string) =>
       this.traffic.refusal(code, address, () => message),
-    isLock: (key: Uint8Array, limit: number) => this.#jobs.isLock(key, limit),
+    followLock: (key: Uint8Array, limit: number) => this.#jobs?.followLock(key, limit),
   };
   port: ObservedPort | undefined;
-  readonly #jobs = new JobMonitor();
+  #jobs: JobMonitor | undefined;
   readonly #options: ObserverOptions;
   #store: OpenStore | undefined;
   /** Known before the node is open. */
@@ -93,6 +93,7 @@ export class StoreObserver extends NodeObserver {
   attachStore(store: OpenStore): void {
     this.attach(store.node, store.server.backend.settings);
     this.#store = store;
+    this.#jobs = new JobMonitor(store.server.backend);
     store.server.backend.monitor = this.callers;
     if (this.isProgram) this.#saveNames(store);
   }
@@ -192,7 +193,7 @@ export class StoreObserver extends NodeObserver {
       synod_kv_alarm: Object.keys(alarmMessages).map((name) => [name, hasAlarm(machine, name)]),
       synod_kv_revision: revision,
       synod_kv_compact_revision: machine.compactRevision,
-      synod_schedule_overdue_seconds: overdueSeconds(machine, Date.now()),
+      synod_schedule_overdue_seconds: this.#jobs?.overdueSeconds(Date.now()),
       synod_client_watches: server.watchService.watches,
       synod_client_watch_streams_behind: server.watchService.slowClients.length,
       etcd_server_version: [[reportedVersion, 1]],
@@ -241,7 +242,7 @@ export class StoreObserver extends NodeObserver {
     const full = this.port?.protocols.describeFull();
     if (full !== undefined) this.callers.failed('TOO_MANY_STREAMS', full);
     const { isReady = false, applied } = this.#store?.node.status() ?? {};
-    const hasWaiters = isReady && applied !== undefined && this.#jobs.sample(this.#opened().machine, history);
+    const hasWaiters = isReady && applied !== undefined && this.#jobs?.sample(history);
     return hasWaiters || full !== undefined;
   }
 
@@ -287,7 +288,7 @@ export class StoreObserver extends NodeObserver {
   #programStatus({ addresses }: NodeStatusDocument): Partial<NodeStatusDocument> {
     const server = this.#store?.server;
     return {
-      addresses: { ...addresses, client: this.port?.urls[0] ?? '' },
+      addresses: { ...addresses, client: addresses.client || (this.port?.urls[0] ?? '') },
       memberId: this.#options.program === 'etcd' ? this.id : undefined,
       members: this.#store?.node.status().engine.membership.members.map(({ id }) => ({
         id,

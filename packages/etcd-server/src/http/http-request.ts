@@ -1,6 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { parseChoice, parseInteger } from '@synod/core/toolkit';
+import { parseChoice, parseIntegerText } from '@synod/core/toolkit';
 import { parseJson, RestError } from './rest-errors.js';
 
 /** The parts of a request's target. They are not decoded or normalized. */
@@ -114,9 +114,7 @@ const timeoutMsMax = 60_000;
 export function readTimeoutMs(request: HttpRequest): number {
   const header = request.header('synod-timeout-ms');
   const timeoutMs =
-    header === undefined
-      ? timeoutMsDefault
-      : parseInteger(Number(header), 'Synod-Timeout-Ms', 1, timeoutMsMax);
+    header === undefined ? timeoutMsDefault : parseIntegerText(header, 'Synod-Timeout-Ms', 1, timeoutMsMax);
   return Math.max(1, timeoutMs - request.waitedMs);
 }
 

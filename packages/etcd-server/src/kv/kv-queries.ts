@@ -132,11 +132,6 @@ export abstract class KvQueries {
     };
   }
 
-  /** Number of leases. */
-  get leaseCount(): number {
-    return this.store.leases.granted.size;
-  }
-
   /** Returns the ids of all leases, in the order in which they were granted. */
   *leaseIds(): Iterable<bigint> {
     for (const { id } of this.store.leases.granted) yield id;

@@ -35,8 +35,8 @@ export class Backend {
   monitor:
     | {
         failed(code: string, message: string, address?: string): void;
-        /** A key belongs to a lock with `limit` holders, and not to an election, whose candidates wait on purpose. */
-        isLock(key: Uint8Array, limit: number): void;
+        /** Reports the key of a lock with `limit` holders. Not for an election, whose candidates wait on purpose. */
+        followLock(key: Uint8Array, limit: number): void;
       }
     | undefined;
   readonly #memberId: bigint;
@@ -97,8 +97,13 @@ export class Backend {
     space?: 'quota' | 'frees',
   ): Promise<KvResult> {
     const { access, settings } = this;
-    if (call.requestBytes > settings.requestBytesMax) {
-      const reason = `the request has ${call.requestBytes} bytes, but at most ${settings.requestBytesMax} are allowed: store large values in parts`;
+    const neverFits = space === 'quota' && call.requestBytes > settings.quotaBytes;
+    // etcd raises its alarm even for such a write, which stops the writes of all other clients.
+    if (call.requestBytes > settings.requestBytesMax || (neverFits && settings.autoDisarm)) {
+      const limit = neverFits
+        ? `the quota of the whole store is ${settings.quotaBytes}: store less, or raise the quota`
+        : `at most ${settings.requestBytesMax} are allowed: store large values in parts`;
+      const reason = `the request has ${call.requestBytes} bytes, but ${limit}`;
       throw new CommandRefusedError('REQUEST_TOO_LARGE', reason);
     }
     // A diverged node must refuse writes too, because even a forwarded command gets its result from the local state.
@@ -110,7 +115,8 @@ export class Backend {
       if (this.exceedsQuota(call.requestBytes)) {
         if (!this.hasAlarm('NOSPACE')) this.refusedBytes = call.requestBytes;
         await this.setAlarm('NOSPACE', true);
-        const reason = `the write would exceed the quota of ${settings.quotaBytes} bytes: ${this.#spaceRemedy}`;
+        const remedy = neverFits ? 'raise the quota, and run "synod alarm disarm"' : this.#spaceRemedy;
+        const reason = `the write would exceed the quota of ${settings.quotaBytes} bytes: ${remedy}`;
         throw new CommandRefusedError('NO_SPACE', reason);
       }
     }

@@ -105,7 +105,7 @@ async function acquire(
       const query = () => machine.rangeInSteps({ ...range, maxCreateRevision: rev - 1, sort, limit: 1 });
       const [predecessor] = (await backend.pacer.run(call, query)).kvs;
       if (predecessor === undefined) break;
-      if (isLock) backend.monitor?.isLock(key, 1);
+      if (isLock) backend.monitor?.followLock(key, 1);
       // Either key may have been deleted during the query.
       if (exists() && machine.get(predecessor.key)?.createRevision === predecessor.createRevision)
         await nextChange(backend, [predecessor.key, key], call.signal);

@@ -159,9 +159,9 @@ export class WatchService {
   #noticeLock({ key, filters }: Wire<'WatchCreateRequest'>, call: Call): void {
     const { machine, monitor } = this.#backend;
     const limit = Number(call.metadata(lockLimitName));
-    if (limit >= 1) return monitor?.isLock(key, limit);
-    const kv = filters.length === 0 && key.length > 0 ? machine.get(key) : undefined;
-    if (kv?.value.length === 0 && isLockKey(kv)) monitor?.isLock(key, 1);
+    const kv = (limit >= 1 || filters.length === 0) && key.length > 0 ? machine.get(key) : undefined;
+    if (kv && (limit >= 1 || kv.value.length === 0) && isLockKey(kv))
+      monitor?.followLock(key, Math.max(limit || 1, 1));
   }
 
   #planCatchUp(): void {

@@ -1,0 +1,53 @@
+/** Keeps a summary of each key with a prefix. It reads them once, in slices, and then only those that change. */
+import type { Steps } from '@synod/core';
+import { isStepFull } from '@synod/core/toolkit';
+import { type Change, intervalOf, type KeyValue, keyText } from '../kv/index.js';
+import { type SeededKey, seededKey } from '../kv/store/large-map.js';
+import type { Backend } from '../services/backend.js';
+import { inSlices } from '../slices.js';
+import type { Subscriber } from '../watch/change-feed.js';
+import { keysUnder } from './job-queries.js';
+import { keysWith } from './prefix-requests.js';
+
+/** Follows the keys until it is deleted from the feed of the store. */
+export class FollowedKeys<Summary> implements Subscriber {
+  readonly interval: Subscriber['interval'];
+  readonly summaries = new Map<SeededKey, Summary>();
+  /** Number of full reads in progress. Until they end, summaries are missing. */
+  reads = 0;
+  readonly #store: Backend;
+  readonly #prefix: Uint8Array;
+  readonly #summarize: (kv: KeyValue) => Summary | undefined;
+
+  /** @param summarize - Returns `undefined` to ignore a key. Must not throw. */
+  constructor(store: Backend, prefix: Uint8Array, summarize: (kv: KeyValue) => Summary | undefined) {
+    [this.#store, this.#prefix, this.#summarize] = [store, prefix, summarize];
+    this.interval = intervalOf(keysWith(prefix));
+    store.feed.add(this);
+    this.onGap();
+  }
+
+  *onChanges(_revision: number, changes: readonly Change[]): Steps<void> {
+    for (const change of changes) yield* this.#read([change.type === 'put' ? change.kv : change]);
+  }
+
+  onGap(): void {
+    const { machine, scheduler } = this.#store;
+    this.summaries.clear();
+    this.reads++;
+    const end = () => this.reads--;
+    // The read fails if the store is closed meanwhile.
+    inSlices(scheduler, this.#read(keysUnder(machine, this.#prefix, true))).then(end, end);
+  }
+
+  /** Reads the current versions, so that the order of changes and full reads does not matter. */
+  *#read(keys: Iterable<Pick<KeyValue, 'key'>>): Steps<void> {
+    for (const { key } of keys) {
+      const kv = this.#store.machine.get(key);
+      const summary = kv && this.#summarize(kv);
+      if (summary === undefined) this.summaries.delete(seededKey(keyText(key)));
+      else this.summaries.set(seededKey(keyText(key)), summary);
+      if (isStepFull(key.length + (kv?.value.length ?? 0))) yield;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** The monitor sees all locks and schedules of a large store, and reads only what changes. */
+
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { memoryPlatform } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { encodeTransaction } from '../kv/index.js';
+import { JobMonitor } from './job-monitor.js';
+import { StoreHost } from './store-host.js';
+
+const patience = { timeout: 20_000 };
+
+async function start() {
+  const network = new MemoryNetwork({ clusterId: 'c', defer: setImmediate });
+  const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
+  const host = new StoreHost({ id: 'n1', settings: parseSettings({}, 'store') });
+  const { node, machine, server } = await host.open({ platform });
+  onTestFinished(() => node.stop());
+  const { kv, feed } = server.backend;
+  const monitor = new JobMonitor(server.backend);
+  let nowMs = 0;
+  const write = async (transaction: Parameters<typeof encodeTransaction>[0]) => {
+    await kv.write(() => encodeTransaction(transaction), {});
+    await expect.poll(() => feed.isCurrent, patience).toBe(true);
+  };
+  return {
+    ...{ monitor, machine, feed },
+    grant: (id: number) =>
+      kv.control(() => ({ type: 'grantLease', lease: { id: BigInt(id), ttlSeconds: 600 } })),
+    put: (key: string, value = '', lease = 0n) => write({ success: [{ type: 'put', key, value, lease }] }),
+    remove: (key: string) => write({ success: [{ type: 'deleteRange', key }] }),
+    /** Returns what the monitor reports four seconds later. */
+    sample: () => {
+      const lines: string[] = [];
+      nowMs += 4_000;
+      monitor.sample({ add: (kind, describe) => lines.push(`${kind}: ${describe()}`) }, nowMs);
+      return lines.join('\n');
+    },
+  };
+}
+
+function recordDueAt(nextAt: number): string {
+  const runs = {
+    queued: [],
+    running: [],
+    recent: [],
+    counts: { succeeded: 0, failed: 0, lost: 0, missed: 0 },
+  };
+  return JSON.stringify({ expression: '@daily', timeZone: 'UTC', doneThrough: 0, nextAt, ...runs });
+}
+
+test('finds one lock among 1,500 leases and the last of 300 schedules, and does not read them again', async () => {
+  const { monitor, machine, grant, put, remove, sample } = await start();
+  const tomorrow = recordDueAt(Date.now() + 86_400_000);
+  await Promise.all(Array.from({ length: 1_500 }, (_, at) => grant(at + 1)));
+  await Promise.all(Array.from({ length: 299 }, (_, at) => put(`synod/schedules/${at}`, tomorrow)));
+  await put('synod/schedules/foreign', 'no record');
+  await put('synod/schedules/last', recordDueAt(1_000));
+  await put('orders/2', 'worker', 2n);
+  monitor.followLock(Buffer.from('orders/2'), 1);
+  await put('orders/1', '', 1n);
+  await expect
+    .poll(sample, patience)
+    .toMatch(/lockHeld: "orders" has been held by worker.*\n.*"last" is .* overdue/);
+  expect(monitor.overdueSeconds(61_000)).toBe(60);
+
+  const [get, range] = [vi.spyOn(machine, 'get'), vi.spyOn(machine, 'range')];
+  await put('unrelated');
+  await put('synod/schedules/last', tomorrow);
+  await remove('orders/2');
+  expect(sample()).toBe('');
+  expect(get.mock.calls.map(([key]) => Buffer.from(key).toString())).toEqual([
+    'synod/schedules/last',
+    'orders/2',
+  ]);
+  expect(range).not.toHaveBeenCalled();
+});
+
+test.each(['after', 'before'])(
+  'reports waiters that keep giving up %s a sample, and then unsubscribes',
+  async (when) => {
+    const { monitor, feed, grant, put, remove, sample } = await start();
+    const [added, deleted] = [vi.spyOn(feed, 'add'), vi.spyOn(feed, 'delete')];
+    await Promise.all([1, 2].map(grant));
+    await put('orders/1', '', 1n);
+    const giveUp = async () => {
+      await put('orders/2', '', 2n);
+      monitor.followLock(Buffer.from('orders/2'), 1);
+      if (when === 'after') sample();
+      await remove('orders/2');
+      return sample();
+    };
+    await expect.poll(giveUp, patience).toMatch(/lockHeld: .* others leave its queue/);
+    await remove('orders/1');
+    expect(sample()).toBe('');
+    expect(added).toHaveBeenCalledOnce();
+    expect(deleted).toHaveBeenCalledOnce();
+  },
+);
