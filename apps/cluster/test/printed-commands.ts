@@ -5,8 +5,14 @@ import { waitFor } from '@synod/testing/processes';
 import { expect } from 'vitest';
 import { readJson, runSynod } from './cluster-process.js';
 
+/** Returns the first command of a name that a text contains, up to a quote, `&&` or the end of the sentence. */
+export function printed(name: string, text: string | undefined): string {
+  const found = new RegExp(`synod ${name}.*?(?=["\`]| &&|\\.?$|\\. )`, 'm').exec(text ?? '');
+  return found?.[0] ?? expect.fail(`"synod ${name}" is not in: ${text}`);
+}
+
 /**
- * Runs the first command of a name that a text contains, up to a quote, `&&` or the end of the sentence. Returns its output.
+ * Runs a command that {@link printed} finds. Returns its output.
  *
  * @param more - Arguments that the operator's environment supplies, such as the endpoint.
  */
@@ -15,10 +21,7 @@ export async function runPrinted(
   text: string | undefined,
   ...more: readonly string[]
 ): Promise<string> {
-  const [, line = ''] =
-    new RegExp(`synod (${name}.*?)(?:"| &&|\\.?$|\\. )`, 'm').exec(text ?? '') ??
-    expect.fail(`"synod ${name}" is not in: ${text}`);
-  const { code, stdout, stderr } = await runSynod([...line.split(' '), ...more]);
+  const { code, stdout, stderr } = await runSynod([...printed(name, text).split(' ').slice(1), ...more]);
   expect(code, stderr).toBe(0);
   return stdout;
 }

@@ -7,8 +7,9 @@ import type { ExplainDocument } from '@synod/telemetry';
 import { cleanUp, eventually, waitFor } from '@synod/testing/processes';
 import { issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, test } from 'vitest';
-import { compose, type Deployment, kubernetes } from './deployment-files.js';
+import { compose, type Deployment, kubernetes, type NodeSetting, systemd } from './deployment-files.js';
 import { founders, type Running, requireSite, Site, stepsOf } from './deployment-site.js';
+import { printed } from './printed-commands.js';
 import { repository } from './virtual-network.js';
 
 const long = { timeout: 600_000 };
@@ -30,8 +31,8 @@ test.for([
     if (!isApplication) await site.monitor();
     const writers = [site.write()];
     const [renew = ''] = await stepsOf('rotation', 'Renew the certificates');
-    const printed = await remedyFor(site, /expires within/);
-    await reload(site, nodes, isApplication ? renew : printed.replace('DIR', 'secrets'));
+    const advice = await remedyFor(site, /expires within/);
+    await reload(site, nodes, isApplication ? renew : advice.replace('DIR', 'secrets'));
     await expect
       .poll(() =>
         site.operate('synod explain --json').then((text) => JSON.stringify(JSON.parse(text).findings)),
@@ -66,12 +67,7 @@ test(
   long,
   async (context) => {
     requireSite(context);
-    const shipped = compose(false);
-    const launch: Deployment['launch'] = (node) => {
-      const given = shipped.launch(node);
-      return { ...given, env: { ...given.env, SYNOD_QUOTA_BYTES: '3500000' } };
-    };
-    const site = await Site.create({ ...shipped, launch });
+    const site = await Site.create(withVariables(compose(false), { SYNOD_QUOTA_BYTES: '3500000' }));
     await start(site);
     const fill = 'for key in 1 2 3 4; do head -c 1000000 /dev/zero | synod put sessions/$key -; done';
     await expect(site.operate(fill)).rejects.toThrow('delete keys; writes then resume by themselves');
@@ -83,7 +79,7 @@ test(
     await site.operate(remedy);
 
     await site.operate('synod export --freeze frozen.db');
-    await site.operate(await remedyFor(site, /frozen/i));
+    await site.operate(printed('export', await remedyFor(site, /frozen/i)));
     await site.operate('synod put color blue');
 
     const alerts = await fs.readFile(`${repository}/packages/telemetry/generated/alerts.yml`, 'utf8');
@@ -125,6 +121,143 @@ test(
   },
 );
 
+test.for([compose, kubernetes].map((read) => ({ name: read.name, read })))(
+  'the remedy for a diverged node works with $name',
+  long,
+  async ({ read }, context) => {
+    requireSite(context);
+    const site = await startDiverged(read(false));
+    await site.operate(printed('resync', await adviceOn(site, /data of n3 differs/)));
+    const get = `synod get lost --stale --endpoint https://${site.deployment.host(2)}:8701`;
+    expect(await eventually(() => site.operate(get))).toBe('value');
+  },
+);
+
+test('the remedy for the alarm CORRUPT works through the gateway', long, async (context) => {
+  requireSite(context);
+  const site = await startDiverged(withVariables(compose(false), { SYNOD_CORRUPT_ALARM: 'true' }));
+  const advice = await adviceOn(site, /On all nodes, the alarm CORRUPT/);
+  expect(await site.operate(printed('alarm list', advice))).toBe('CORRUPT of n3: active\n');
+  for (const command of [printed('member remove', advice), printed('alarm disarm', advice)])
+    await eventually(() =>
+      site.operate(`SYNOD_ENDPOINT=https://db1:8701 ${command.replace('MEMBER', 'n3')}`),
+    );
+  expect(await eventually(() => site.operate('synod get lost'))).toBe('value');
+});
+
+test('the remedies for a removed node and for a lost disk work under systemd', long, async (context) => {
+  requireSite(context);
+  const site = await Site.create(systemd(false));
+  const [, , third = expect.fail()] = await start(site);
+  await site.operate('synod put color green && synod member remove n3');
+  const outdated = `curl -sS --cacert $SYNOD_CACERT --oauth2-bearer $(cat secrets/current.token) -X DELETE $SYNOD_ENDPOINT/v1/members/n2?ifIndex=1`;
+  const conflict = await eventually(async () =>
+    printed('member list', (await site.operate(outdated)).replaceAll('\\', '')),
+  );
+  expect(await site.operate(conflict)).not.toContain('n3');
+  const add = await eventually(() => printed('member add', third.process.output.replaceAll('\\', '')));
+  await site.operate(add.replace('URL', 'wss://db3.example.org:8751'));
+  await site.admit([third]);
+
+  await site.stop(third);
+  await site.operate('rm -r volume-2/data');
+  const wiped = await site.start(third.setting);
+  await site.publish([wiped]);
+  const { stderr } = await wiped.process.ended;
+  const advice = await adviceOn(site, /empty or different data directory/);
+  await site.operate('sh create-secrets.sh db3.example.org n3-r1 && cp secrets/n3-r1/* secrets/n3');
+  const command = printed('node', stderr).replace('URL', 'https://gateway:8700');
+  const process = wiped.machine.start({ command: ['sh', '-c', `exec ${command}`], cwd: '/etc/synod' });
+  await expect.poll(() => site.operate('synod member list')).toContain('n3-r1');
+  await site.operate(printed('member replace', advice).replace('NEW', 'n3-r1'));
+  await site.admit([{ ...wiped, process }]);
+  expect(await site.operate('synod get color --endpoint https://db3.example.org:8701')).toBe('green');
+});
+
+test(
+  'the remedies for an old copy and for a damaged log work on the volumes of the Pods',
+  long,
+  async (context) => {
+    requireSite(context);
+    const site = await Site.create(kubernetes(false));
+    const [first, second, third = expect.fail()] = await start(site);
+    const refusalOf = async (setting: NodeSetting) => {
+      const node = await site.start(setting);
+      await site.publish([node]);
+      return (await node.process.ended).stderr;
+    };
+    await site.stop(third, first);
+    await site.operate('cp -a volume-2/data old');
+    const again = await site.start(third.setting);
+    await site.admit([again]);
+    // A single disk shows that a write is committed only with a later one.
+    await site.operate('synod put color green && synod put next 1 && synod put last DAMAGE-THIS');
+    await site.stop(again, first);
+    await site.operate('rm -r volume-2/data && mv old volume-2/data');
+    const refusal = await refusalOf(third.setting);
+    const help = await site.operate(printed('wal clear-mark', refusal));
+    const clear = printed('wal clear-mark \\./', help).replace('./synod-data/n1', 'volume-2/data');
+    expect(await site.operate(`${clear} --accept-data-loss`)).toContain('The mark was removed');
+    for (const node of [first, second]) await site.stop(node);
+
+    const [data, log] = ['volume-0/data', 'volume-0/data/wal/00000001.log'];
+    const torn = await site.operate(
+      `rm ${data}/log-end; truncate -s -3 ${log}; ! synod wal verify ${data} 2>&1`,
+    );
+    expect(await site.operate(printed('wal repair', torn).replace('DIR', data))).toContain(
+      'storage is intact',
+    );
+    await site.operate(`sed -i s/DAMAGE-THIS/damage-this/ volume-1/data/wal/00000001.log`);
+    const retired = await site.operate('synod wal repair volume-1/data --discard-acknowledged --yes');
+    await site.operate(printed('backup FILE', retired).replace('DIR', 'volume-1/data'));
+
+    await site.operate(`rm ${log}`);
+    const missing = await refusalOf(first?.setting ?? expect.fail());
+    const restored = await site.operate(printed('restore', missing));
+    const [, cluster = ''] = /restored: (\S+)/.exec(restored) ?? [];
+    await site.operate('for n in 0 1 2; do rm -r volume-$n/data; cp -R DIR/n$((n + 1)) volume-$n/data; done');
+    await site.admit(await site.startAll(founders.map((founder) => ({ ...founder, cluster }))));
+    expect(await site.operate('synod get color')).toBe('green');
+  },
+);
+
+test("the remedies for disabled and unknown faults work on the operator's machine", long, async (context) => {
+  requireSite(context);
+  const site = await Site.create(compose(false));
+  await start(site);
+  const disabled = await site.operate('! synod fault pause n1 2>&1');
+  const local = 'unset SYNOD_ENDPOINT SYNOD_CACERT SYNOD_CLIENT_TOKEN_FILE; export TMPDIR=$HOME;';
+  site.startScript(`${local} exec ${printed('demo', disabled)}`);
+  await eventually(() => site.operate(`${local} synod fault pause n1`));
+  const unknown = await site.operate(`${local} ! synod fault heal n1 2>&1`);
+  expect(await site.operate(`${local} ${printed('fault list', unknown)}`)).toContain('pause-n1');
+});
+
+function withVariables(shipped: Deployment, variables: Readonly<Record<string, string>>): Deployment {
+  const launch: Deployment['launch'] = (node) => {
+    const given = shipped.launch(node);
+    return { ...given, env: { ...given.env, ...variables } };
+  };
+  return { ...shipped, launch };
+}
+
+/** Starts a cluster in which n3 does not apply the write of the key `lost`. */
+async function startDiverged(shipped: Deployment): Promise<Site> {
+  const NODE_OPTIONS = '--import /opt/repository/apps/cluster/test/incident-hooks.mjs';
+  const site = await Site.create(
+    withVariables(shipped, { NODE_OPTIONS, SYNOD_FAULTS: '/var/lib/synod/fault' }),
+  );
+  await site.operate('mkdir volume-2 && touch volume-2/fault.patched');
+  const [first = expect.fail()] = await start(site);
+  await site.balanceTo(first.machine);
+  await site.operate(
+    `touch volume-2/fault.diverge && synod put lost value --endpoint https://${shipped.host(0)}:8701`,
+  );
+  await adviceOn(site, /data of n3 differs/);
+  await site.operate('rm volume-2/fault.diverge');
+  return site;
+}
+
 async function start(site: Site): Promise<Running[]> {
   const nodes = await site.startAll(founders);
   await site.admit(nodes);
@@ -133,11 +266,16 @@ async function start(site: Site): Promise<Running[]> {
 
 /** Waits for a finding, and returns the command with which its advice ends. */
 async function remedyFor(site: Site, cause: RegExp): Promise<string> {
+  return (await adviceOn(site, cause)).replace(/.*run: /, '');
+}
+
+/** Waits for a finding, and returns its advice. */
+async function adviceOn(site: Site, cause: RegExp): Promise<string> {
   const { next } = await waitFor(`the finding ${cause}`, async () => {
     const { findings }: ExplainDocument = JSON.parse(await site.operate('synod explain --json'));
     return findings.find((finding) => cause.test(finding.cause));
   });
-  return next.replace(/.*run: /, '');
+  return next;
 }
 
 /** Runs a script, and waits until every node has loaded its result. */

@@ -65,6 +65,8 @@ export function parseFault(document: unknown): ActiveFault {
   const given = fieldOf(document, 'amount');
   if (range === undefined && given !== undefined)
     throw new InvalidArgumentError(`${type} has no amount: omit it`);
+  if (range !== undefined && given === undefined)
+    throw new InvalidArgumentError(`${type} needs an amount: add an integer from ${range.join(' to ')}`);
   const amount = range && parseInteger(given, `the amount of ${type}`, ...range);
   const id = type === 'partition' ? type : [type, ...nodes].join('-');
   return { id, type, nodes, amount, description: describe(nodes, amount ?? 0) };

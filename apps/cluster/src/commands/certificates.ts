@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { isIP } from 'node:net';
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { ownerOnly, parseInteger } from '@synod/core/toolkit';
+import { ownerOnly, parseIntegerText } from '@synod/core/toolkit';
 import { certificatesIn } from '@synod/node/internal';
 import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import { type Command, Option } from 'commander';
@@ -60,7 +60,7 @@ Keep ca.key secret, because it can be used to create a certificate for any node.
 }
 
 async function createCertificates(flags: CertificateFlags): Promise<void> {
-  const days = parseInteger(Number(flags.days), '--days', 1, authorityDays);
+  const days = parseIntegerText(flags.days, '--days', 1, authorityDays);
   const ids = parseIds(flags.nodes, 'the node in --nodes');
   const authority = await openAuthority(flags);
   const wanted = flags.renew

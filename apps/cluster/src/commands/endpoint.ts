@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import type { EtcdEndpoint } from '@synod/etcd-server/internal';
 import { type Command, Option } from 'commander';
 import { parseUrl } from '../addresses.js';
@@ -83,7 +83,7 @@ export async function withClient<Value>(
 }
 
 function clientOf(flags: EndpointFlags): RestClient {
-  const timeoutMs = parseInteger(Number(flags.timeoutMs), '--timeout-ms', 1, 60_000);
+  const timeoutMs = parseIntegerText(flags.timeoutMs, '--timeout-ms', 1, 60_000);
   return new RestClient(parseEndpoints(flags), timeoutMs, readClientSecurity(flags), flags.user);
 }
 

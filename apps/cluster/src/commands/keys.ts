@@ -1,6 +1,7 @@
 /** `synod put`, `synod get` and `synod del`: write, read and delete keys. */
 
 import { buffer } from 'node:stream/consumers';
+import { InvalidArgumentError } from '@synod/core';
 import type { PrefixPage } from '@synod/etcd-server/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
@@ -27,9 +28,7 @@ export function addKeyCommands(program: Command): void {
   addEndpointFlags(program.command('get <key>').description('print the value of a key'))
     .option('--prefix', 'print all keys that begin with <key>, each followed by a line with its value')
     .addOption(new Option('--keys-only', 'like --prefix, but without the values').implies({ prefix: true }))
-    .addOption(
-      new Option('--stale', 'read the state of one node, which may be out of date').conflicts('prefix'),
-    )
+    .option('--stale', 'read one key from the state of one node, which may be out of date')
     .option('--json', 'print the response as JSON; a list has one line for each key, in base64')
     .addHelpText(
       'after',
@@ -49,6 +48,10 @@ async function put(key: string, value: string, flags: EndpointFlags): Promise<vo
 }
 
 async function get(key: string, flags: KeyFlags): Promise<void> {
+  if (flags.stale && flags.prefix)
+    throw new InvalidArgumentError(
+      '--stale reads one key, but --prefix and --keys-only list keys: omit --stale',
+    );
   const consistency = flags.stale === true ? 'stale' : 'linearizable';
   if (flags.prefix === true) return await withClient(flags, (client) => list(client, key, flags));
   const { document, node } = await withClient(flags, (client) => client.get(key, consistency));

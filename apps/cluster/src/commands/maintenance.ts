@@ -1,7 +1,7 @@
 /** `synod alarm`, `compact`, `log-level` and `resync`: maintenance of a running cluster. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import type { AlarmsDocument } from '@synod/etcd-server/internal/http';
 import type { ResyncDocument } from '@synod/telemetry';
 import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
@@ -35,8 +35,7 @@ async function alarm(action: string | undefined, flags: EndpointFlags): Promise<
 }
 
 async function compact(revision: string | undefined, flags: EndpointFlags): Promise<void> {
-  const query =
-    revision === undefined ? '' : `?revision=${parseInteger(Number(revision), 'the revision', 1)}`;
+  const query = revision === undefined ? '' : `?revision=${parseIntegerText(revision, 'the revision', 1)}`;
   const answer = await requestOnce<{ message: string }>(flags, 'POST', `/v1/compact${query}`, 'message');
   printLine(`compacted: ${answer.document.message}`);
 }

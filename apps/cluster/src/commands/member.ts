@@ -1,5 +1,5 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
-import { parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { parseIntegerText, parseNodeId } from '@synod/core/toolkit';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
@@ -90,7 +90,7 @@ function nodeOf(text: string): { readonly id: string; readonly urls: { readonly 
 }
 
 async function change(flags: ChangeFlags, request: Change): Promise<void> {
-  const waitS = parseInteger(Number(flags.waitS), '--wait-s', 0, 1_000_000);
+  const waitS = parseIntegerText(flags.waitS, '--wait-s', 0, 1_000_000);
   print(await withClient(flags, (client) => complete(client, request, waitS)), flags);
 }
 

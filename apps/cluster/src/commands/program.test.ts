@@ -15,33 +15,29 @@ const fromText = {
   members: ['member replace'],
   move: ['export'],
 };
-/** The commands of findings and alerts that `remedies.test.ts` executes on the shipped deployment. */
+/** Commands that `remedies.test.ts` takes from the printed text too, and executes on the shipped deployment. */
 const onDeployment = [
+  ...Object.values(fromText).flat(),
+  ...['demo', 'fault list', 'member add', 'member list', 'node', 'restore', 'wal clear-mark'],
+];
+/** Commands that it executes there in other ways, such as all commands of the alerts. */
+const others = [
   'certificates',
   'compact',
   'del',
   'explain',
+  'fault',
   'jobs',
   'may-stop',
   'recover-quorum',
   'status',
 ];
-/** Commands that messages only refer to, without a complete command line. They have tests of their own. */
-const referredTo = [
-  'demo',
-  'etcd',
-  'fault',
-  'fault list',
-  'member add',
-  'member list',
-  'node',
-  'restore',
-  'wal clear-mark',
-];
+/** Only the help names it, and not as a remedy. `etcd-command.test.ts` executes it. */
+const referredTo = ['etcd'];
 
 it('messages name only commands and options that exist, and for which there is a test', async () => {
   const program = await createProgram('');
-  const known = [...Object.values(fromText).flat(), ...onDeployment, ...referredTo];
+  const known = [...onDeployment, ...others, ...referredTo];
   const named = new Set<string>();
   for (const [line, text = '', end] of sources().matchAll(
     /(?<![\w$@/.-]|\$ )synod ([a-z](?:\$\{[^}]*\}|[\w =-])*)(.?)/g,
@@ -68,6 +64,8 @@ it('messages name only commands and options that exist, and for which there is a
       expect.soft(words.length - path.length, line).toBeGreaterThanOrEqual(required.length);
   }
   expect([...named].sort()).toEqual(known.sort());
+  for (const name of onDeployment)
+    expect(read('apps/cluster/test/remedies.test.ts')).toContain(`printed('${name}`);
   for (const [file, names] of Object.entries(fromText))
     for (const name of names)
       expect(read(`apps/cluster/test/${file}.test.ts`)).toMatch(new RegExp(`runPrinted\\(\\s*'${name}`));

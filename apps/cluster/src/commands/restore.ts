@@ -1,7 +1,7 @@
 /** `synod restore`: creates a new cluster from a backup, from a snapshot of etcd, or from a running etcd. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseChoice, parseInteger, parseNodeId } from '@synod/core/toolkit';
+import { parseChoice, parseIntegerText, parseNodeId } from '@synod/core/toolkit';
 import { copyFromEtcd, isEtcdSnapshot, KvStateMachine, readEtcdSnapshot } from '@synod/etcd-server/internal';
 import { createCluster, type InitialState, type NewCluster, readBackupHeader } from '@synod/node/backup';
 import { applicationKind } from '@synod/node/internal';
@@ -92,7 +92,7 @@ async function restore(source: string, flags: RestoreFlags): Promise<void> {
 }
 
 function parseNewCluster(flags: RestoreFlags): NewCluster {
-  const count = parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);
+  const count = parseIntegerText(flags.nodes, '--nodes', 1, nodesMax);
   const ids =
     flags.ids === undefined
       ? Array.from({ length: count }, (_, position) => parseNodeId(`n${position + 1}`, '--nodes'))

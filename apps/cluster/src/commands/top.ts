@@ -1,6 +1,6 @@
 /** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
 import { formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
@@ -33,7 +33,7 @@ export function addTopCommand(program: Command): void {
 }
 
 async function top(flags: EndpointFlags & { readonly intervalMs: string }): Promise<void> {
-  const intervalMs = parseInteger(Number(flags.intervalMs), '--interval-ms', 100, 3_600_000);
+  const intervalMs = parseIntegerText(flags.intervalMs, '--interval-ms', 100, 3_600_000);
   await withClient(flags, async (client) => {
     const first = await readDiagnosis(client);
     if (process.stdout.isTTY && process.env.TERM !== 'dumb') return await watch(client, first, intervalMs);

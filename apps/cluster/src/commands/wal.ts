@@ -2,7 +2,7 @@
 
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import { MemberNames } from '@synod/etcd-server/internal';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
@@ -172,7 +172,7 @@ function documentOf({ identity, log, ...rest }: WalInspection): object {
 
 async function dump(directory: string, flags: DumpFlags): Promise<void> {
   const filter = {
-    from: flags.from === undefined ? undefined : parseInteger(Number(flags.from), '--from', 0),
+    from: flags.from === undefined ? undefined : parseIntegerText(flags.from, '--from', 0),
     isForeign: ((await readMachineKind(directory)) ?? storeKind) !== storeKind,
   };
   const names = await MemberNames.read(directory);

@@ -5,7 +5,7 @@
 
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import {
   checkHost,
   gatewayConnections,
@@ -154,7 +154,7 @@ export class Gateway {
       route('GET', '/v1/health', 'anyone', () => this.#health()),
       route('GET', '/v1/cluster', 'operator', () => json(this.#cluster())),
       route('GET', '/v1/cluster/samples', 'operator', ({ query }) => {
-        const sinceMs = parseInteger(Number(query.get('since') ?? 0), 'since', 0);
+        const sinceMs = parseIntegerText(query.get('since') ?? 0, 'since', 0);
         return json({ samples: this.#samples.since(sinceMs) });
       }),
       route('GET', '/v1/cluster/events', 'operator', (request, outgoing) => {

@@ -7,7 +7,7 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/core/toolkit';
 import { RestError, urlOf } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { settingTable } from '@synod/node/internal';
@@ -85,9 +85,8 @@ export interface LocalCluster {
 export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput): Promise<LocalCluster> {
   const { host, data } = flags;
   if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
-  const count =
-    flags.nodes === undefined ? undefined : parseInteger(Number(flags.nodes), '--nodes', 1, nodesMax);
-  const workerCount = parseInteger(Number(flags.workers ?? 0), '--workers', 0, nodesMax);
+  const count = flags.nodes === undefined ? undefined : parseIntegerText(flags.nodes, '--nodes', 1, nodesMax);
+  const workerCount = parseIntegerText(flags.workers ?? 0, '--workers', 0, nodesMax);
   const port = flags.port === undefined ? portDefault : parseHostPort(flags.port, '--port').port;
   const strategy = parseStrategy(flags.strategy);
   const { engine } = (await readFlags('node', formatFlags(flags, sharedSettings))).settings;

@@ -3,7 +3,7 @@
  * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseChoice, parseInteger } from '@synod/core/toolkit';
+import { parseChoice, parseInteger, parseIntegerText } from '@synod/core/toolkit';
 import {
   type Backend,
   type Compare,
@@ -142,7 +142,7 @@ function history(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
 
 function changes(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const prefix = bytesParameter(request, 'prefix');
-  const since = parseInteger(Number(request.query.get('since') ?? 0), 'since', 0);
+  const since = parseIntegerText(request.query.get('since') ?? 0, 'since', 0);
   const query = { prefix, since, limit: readLimit(request) };
   return read(store, request, keysWith(prefix), (machine) => json(changesOf(machine, query)));
 }
@@ -176,7 +176,7 @@ async function read(
 }
 
 function readLimit(request: HttpRequest): number {
-  return parseInteger(Number(request.query.get('limit') ?? 100), 'limit', 1, 10_000);
+  return parseIntegerText(request.query.get('limit') ?? 100, 'limit', 1, 10_000);
 }
 
 function readExpectation(key: Uint8Array, document: object): Compare<Uint8Array> {
