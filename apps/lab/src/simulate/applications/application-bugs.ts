@@ -22,7 +22,7 @@ const bugs: readonly PlantedBug[] = [
   }),
   inStore('loss-not-reported', 'loses a lock without a warning (once in Synod)', {
     file: 'etcd-client/recipes/session.ts',
-    from: 'this.#connection.settings.warn(subject, reason);',
+    from: 'this.#connection.settings.jobFailed(subject, reason);',
     to: '',
   }),
   inStore('one-holder-too-many', 'grants a lock to the first waiter without waiting', {
