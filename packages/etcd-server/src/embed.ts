@@ -1,14 +1,18 @@
 /** A durable store inside the application's own processes. */
 
 import { loadCode } from '@synod/core/toolkit';
+import type { CallOptions } from '@synod/node';
+import { limitTask } from '@synod/node/internal/limit-task';
 import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
 
 /**
  * Opens one node of a durable store in this process. The package `synod` exports the same function, and documents it
  * with its errors and an example.
  */
-export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
-  // Loaded here, so that `startEtcd` does not pay for the telemetry.
-  const { openEmbeddedStore } = await loadCode('the store', () => import('./host/embedded-store.js'));
-  return await openEmbeddedStore(options);
+export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
+  return await limitTask({ what: 'embed', directory: options?.directory }, limits, async (signal) => {
+    // Loaded here, so that `startEtcd` does not pay for the telemetry.
+    const { openEmbeddedStore } = await loadCode('the store', () => import('./host/embedded-store.js'));
+    return await openEmbeddedStore(options, signal);
+  });
 }

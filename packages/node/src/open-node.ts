@@ -1,12 +1,14 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
 import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/core';
 import {
+  onAbort,
   parseArray,
   parseFunction,
   parseFunctions,
   parseObject,
   typedSystemError,
 } from '@synod/core/toolkit';
+import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
 import { loadEngine } from './engines.js';
@@ -19,12 +21,14 @@ import { answerJoin, checkSender, joinCluster } from './members/joining.js';
 import { Probes } from './members/probes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { closePlatform } from './platform.js';
+import { limitTask } from './system/limit-task.js';
 import { PeerProblems } from './waiting-report.js';
 
 /**
  * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as
  * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
  *
+ * @param limits - Time limit and signal of the start. Default: none. A start that exceeds them closes the platform.
  * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or PeersMismatchError when the
  * storage belongs to another node or cluster; the errors of the transport's start; and a SynodError with the code
  * `JOIN_FAILED` when the address in `join` does not answer within 15 seconds. The platform is closed in all these cases.
@@ -36,18 +40,31 @@ import { PeerProblems } from './waiting-report.js';
  * await node.retry(() => node.submit(command));
  * ```
  */
-export async function openNode<Result>(options: NodeOptions<Result>): Promise<ClusterNode<Result>> {
-  const { platform } = parseObject(options, 'options');
-  let opened: ClusterNode<Result> | undefined;
+export async function openNode<Result>(
+  options: NodeOptions<Result>,
+  limits?: CallOptions,
+): Promise<ClusterNode<Result>> {
+  const { id, platform } = parseObject(options, 'options');
+  let starting: Promise<ClusterNode<Result>> | undefined;
   try {
     const settings = parseNodeOptions(options);
     parseFunctions(parseObject(platform, 'platform').storage, 'platform.storage', ['recover', 'close']);
     parseFunctions(platform.transport, 'platform.transport', ['start', 'send', 'close']);
     parseFunction(platform.defer, 'platform.defer');
-    const events = new EventStream(
-      options.id,
-      parseFunctions(platform.clock, 'platform.clock', ['now', 'after']),
-    );
+    const clock = parseFunctions(platform.clock, 'platform.clock', ['now', 'after']);
+    const task = { what: `opening ${id}`, directory: platform.directory, clock };
+    return await limitTask(task, limits, (signal) => (starting = start(options, settings, signal)));
+  } catch (error) {
+    if (starting === undefined) await closePlatform(platform).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function start<Result>(options: NodeOptions<Result>, settings: TimedSettings, signal: AbortSignal) {
+  const { platform } = options;
+  let opened: ClusterNode<Result> | undefined;
+  try {
+    const events = new EventStream(options.id, platform.clock);
     if (options.onEvent !== undefined) events.subscribe(parseFunction(options.onEvent, 'onEvent'));
     const problems = new PeerProblems();
     if (options.onProgress !== undefined)
@@ -58,7 +75,8 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     });
     const choice = await loadEngine(settings.engine);
     const addresses = new AddressBook(options, settings.engine);
-    const { founders, epoch, hasJoined } = await findFounders(options, settings, addresses);
+    const { founders, epoch, hasJoined } = await findFounders(options, settings, addresses, signal);
+    signal.throwIfAborted();
     const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
     const loop = new NodeLoop(
       platform,
@@ -71,20 +89,23 @@ export async function openNode<Result>(options: NodeOptions<Result>): Promise<Cl
     const node = new ClusterNode(loop, options, settings, addresses, problems);
     opened = node;
     node.ended.addEventListener('abort', () => platform.certificates?.close());
+    onAbort(signal, () => loop.stop());
     await loop.open();
     answerRequests(node, loop, addresses, options.joinNeedsAdd === true);
+    // Before the join, because a start that fails must not have changed the cluster.
+    if (settings.backupDirectory !== undefined)
+      await platform.backups?.start(node, settings.backupDirectory).catch((error: unknown) => {
+        throw typedSystemError(error, 'backupDirectory');
+      });
     // This node must run first, because the election of a leader, or the change of its address, may need its vote.
     if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
-      await joinCluster(options, settings.engine, addresses, node);
+      await joinCluster(options, settings.engine, addresses, signal, node);
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
     node.admitted.then(
       () => addresses.startSaving(founders),
       () => undefined,
     );
-    if (settings.backupDirectory !== undefined)
-      await platform.backups?.start(node, settings.backupDirectory).catch((error: unknown) => {
-        throw typedSystemError(error, 'backupDirectory');
-      });
+    signal.throwIfAborted();
     return node;
   } catch (error) {
     // The caller needs the first error, also when it is about a platform that cannot be closed.
@@ -121,6 +142,7 @@ async function findFounders<Result>(
   options: NodeOptions<Result>,
   { engine }: TimedSettings,
   addresses: AddressBook,
+  signal: AbortSignal,
 ): Promise<{
   readonly founders: readonly NodeId[];
   readonly epoch?: Epoch | undefined;
@@ -143,6 +165,6 @@ async function findFounders<Result>(
   const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);
   // The members are saved only after the join was confirmed.
   if (recorded !== undefined && isSameCluster) return { founders: recorded, hasJoined: saved !== undefined };
-  const { founders, epoch, waitsFor } = await joinCluster(options, engine, addresses);
+  const { founders, epoch, waitsFor } = await joinCluster(options, engine, addresses, signal);
   return { founders, epoch, hasJoined: waitsFor === undefined };
 }

@@ -1,8 +1,11 @@
 /** Checks and restores the backups of `embed` and `open`, and recovers their quorum. The code is loaded at the first use. */
-import { type Effect, InvalidArgumentError, type NodeId } from '@synod/core';
-import { loadCode, parseKnown, parseString, typedSystemError } from '@synod/core/toolkit';
-import type { RestorableMachine } from '@synod/node';
+import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { loadCode, parseChoice, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import type { CallOptions } from '@synod/node';
 import type { CreatedCluster, NewCluster, Recovery } from '@synod/node/backup';
+import { limitTask, type Task } from '@synod/node/internal/limit-task';
+
+type Backups = typeof import('@synod/node/backup');
 
 /** Describes a backup. */
 export interface BackupInfo {
@@ -43,6 +46,7 @@ export interface RecoveryOptions {
  * including those from after the backup, provided that the clock of this machine is right. Counters in a machine's state
  * go back. So do the positions of its events, which therefore get a new `epoch`.
  *
+ * @param limits - Time limit and signal. Default: none. After they are exceeded, all directories appear or none.
  * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the directory is not empty. Nothing is created then.
  *
  * @example
@@ -51,13 +55,19 @@ export interface RecoveryOptions {
  * const node = await open({ machine, id: 'n1', directory: 'restored/n1', peers, token, ...restored });
  * ```
  */
-export async function restore(options: RestoreOptions): Promise<RestoredCluster> {
-  const { file } = parseKnown(options, 'options', ['file', 'directory', 'ids', 'cluster', 'engine']);
-  const { machine } = await machineFor(file);
+export async function restore(options: RestoreOptions, limits?: CallOptions): Promise<RestoredCluster> {
+  const { file, directory } = parseKnown(options, 'options', [
+    'file',
+    'directory',
+    'ids',
+    'cluster',
+    'engine',
+  ]);
   const { cluster, engine } = await withBackups(
-    options.directory,
-    (code) => code.restore({ ...options, machine }),
-    'unknown',
+    { what: 'restore', directory },
+    limits,
+    async (code, signal) =>
+      code.restore({ ...options, machine: (await machineFor(code, file)).machine }, { signal }),
   );
   return { cluster, engine };
 }
@@ -67,11 +77,13 @@ export async function restore(options: RestoreOptions): Promise<RestoredCluster>
  *
  * @throws SynodError `BACKUP_DAMAGED`, and InvalidArgumentError when the file is missing.
  */
-export async function verifyBackup(file: string): Promise<BackupInfo> {
-  const { machine, version } = await machineFor(file);
-  const { header, fileBytes } = await withBackups(file, (code) => code.readBackup(file, machine));
-  const { cluster, node, createdMs } = header;
-  return { cluster, node, createdMs, version: version(), bytes: fileBytes };
+export async function verifyBackup(file: string, limits?: CallOptions): Promise<BackupInfo> {
+  return await withBackups({ what: 'verifyBackup', effect: 'none' }, limits, async (code, signal) => {
+    const { machine, version } = await machineFor(code, file);
+    const { header, fileBytes } = await code.readBackup(file, machine, { signal });
+    const { cluster, node, createdMs } = header;
+    return { cluster, node, createdMs, version: version(), bytes: fileBytes };
+  });
 }
 
 /**
@@ -82,37 +94,47 @@ export async function verifyBackup(file: string): Promise<BackupInfo> {
  * **It can lose acknowledged writes**: those that only other nodes have stored. The writes at the end of this node's log
  * take effect, even if they were never acknowledged.
  *
+ * @param limits - Time limit and signal. Default: none. A recovery that has begun to write is completed after them.
  * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum, and a
  * SynodError `STORAGE_LOCKED` when the node is running.
  */
-export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery> {
-  const { dryRun, ...target } = parseKnown(options, 'options', ['directory', 'survivors', 'dryRun']);
+export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptions): Promise<Recovery> {
+  const { dryRun = false, ...target } = parseKnown(options, 'options', ['directory', 'survivors', 'dryRun']);
   const { directory } = target;
-  const recovery = await withBackups(directory, (code) => code.recoverQuorum(target));
-  if (dryRun) return recovery;
-  const kinds = await loadCode('the recovery', () => import('@synod/node/internal'));
-  const kind = await withBackups(directory, () => kinds.readMachineKind(directory));
-  if (kind !== kinds.storeKind && kind !== kinds.applicationKind)
-    throw new InvalidArgumentError(
-      `${directory} contains a state machine of your own: pass it to recoverQuorum of @synod/node/backup`,
-    );
-  const machine = kind === kinds.storeKind ? await emptyStore() : await emptyMachine();
-  return await withBackups(directory, (code) => code.recoverQuorum({ ...target, machine }), 'unknown');
+  const effect = parseChoice(dryRun, 'dryRun', [true, false]) ? 'none' : 'unknown';
+  return await withBackups({ what: 'recoverQuorum', directory, effect }, limits, async (code, signal) => {
+    const recovery = await code.recoverQuorum(target, { signal });
+    if (dryRun) return recovery;
+    const kinds = await loadCode('the recovery', () => import('@synod/node/internal'));
+    const kind = await kinds.readMachineKind(directory);
+    if (kind !== kinds.storeKind && kind !== kinds.applicationKind)
+      throw new InvalidArgumentError(
+        `${directory} contains a state machine of your own: pass it to recoverQuorum of @synod/node/backup`,
+      );
+    const machine = kind === kinds.storeKind ? await emptyStore() : await emptyMachine();
+    return await code.recoverQuorum({ ...target, machine }, { signal });
+  });
 }
 
-/** Loads the code for backups, and runs an operation on a path. `effect` is that of an error of the file system. */
+/** Loads the code for backups, and runs a task within limits. An error of the file system has the effect of the task. */
 async function withBackups<Value>(
-  path: string,
-  use: (code: typeof import('@synod/node/backup')) => Promise<Value>,
-  effect?: Effect,
+  task: Task,
+  limits: CallOptions | undefined,
+  use: (code: Backups, signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
-  const code = await loadCode('the code for backups', () => import('@synod/node/backup'));
-  return await use(code).catch((error: unknown) => Promise.reject(typedSystemError(error, path, effect)));
+  const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+  return await limitTask(task, limits, async (signal) => use(await load(), signal)).catch(
+    (error: unknown) => {
+      throw typedSystemError(error, task.directory ?? 'the backup', task.effect ?? 'unknown');
+    },
+  );
 }
 
 /** Returns a state machine that can read a backup, and the version of the state once it has read it. */
-async function machineFor(file: string): Promise<{ machine: RestorableMachine; version(): number }> {
-  const { machineKind } = await withBackups(parseString(file, 'file'), (code) => code.readBackupHeader(file));
+async function machineFor(code: Backups, file: string) {
+  const { machineKind } = await code.readBackupHeader(file).catch((error: unknown) => {
+    throw typedSystemError(error, file);
+  });
   if (machineKind === 'kv') return { machine: await emptyStore(), version: () => 0 };
   if (machineKind === '')
     throw new InvalidArgumentError(

@@ -2,6 +2,10 @@
 
 import { loadCode } from '@synod/core/toolkit';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '@synod/etcd-server';
+import type { CallOptions } from '@synod/node';
+import { limitTask } from '@synod/node/internal/limit-task';
+
+const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/internal/embed'));
 
 /**
  * Opens one node of a durable store in this process, with a client for keys, cron jobs, locks, leader election and service
@@ -11,6 +15,7 @@ import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '@sy
  * While the store is open, another call with equal options returns it again, so the call survives a hot reload. The functions
  * among the options remain those of the first call.
  *
+ * @param limits - Time limit and signal of the start alone. Default: none. A start that exceeds them releases its directory and ports.
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with one of these codes: `UNPROTECTED` when other
  * machines could connect without credentials, `LISTEN_FAILED`, `STORAGE_LOCKED` when another process uses the directory,
  * `IDENTITY_MISMATCH` when it belongs to another node or cluster, and `JOIN_FAILED`.
@@ -22,12 +27,10 @@ import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '@sy
  * await store.client.lead('scheduler', ({ signal, token }) => runJobs(signal, token));
  * ```
  */
-export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
-  const { openEmbeddedStore } = await loadCode(
-    'the store',
-    () => import('@synod/etcd-server/internal/embed'),
+export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
+  return await limitTask({ what: 'embed', directory: options?.directory }, limits, async (signal) =>
+    (await loadStore()).openEmbeddedStore(options, signal),
   );
-  return await openEmbeddedStore(options);
 }
 
 /**
@@ -43,7 +46,9 @@ export async function embed(options: EmbedOptions): Promise<EmbeddedStore> {
  */
 export async function embedShared(
   options: EmbedOptions & { readonly serve: ServeOptions },
+  limits?: CallOptions,
 ): Promise<SharedStore> {
-  const { openSharedStore } = await loadCode('the store', () => import('@synod/etcd-server/internal/embed'));
-  return await openSharedStore(options);
+  return await limitTask({ what: 'embedShared', directory: options?.directory }, limits, async (signal) =>
+    (await loadStore()).openSharedStore(options, signal),
+  );
 }

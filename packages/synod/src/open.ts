@@ -1,6 +1,8 @@
 /** Opens a node that uses the real disk and network. Its code is loaded at the first call. */
 
 import { loadCode } from '@synod/core/toolkit';
+import type { CallOptions } from '@synod/node';
+import { limitTask } from '@synod/node/internal/limit-task';
 import type { Node } from './node/node.js';
 import type { OpenOptions } from './node/open-machine.js';
 
@@ -8,6 +10,7 @@ import type { OpenOptions } from './node/open-machine.js';
  * Opens a node of a cluster. The node becomes active as soon as it has connected to enough peers; calls wait until
  * then.
  *
+ * @param limits - Time limit and signal of the start alone. Default: none. A start that exceeds them releases its directory and ports.
  * @throws InvalidArgumentError when an option is wrong, UnprotectedNodeError when other machines could connect without
  * `token` or `tls`, TransportListenError when the port is in use,
  * StorageLockedError when another process uses the directory, and a SynodError with the code
@@ -35,7 +38,10 @@ import type { OpenOptions } from './node/open-machine.js';
  */
 export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
+  limits?: CallOptions,
 ): Promise<Node<State, Commands>> {
-  const { openMachine } = await loadCode('the code for machines', () => import('./node/open-machine.js'));
-  return await openMachine(options);
+  return await limitTask({ what: 'open', directory: options?.directory }, limits, async (signal) => {
+    const { openMachine } = await loadCode('the code for machines', () => import('./node/open-machine.js'));
+    return await openMachine(options, signal);
+  });
 }

@@ -1,18 +1,32 @@
 /** Every call of a node takes a time limit and a signal, and fails with a typed error. */
-import { readdir, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { type FileHandle, open as openFile, readdir, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { deferred } from '@synod/core/toolkit';
 import { NodeObserver } from '@synod/telemetry';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type EmbeddedStore, embed, machine, open, restore, verifyBackup } from '../src/index.js';
+import {
+  type EmbeddedStore,
+  type EmbedOptions,
+  embed,
+  machine,
+  open,
+  recoverQuorum,
+  restore,
+  verifyBackup,
+} from '../src/index.js';
 
 type Limits = { timeoutMs?: number; signal?: AbortSignal };
 type AnyNode = Omit<EmbeddedStore, 'client' | 'endpoint'>;
-type Options = { id: string; directory: string; peers?: Record<string, string>; serve?: { port: number } };
+type Options = Pick<EmbedOptions, 'id' | 'directory' | 'peers' | 'join' | 'address'> & {
+  serve?: { port: number };
+};
 /** A new method must be added to the table, or here if it waits for nothing. */
 type Method = Exclude<
   keyof AnyNode | keyof AnyNode['members'],
-  'id' | 'leader' | 'isReady' | 'members' | 'failed' | 'requestHandler' | symbol
+  'id' | 'leader' | 'isReady' | 'members' | 'failed' | symbol
 >;
 
 afterAll(cleanUp);
@@ -22,6 +36,7 @@ const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++s
 function callsOf(node: AnyNode, file: string): Record<Method, (limits: Limits) => Promise<unknown>> {
   return {
     backup: (limits) => node.backup(file, limits),
+    requestHandler: (limits) => node.requestHandler({}, limits),
     status: (limits) => node.status(limits),
     explain: (limits) => node.explain(limits),
     mayStop: (limits) => node.mayStop(undefined, limits),
@@ -37,9 +52,34 @@ function callsOf(node: AnyNode, file: string): Record<Method, (limits: Limits) =
   };
 }
 
-describe.each<[string, (options: Options) => Promise<AnyNode>]>([
+/** Aborts a call while the disk hangs in its first sync, which continues once the call has failed. */
+async function abortOnHungDisk(call: (limits: Limits) => Promise<unknown>): Promise<void> {
+  await using file = await openFile(new URL(import.meta.url));
+  const [caller, disk] = [new AbortController(), deferred()];
+  const spy = vi.spyOn(Object.getPrototypeOf(file) as FileHandle, 'sync').mockImplementation(() => {
+    caller.abort();
+    return disk.promise;
+  });
+  const outcome = await call({ signal: caller.signal }).catch((error: unknown) => error);
+  spy.mockRestore();
+  disk.resolve();
+  expect(outcome).toMatchObject({ code: 'ABORTED', effect: 'unknown' });
+}
+
+it("does not fail a call of embed at another caller's limit", async () => {
+  const options = { id: 'n1', directory: await temporaryDirectory('limits') };
+  let second: Promise<EmbeddedStore> | undefined;
+  await abortOnHungDisk((limits) => {
+    limits.signal?.addEventListener('abort', () => (second = embed(options)));
+    return embed(options, limits);
+  });
+  await using store = await second;
+  expect(await store?.members.list(patient)).toHaveLength(1);
+});
+
+describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>([
   ['embed', embed],
-  ['open', (options) => open({ machine: counter, ...options })],
+  ['open', (options, limits) => open({ machine: counter, ...options }, limits)],
 ])('%s', (_, start) => {
   it('ends every call at its time limit or signal', async () => {
     const [root, port] = [await temporaryDirectory('limits'), await reservePorts(2)];
@@ -57,11 +97,55 @@ describe.each<[string, (options: Options) => Promise<AnyNode>]>([
         await fails(wrong as Limits, { code: 'INVALID_ARGUMENT' });
       if (name === 'close') continue;
       await fails({ signal: AbortSignal.abort() }, { code: 'ABORTED', effect: 'none' });
-      if (name === 'status') continue;
+      if (name === 'status' || name === 'requestHandler') continue;
       await fails({ timeoutMs: 5 }, { code: 'TIMED_OUT' });
       await fails({ ...patient, signal: AbortSignal.timeout(5) }, { code: 'ABORTED' });
     }
     expect(await readdir(root)).toEqual(['n1']);
+  });
+
+  it('can repeat a start, restore or recovery that was abandoned', async () => {
+    const [root, port] = [await temporaryDirectory('limits'), await reservePorts(1)];
+    const [directory, file] = [join(root, 'n1'), join(root, 'backup')];
+    const calls = {
+      start: (limits: Limits) => start({ id: 'n1', directory, serve: { port } }, limits),
+      verify: (limits: Limits) => verifyBackup(file, limits),
+      restore: (limits: Limits) => restore({ file, directory: join(root, 'new'), ids: ['n1'] }, limits),
+      recover: (limits: Limits) => recoverQuorum({ directory }, limits),
+    };
+    for (const call of Object.values(calls)) {
+      await expect(call({ timeoutMs: -1 })).rejects.toThrow('timeoutMs is -1');
+      await expect(call({ signal: AbortSignal.abort() })).rejects.toMatchObject({
+        code: 'ABORTED',
+        effect: 'none',
+      });
+    }
+    expect(await readdir(root)).toEqual([]);
+    await abortOnHungDisk(calls.start);
+    const late = new AbortController();
+    await using node = await calls.start({ signal: late.signal });
+    late.abort();
+    await node.backup(file, patient);
+    await node.close(patient);
+    await abortOnHungDisk(calls.restore);
+    await calls.restore(patient);
+    const before = await recoverQuorum({ directory, dryRun: true });
+    await abortOnHungDisk(calls.recover);
+    expect(await calls.recover(patient)).toEqual(before);
+  });
+
+  it('joins only within its time limit, and only once it has its client port', async () => {
+    const [directory, port] = [await temporaryDirectory('limits'), await reservePorts(2)];
+    await using silent = createServer((socket) => socket.on('error', () => {}).resume());
+    await once(silent.listen(port, '127.0.0.1'), 'listening');
+    const options = {
+      id: 'n2',
+      directory,
+      join: `ws://127.0.0.1:${port}`,
+      address: `ws://127.0.0.1:${port + 1}`,
+    };
+    await expect(start(options, { timeoutMs: 100 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    await expect(start({ ...options, serve: { port } })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
   });
 
   it('lets only one of several backups have a name', async () => {

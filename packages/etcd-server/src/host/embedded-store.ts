@@ -49,20 +49,26 @@ const serveNames: readonly (keyof ServeOptions)[] = [
 const stores = new Map<string, Promise<EmbeddedStore>>();
 
 /** Opens the node, unless it is open with the same options: a hot reload runs the application's code again. */
-export async function openEmbeddedStore(options: EmbedOptions): Promise<EmbeddedStore> {
+export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSignal): Promise<EmbeddedStore> {
   const key = keyOf(options);
-  if (key === undefined) return await openStore(options);
+  if (key === undefined) return await openStore(options, signal);
+  const earlier = stores.get(key);
+  // The limits of another caller must not fail this one.
+  if (earlier !== undefined)
+    return await earlier.catch((error: SynodError) =>
+      /^(TIMED_OUT|ABORTED)$/.test(error.code) ? openEmbeddedStore(options, signal) : earlier,
+    );
   const forget = () => void (stores.get(key) === opening && stores.delete(key));
-  const opening: Promise<EmbeddedStore> = stores.get(key) ?? openStore(options, forget);
-  if (!stores.has(key)) opening.then(({ failed }) => failed).catch(forget);
+  const opening: Promise<EmbeddedStore> = openStore(options, signal, forget);
+  void opening.then(({ failed }) => failed.catch(forget), forget);
   stores.set(key, opening);
   return await opening;
 }
 
 /** See `embedShared`. */
-export async function openSharedStore(options: EmbedOptions): Promise<SharedStore> {
+export async function openSharedStore(options: EmbedOptions, signal: AbortSignal): Promise<SharedStore> {
   settingsOf(options);
-  return await shareStore(options, openStore);
+  return await shareStore(options, openStore, signal);
 }
 
 /** Refuses unknown options, and wrong values of settings. */
@@ -88,7 +94,11 @@ function keyOf(options: EmbedOptions): string | undefined {
 }
 
 /** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
-async function openStore(options: EmbedOptions, onClosing?: () => void): Promise<EmbeddedStore> {
+async function openStore(
+  options: EmbedOptions,
+  signal?: AbortSignal,
+  onClosing?: () => void,
+): Promise<EmbeddedStore> {
   const Port = options?.serve === undefined ? undefined : await loadClientPort();
   const settings = settingsOf(options);
   const { id, cluster = 'synod', serve, monitoring } = options;
@@ -108,9 +118,10 @@ async function openStore(options: EmbedOptions, onClosing?: () => void): Promise
   };
   const client = createClient([{ ...channel, monitor: observer.callers, close: onClose }], options.client);
   try {
+    signal?.throwIfAborted();
     await host.port?.listen();
-    const limits = host.transportLimits;
-    await host.open(await prepareApplicationNode(options, settings, { machineKind: storeKind, limits }));
+    const product = { machineKind: storeKind, limits: host.transportLimits };
+    await host.open(await prepareApplicationNode(options, settings, product, signal), signal);
   } catch (error) {
     await host.close();
     if (isSynodError(error) && error.code === 'STORAGE_LOCKED')
@@ -160,7 +171,8 @@ async function openStore(options: EmbedOptions, onClosing?: () => void): Promise
     mayStop: (other, limits) => limitCall(node, 'mayStop', limits, () => observer.mayStop(other)),
     metrics: (limits) => limitCall(node, 'metrics', limits, () => observer.metrics()),
     recording: (range, limits) => limitCall(node, 'recording', limits, () => observer.recording(range)),
-    requestHandler: async (handlerOptions) => createRequestHandler(observer, handlerOptions),
+    requestHandler: (given, limits) =>
+      limitCall(node, 'requestHandler', limits, async () => createRequestHandler(observer, given)),
     backup: async (file, limits) => void (await saveBackup(node, file, limits)),
     close,
     [Symbol.asyncDispose]: () => close(),

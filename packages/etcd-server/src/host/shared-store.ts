@@ -21,7 +21,8 @@ const firstFileMsMax = 30_000;
 /** Connects to the machine's node, and runs it whenever no other process does. */
 export async function shareStore(
   options: EmbedOptions,
-  open: (options: EmbedOptions) => Promise<EmbeddedStore>,
+  open: (options: EmbedOptions, signal: AbortSignal) => Promise<EmbeddedStore>,
+  starting: AbortSignal,
 ): Promise<SharedStore> {
   const { host, port } = localAddressOf(parseObject(options, 'options').serve);
   const [token] = [options.serve?.token].flat();
@@ -29,26 +30,30 @@ export async function shareStore(
   const ending = new AbortController();
   const { signal } = ending;
   const pause = (ms: number) => sleep(ms, undefined, { signal }).catch(() => {});
-  const tryOpen = () =>
-    open(options).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
-  let store = await tryOpen();
+  const tryOpen = (limit: AbortSignal) =>
+    open(options, limit).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
+  let store = await tryOpen(starting);
   const endMs = performance.now() + firstFileMsMax;
   // Otherwise the client would use the store of another application, until that one stops.
-  while (store === undefined && (await isUnused(options.directory))) {
+  while (store === undefined) {
+    const isShared = !(await isUnused(options.directory));
+    starting.throwIfAborted();
+    if (isShared) break;
     if (performance.now() > endMs)
       throw new InvalidArgumentError(
         `serve.port ${port} is in use, but not by a node with the directory ${options.directory}: give each application a port of its own`,
       );
     await pause(pauseMs.usual);
-    if (!(await isListening(host, port))) store = await tryOpen();
+    if (!(await isListening(host, port))) store = await tryOpen(starting);
   }
   const takeTurns = async () => {
     while (!signal.aborted) {
       try {
         if (store !== undefined) await Promise.race([store.failed, once(signal, 'abort')]);
-        else if (!(await isListening(host, port)) && !signal.aborted) store = await tryOpen();
+        else if (!(await isListening(host, port)) && !signal.aborted) store = await tryOpen(signal);
         await pause(pauseMs.usual);
       } catch (error) {
+        if (signal.aborted) return;
         warn(`this process cannot run the node ${options.id}, and tries again: ${describeThrown(error)}`);
         await store?.close().catch(() => {});
         store = undefined;

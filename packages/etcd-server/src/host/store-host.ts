@@ -61,7 +61,7 @@ export class StoreHost {
    *
    * @throws The errors of `openNode`.
    */
-  async open(options: HostedNode): Promise<OpenStore> {
+  async open(options: HostedNode, signal?: AbortSignal): Promise<OpenStore> {
     const { id, settings: given, observer, names: initialMembers = [] } = this.#options;
     const { platform } = options;
     let node: ClusterNode<KvResult> | undefined;
@@ -75,7 +75,7 @@ export class StoreHost {
         ? given
         : { ...given, quotaBytes: fitQuota(given.quotaBytes, warnOfQuota) };
       const hooks = await observer?.hooksFor(machine, options);
-      node = await openNode({
+      const nodeOptions: NodeOptions<KvResult> = {
         ...pickSettings(settings, 'node'),
         ...options,
         ...hooks,
@@ -90,7 +90,8 @@ export class StoreHost {
           this.port?.login.recovered(start.recovered);
           return hooks?.wrapEngine(engine, choice, start, parts) ?? engine;
         },
-      });
+      };
+      node = await openNode(nodeOptions, { signal });
       const server = new EtcdServer({ node, machine, settings, initialMembers });
       if (node.ended.aborted) server.close();
       else node.ended.addEventListener('abort', () => server.close());

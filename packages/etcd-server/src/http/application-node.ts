@@ -111,7 +111,7 @@ export interface ApplicationNode {
    * app.use('/ops', await node.requestHandler({ token: process.env.OPS_TOKEN }));
    * ```
    */
-  requestHandler(options?: HandlerOptions): Promise<RequestHandler>;
+  requestHandler(options?: HandlerOptions, limits?: CallOptions): Promise<RequestHandler>;
 }
 
 /**

@@ -34,6 +34,7 @@ export async function joinCluster(
   }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>,
   engine: EngineKind,
   addresses: AddressBook,
+  signal: AbortSignal,
   running?: ClusterNode<unknown>,
 ): Promise<MemberList> {
   const { network, storage, transport, clock } = platform;
@@ -55,10 +56,10 @@ export async function joinCluster(
     wasMember: identity !== undefined && network.savedMembers !== undefined,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
-    running?.ended.throwIfAborted();
+    (running?.ended ?? signal).throwIfAborted();
     try {
       const answer = await (running?.leader === undefined || joinNeedsAdd === true
-        ? network.askToJoin(join, request)
+        ? network.askToJoin(join, request, signal)
         : answerJoin(running, request, false));
       addresses.receive(answer);
       return answer;
@@ -68,10 +69,11 @@ export async function joinCluster(
         throw new SynodError({
           code: 'JOIN_FAILED',
           message: `${id} cannot join at ${join}: ${describeThrown(error)}. Set join to the address of a running member`,
+          effect: running === undefined ? 'none' : 'unknown',
           retryable: true,
         });
     }
-    await sleep(clock, againMs);
+    await sleep(clock, againMs, signal);
   }
 }
 

@@ -86,6 +86,7 @@ export async function prepareApplicationNode(
   options: ApplicationOptions & { readonly monitoring?: object },
   settings: NodeSettings,
   product: Pick<SystemPlatformOptions, 'machineKind' | 'limits'>,
+  signal?: AbortSignal,
 ): Promise<Omit<NodeOptions<unknown>, 'machine'>> {
   const { directory, peers, join, onEvent } = options;
   const id = parseNodeId(options.id, 'id');
@@ -97,7 +98,7 @@ export async function prepareApplicationNode(
   const listen = listenOf(options, address);
   const ownUrls = parseMonitoring(options, listen, address);
   const openPlatform = simulated<typeof openSystemPlatform>('openPlatform') ?? openSystemPlatform;
-  const platform = await openPlatform({
+  const platformOptions = {
     id,
     directory,
     ...product,
@@ -109,7 +110,8 @@ export async function prepareApplicationNode(
     insecureAllowAnyPeer: options.insecureAllowAnyPeer,
     // A closed connection starts an election, so the transport must not give up on a blocked leader first.
     heartbeatMs: Math.max(1000, Math.ceil(settings.electionTimeoutMs / 2)),
-  });
+  };
+  const platform = await openPlatform(platformOptions, { signal });
   const warnAbout = eventWarnings(id);
   const addresses = Object.entries({ ...peers, ...(address === undefined ? {} : { [id]: address }) });
   return {

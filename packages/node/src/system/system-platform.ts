@@ -15,11 +15,13 @@ import {
   type TransportTls,
   type WebSocketTransport,
 } from '@synod/transport-ws';
+import type { CallOptions } from '../calls/call-table.js';
 import type { ClusterNode } from '../cluster-node.js';
 import { parseAddress } from '../members/addresses.js';
 import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
+import { limitTask } from './limit-task.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
 import { endPacing, paceInput, runInOrder, setAnonymous, systemScheduler } from './paced-input.js';
@@ -112,7 +114,10 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
  * @throws InvalidArgumentError when an option is wrong, {@link UnprotectedNodeError}, and the errors of
  * `openWalDirectory`, such as StorageLockedError when another process uses the directory.
  */
-export async function openSystemPlatform(options: SystemPlatformOptions): Promise<SystemPlatform> {
+export async function openSystemPlatform(
+  options: SystemPlatformOptions,
+  callLimits?: CallOptions,
+): Promise<SystemPlatform> {
   parseKnown(options, 'options', optionNames);
   const { id, cluster, listen, token, limits, heartbeatMs } = options;
   // Events are kept until the node listens, because the storage reports what it found while it recovered.
@@ -138,7 +143,10 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
   });
   const exposed = exposedHost(options);
   if (exposed !== undefined && options.insecureAllowAnyPeer !== true) throw new UnprotectedNodeError(exposed);
-  const { directory, storage, savedMembers } = await openDirectory(options, (event) => listener(event));
+  const task = { what: `opening ${id}`, directory: options.directory };
+  const { directory, storage, savedMembers } = await limitTask(task, callLimits, (signal) =>
+    openDirectory(options, (event) => listener(event), signal),
+  );
   let peers: readonly PeerAddress[] = [];
   const network: PeerNetwork = {
     get address() {
@@ -186,6 +194,7 @@ export async function openSystemPlatform(options: SystemPlatformOptions): Promis
 async function openDirectory(
   { directory: given, machineKind }: SystemPlatformOptions,
   onEvent: (event: PlatformEvent) => void,
+  signal: AbortSignal,
 ) {
   let storage: WalStorage | undefined;
   try {
@@ -194,7 +203,9 @@ async function openDirectory(
     storage = await openWalDirectory(directory, { onEvent });
     if (machineKind !== undefined)
       await claimDirectory(directory, machineKind, storage.incarnations.admitted);
-    return { directory, storage, savedMembers: await readMemberFile(directory) };
+    const savedMembers = await readMemberFile(directory);
+    signal.throwIfAborted();
+    return { directory, storage, savedMembers };
   } catch (error) {
     await storage?.close().catch(() => undefined);
     throw typedSystemError(error, `directory: ${given}`);

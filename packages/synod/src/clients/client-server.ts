@@ -117,6 +117,7 @@ export class ClientServer {
           node.monitoring.count(code, message, req.socket.remoteAddress);
           answer(false, status);
         };
+        if (!node.isOpen()) return answer(false, 503);
         if (origin !== undefined && !origins.includes(origin))
           return refuse(403, 'ORIGIN_REFUSED', `serve.origins does not contain ${origin}`);
         Promise.resolve(req)

@@ -10,4 +10,5 @@ export interface ServedNode {
   readonly calls: OpenCalls;
   readonly reads: Reads;
   readonly monitoring: Monitoring;
+  isOpen(): boolean;
 }

@@ -2,13 +2,7 @@
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
 import { deferred, loadCode, onAbort, parseFunction } from '@synod/core/toolkit';
 import { parseCloseOptions } from '@synod/etcd-client/wire';
-import type {
-  ApplicationNode,
-  HandlerOptions,
-  Members,
-  MonitoringOptions,
-  RequestHandler,
-} from '@synod/etcd-server/http';
+import type { ApplicationNode, Members, MonitoringOptions } from '@synod/etcd-server/http';
 import {
   ClosedError,
   type ClusterNode,
@@ -114,10 +108,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /** Starts the node. If starting fails, the platform is closed. */
-  async open(): Promise<ClusterNode<unknown>> {
+  async open(signal?: AbortSignal): Promise<ClusterNode<unknown>> {
     const { node: options } = this.#parts;
-    const node = await this.#openNode().catch(async (error: unknown) => {
+    const node = await this.#openNode(signal).catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
+      await this.#server?.close();
       await this.#monitoring.close();
       throw withAdvice(error, options);
     });
@@ -154,16 +149,16 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     };
   }
 
-  /** Offers commands and views to clients. */
+  /** Offers commands and views to clients, once the node is open. */
   async serve(options: ServeOptions<never, never>, connectionsMax: number): Promise<void> {
     const node = {
       machine: this.#parts.machine,
       calls: this.#calls,
       reads: this.#reads,
+      isOpen: () => this.#node !== undefined,
       monitoring: this.#monitoring,
     };
     this.#server = await ClientServer.open(node, options, connectionsMax);
-    if (this.#isClosed) await this.#server.close();
   }
 
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
@@ -171,7 +166,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async backup(file: string, options?: Limits): Promise<void> {
-    const { saveBackup } = await loadCode('the code for backups', () => import('@synod/node/backup'));
+    const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+    const { saveBackup } = await limitCall(this.#running(), 'the backup', options, load);
     await saveBackup(this.#running(), file, options);
   }
 
@@ -186,13 +182,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly recording: ApplicationNode['recording'] = (range, options) =>
     this.#observe('recording', options, (observer) => observer.recording(range));
 
-  async requestHandler(options?: HandlerOptions): Promise<RequestHandler> {
-    const { createRequestHandler } = await loadCode(
-      'requestHandler',
-      () => import('@synod/etcd-server/http'),
-    );
-    return createRequestHandler(this.#monitoring.observer(this.#opened()), options);
-  }
+  readonly requestHandler: ApplicationNode['requestHandler'] = (options, limits) =>
+    this.#observe('requestHandler', limits, async (observer) => {
+      const code = await loadCode('requestHandler', () => import('@synod/etcd-server/http'));
+      return code.createRequestHandler(observer, options);
+    });
 
   async close(options?: Limits): Promise<void> {
     const limit = parseCloseOptions(options);
@@ -224,14 +218,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.close();
   }
 
-  async #openNode(): Promise<ClusterNode<unknown>> {
+  async #openNode(signal: AbortSignal | undefined): Promise<ClusterNode<unknown>> {
     const { node: options, monitoring } = this.#parts;
-    return await openNode({
-      ...options,
-      ...(monitoring && (await this.#monitoring.start(monitoring, options))),
-      machine: this.#machine,
-      evaluate: (request, freesSpace) => this.#evaluate(request, freesSpace),
-    });
+    const hooks = monitoring && (await this.#monitoring.start(monitoring, options));
+    const evaluate = this.#evaluate.bind(this);
+    return await openNode({ ...options, ...hooks, machine: this.#machine, evaluate }, { signal });
   }
 
   /** Not an async function, which would add a second promise to each call. */

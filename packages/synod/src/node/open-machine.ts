@@ -4,6 +4,7 @@ import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   applicationOptionNames,
   checkEffects,
+  closePlatform,
   parseSettings,
   prepareApplicationNode,
   warn,
@@ -33,6 +34,7 @@ export interface OpenOptions<State, Commands, Views = unknown> extends Applicati
 /** Checks the options, opens the data directory and starts the node. */
 export async function openMachine<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
+  signal: AbortSignal,
 ): Promise<Node<State, Commands>> {
   const others = ['machine', ...applicationOptionNames, 'serve', 'connectionsMax'];
   const settings = parseSettings(options, 'node', { program: 'library', others });
@@ -42,20 +44,21 @@ export async function openMachine<State, Commands, Views>(
   const { backupDirectory, backupIntervalMs, backupsKept } = options;
   checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
   copyPlain(parseMachine(machine).initial, 'initial');
-  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' });
+  const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' }, signal);
   const node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
-  const opened = await node.open();
+  try {
+    // First, because a node that joins changes its cluster.
+    if (serve !== undefined) await node.serve(serve, connectionsMax);
+  } catch (error) {
+    await closePlatform(prepared.platform).catch(() => undefined);
+    throw error;
+  }
+  const opened = await node.open(signal);
   warnOfLowMemory(opened);
   node.failed.catch(({ message }: Error) => {
     const advice =
       opened.divergence === undefined ? '' : '. Until then, keep it running, because it still votes';
     warn(`${id} has stopped: ${message}${advice}`);
   });
-  try {
-    if (serve !== undefined) await node.serve(serve, connectionsMax);
-    return node;
-  } catch (error) {
-    await node.stop();
-    throw error;
-  }
+  return node;
 }

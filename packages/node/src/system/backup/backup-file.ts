@@ -2,7 +2,9 @@
 import * as fs from 'node:fs/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { parseFunctions, parseString } from '@synod/core/toolkit';
+import type { CallOptions } from '../../calls/call-table.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
+import { limitTask } from '../limit-task.js';
 import { checkKind } from '../machine-kind.js';
 import { writeNewFile } from '../new-file.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
@@ -62,7 +64,12 @@ async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
 export async function readBackup(
   source: string | Chunks,
   machine: RestorableMachine,
+  limits?: CallOptions,
 ): Promise<BackupSummary> {
+  return await limitTask({ what: 'readBackup' }, limits, (signal) => readInto(machine, source, signal));
+}
+
+async function readInto(machine: RestorableMachine, source: string | Chunks, signal: AbortSignal) {
   const restore = parseFunctions(machine, 'machine', ['restore']).restore();
   const bytes = typeof source === 'object' ? source : readBackupFile(source);
   let offset = 0;
@@ -72,7 +79,10 @@ export async function readBackup(
     chunk: (state) => restore.write(new Uint8Array(state)),
   });
   try {
-    for await (const chunk of bytes) reader.write(chunk);
+    for await (const chunk of bytes) {
+      signal.throwIfAborted();
+      reader.write(chunk);
+    }
     const summary = reader.finish();
     offset = summary.fileBytes;
     restore.finish();

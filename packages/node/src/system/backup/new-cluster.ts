@@ -27,8 +27,10 @@ import {
   parseString,
 } from '@synod/core/toolkit';
 import { createDirectory, openWalDirectory, useWalDirectory, type WalStorage } from '@synod/storage-wal';
+import type { CallOptions } from '../../calls/call-table.js';
 import { seededEpochMark } from '../../identity/epoch.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
+import { limitTask } from '../limit-task.js';
 import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, exists, syncDirectory } from '../new-file.js';
 import { readBackup } from './backup-file.js';
@@ -101,17 +103,19 @@ const ordinalsPerRound = 1_024;
  * @throws {@link BackupDamagedError}, and InvalidArgumentError when the directory is not empty or the backup comes from
  * another kind of state machine. Nothing is created then.
  */
-export async function restore(options: RestoreOptions): Promise<CreatedCluster> {
+export async function restore(options: RestoreOptions, limits?: CallOptions): Promise<CreatedCluster> {
   const { file, machine, ...target } = parseKnown(options, 'options', ['file', 'machine', ...optionNames]);
-  const load = async () => ({ machine, header: (await readBackup(file, machine)).header });
-  return await createCluster(target, load);
+  return await limitTask({ what: 'restore', directory: target.directory }, limits, (signal) => {
+    const load = async () => ({ machine, header: (await readBackup(file, machine, { signal })).header });
+    return createCluster(target, load, async () => signal.throwIfAborted());
+  });
 }
 
 /**
  * Like {@link restore}, for a state from any source, such as another database.
  *
  * @param load - Returns the state. Called after the options have been checked.
- * @param addFiles - Adds files beside the directories of the nodes, before they appear.
+ * @param addFiles - Adds files beside the directories of the nodes, before they appear. If it throws, nothing appears.
  */
 export async function createCluster(
   options: NewCluster,

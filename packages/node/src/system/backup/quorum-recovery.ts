@@ -22,8 +22,10 @@ import {
 } from '@synod/core';
 import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import type { CallOptions } from '../../calls/call-table.js';
 import { SnapshotStore } from '../../snapshots/snapshot-store.js';
 import type { BackupHooks } from '../../state/backup-hooks.js';
+import { limitTask } from '../limit-task.js';
 import { checkKind, readMachineKind } from '../machine-kind.js';
 import { readMemberFile, writeMemberFile } from '../member-file.js';
 import { exists } from '../new-file.js';
@@ -66,9 +68,13 @@ export interface Recovery {
  * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum; a
  * SynodError `STATE_DIVERGED` when the state of the node is known to be wrong; and the errors of `openWalDirectory`.
  */
-export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery> {
-  const names = ['directory', 'machine', 'survivors', 'skipCommands'];
-  const { directory, machine, survivors, skipCommands = [] } = parseKnown(options, 'options', names);
+export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptions): Promise<Recovery> {
+  const { directory } = parseKnown(options, 'options', ['directory', 'machine', 'survivors', 'skipCommands']);
+  return await limitTask({ what: 'recoverQuorum', directory }, limits, (signal) => recover(options, signal));
+}
+
+async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<Recovery> {
+  const { directory, machine, survivors, skipCommands = [] } = options;
   // Opening the storage would create a new data directory at a mistyped path.
   if (!(await exists(path.join(parseString(directory, 'directory'), 'wal'))))
     throw new InvalidArgumentError(
@@ -103,6 +109,7 @@ export async function recoverQuorum(options: RecoveryOptions): Promise<Recovery>
     if (snapshot)
       await new SnapshotStore(storage, snapshot, systemScheduler).restore(checked, snapshot, () => true);
     for (const entry of entries) if (entry.kind === 'command' && !isSkipped(entry)) checked.apply(entry);
+    signal.throwIfAborted();
     await beginEpoch(directory, storage, machine, recovery);
     return recovery;
   } finally {
