@@ -177,14 +177,19 @@ const attacks = [
   'name.constructor.__proto__',
   'name.trim.constructor.prototype.call',
   'lists.x.toString.call',
+  'name.at.x',
+  `name.at.${'x'.repeat(5000)}`,
+  'name.at.__proto__',
+  'name.at.call.apply',
 ];
 
 it.each(['input', 'JSON', 'value', 'key'] as const)(
   'a path from the %s changes no built-in object',
   (source) => {
     const types = [Object, Function, String, Date, ArrayBuffer, Object.getPrototypeOf(Uint8Array)];
+    const methods = [Object.prototype.toString, String.prototype.at, Function.call];
     const builtIns = () =>
-      [...types, ...types.map((type) => type.prototype), Object.prototype.toString].flatMap((each) => [
+      [...types, ...types.map((type) => type.prototype), ...methods].flatMap((each) => [
         Object.getPrototypeOf(each),
         ...Object.getOwnPropertyNames(each).map((name) => Object.getOwnPropertyDescriptor(each, name)?.value),
       ]);
@@ -219,6 +224,7 @@ it.each(['input', 'JSON', 'value', 'key'] as const)(
       const outcome = replicas(machine({ initial, commands: { set } })).execute('set', input);
       expect([path, outcome.type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
     }
+    expect(methods.filter(Object.isFrozen)).toEqual([]);
   },
 );
 

@@ -3,9 +3,9 @@
  * `state.lists[a][b] = c`, could otherwise be made to change a global prototype.
  *
  * The proxies of the state lead to no built-in object, but strings, dates, the input and local objects do. A key leads
- * from them to a method, and the methods are frozen. Only `constructor` and `__proto__` lead further, to the types and
- * their prototypes, which must stay changeable for the application. Comparing these takes longer than many handlers, so
- * it is done only if a handler gets a text with one of the two names.
+ * from them to the method of that name. Only `constructor` and `__proto__` lead further, to the types and their
+ * prototypes. All must stay changeable for the application, and comparing them takes longer than many handlers. So a
+ * method is compared only if a handler gets a text with its name, and the types only after one of those two names.
  */
 import { PlainDataError } from './plain-data.js';
 
@@ -13,6 +13,8 @@ import { PlainDataError } from './plain-data.js';
 const dangerous = /constructor|__proto__|\\u00[4-7]/i;
 /** A longer text counts as dangerous, because the search would take longer than the comparison. */
 const searchedLengthMax = 100_000;
+/** For the same reason, all methods count as named once a handler has got this many characters. */
+const namedLengthMax = 4000;
 
 /** A built-in object as it was before a handler could change it. */
 interface Saved {
@@ -21,11 +23,17 @@ interface Saved {
   readonly properties: Readonly<Record<string | symbol, PropertyDescriptor>>;
 }
 
-/** The types and their prototypes, once the first handler has run. */
-let changeable: readonly object[] | undefined;
+/** What the texts of the running handler can lead to. */
+interface Guard {
+  types: readonly Saved[] | undefined;
+  /** Each method with the keys that it had. */
+  methods: Map<object, readonly string[]> | undefined;
+  searchedLength: number;
+}
 
-/** The running handler has the built-in objects saved, or has not needed that yet. `undefined` outside of handlers. */
-let guard: readonly Saved[] | 'unsaved' | undefined;
+/** Listed when the first handler runs. */
+let builtIns: ReturnType<typeof listBuiltIns> | undefined;
+let guard: Guard | undefined;
 
 /**
  * Runs a handler, query or migration, and undoes its changes of built-in objects.
@@ -33,24 +41,34 @@ let guard: readonly Saved[] | 'unsaved' | undefined;
  * @throws PlainDataError when there was a change; and whatever it throws.
  */
 export function guardBuiltIns<Value>(run: () => Value): Value {
-  changeable ??= freezeMethods();
+  builtIns ??= listBuiltIns();
   const outer = guard;
   const prototypes = savePrototypes();
-  guard = 'unsaved';
+  // Shared, so that an outer run restores what an interrupted inner one has left.
+  const own = outer ?? { types: undefined, methods: undefined, searchedLength: 0 };
+  guard = own;
   try {
     return run();
   } finally {
-    const saved = guard;
     guard = outer;
-    if (typeof saved === 'object') restoreAll(saved);
-    else restorePrototypes(prototypes);
+    const isChanged = own.types === undefined ? restorePrototypes(prototypes) : restoreAll(own.types);
+    if ((own.methods !== undefined && restoreMethods(own.methods)) || isChanged) refuse();
   }
 }
 
 /** Must be called with each text of the state, also a key, before a handler gets it. Other values are ignored. */
 export function noticeText<Value>(text: Value): Value {
-  if (typeof text !== 'string' || text.length < 6 || guard !== 'unsaved') return text;
-  if (text.length > searchedLengthMax || dangerous.test(text)) guard = changeable?.map(save);
+  if (typeof text !== 'string' || !builtIns || !guard || guard.types) return text;
+  const { objects, methods, names } = builtIns;
+  if (text.length > searchedLengthMax || dangerous.test(text)) guard.types = objects.map(save);
+  if (guard.searchedLength > namedLengthMax) return text;
+  guard.searchedLength += text.length;
+  const named = guard.types || guard.searchedLength > namedLengthMax ? methods.keys() : text.match(names);
+  for (const name of named ?? [])
+    for (const method of methods.get(name.toLowerCase()) ?? []) {
+      guard.methods ??= new Map();
+      if (!guard.methods.has(method)) guard.methods.set(method, Object.keys(method));
+    }
   return text;
 }
 
@@ -63,18 +81,35 @@ export function noticeData<Value>(data: Value): Value {
   return data;
 }
 
-/** Freezes the method functions of the types that data can have. Returns the types and their prototypes. */
-function freezeMethods(): readonly object[] {
+/** Lists the types that data can have, their prototypes, and their methods by name. */
+function listBuiltIns() {
   const types = [Object, Function, Array, String, Number, Boolean, BigInt, Date, Map, Set, ArrayBuffer];
   const objects = [...types, Uint8Array, Object.getPrototypeOf(Uint8Array)].flatMap((type): object[] => [
     type,
     type.prototype,
   ]);
+  const methods = new Map<string, object[]>();
   for (const object of objects)
-    for (const { value } of Object.values(Object.getOwnPropertyDescriptors(object)))
-      if (typeof value === 'function' && !Object.hasOwn(value, 'prototype') && !objects.includes(value))
-        Object.freeze(value);
-  return objects;
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(object)))
+      if (isMethod(value) && !Object.hasOwn(value, 'prototype') && /^\w+$/.test(name))
+        methods.set(name.toLowerCase(), [...(methods.get(name.toLowerCase()) ?? []), value]);
+  const names = new RegExp(`(?<![a-z])(?:${[...methods.keys()].join('|')})(?![a-z])`, 'gi');
+  return { objects, methods, names };
+}
+
+function isMethod(value: unknown): boolean {
+  return typeof value === 'function' && Object.getPrototypeOf(value) === Function.prototype;
+}
+
+/** Undoes assignments, which can only add a key to a method or replace its prototype. Returns whether there was one. */
+function restoreMethods(methods: NonNullable<Guard['methods']>): boolean {
+  let isChanged = false;
+  for (const [method, keys] of methods) {
+    if (!isMethod(method)) isChanged = Reflect.setPrototypeOf(method, Function.prototype);
+    for (const key of Object.keys(method))
+      if (!keys.includes(key)) isChanged = Reflect.deleteProperty(method, key);
+  }
+  return isChanged;
 }
 
 function save(object: object): Saved {
@@ -86,8 +121,8 @@ function save(object: object): Saved {
 
 const isSame = Object.is;
 
-/** Looks up no method of the types, because the handler may have replaced any of them. */
-function restoreAll(saved: readonly Saved[]): void {
+/** Returns whether there was a change. Looks up no method of the types, because the handler may have replaced any of them. */
+function restoreAll(saved: readonly Saved[]): boolean {
   let isChanged = false;
   for (const { object, prototype, properties } of saved) {
     isChanged ||= Reflect.getPrototypeOf(object) !== prototype;
@@ -107,7 +142,7 @@ function restoreAll(saved: readonly Saved[]): void {
       isChanged = true;
       Reflect.defineProperty(object, name, before);
     }
-  if (isChanged) refuse();
+  return isChanged;
 }
 
 const readOnlyViews = new WeakMap<object, unknown>();
@@ -158,9 +193,9 @@ function savePrototypes(): Prototypes {
  * Removes added keys, and restores the main methods of objects. This check is cheap enough for every handler, so it also
  * covers names that a handler has computed.
  *
- * @throws PlainDataError when there was a change.
+ * @returns Whether there was a change.
  */
-function restorePrototypes(before: Prototypes): void {
+function restorePrototypes(before: Prototypes): boolean {
   const now = savePrototypes();
   const added = now.keys?.filter((key) => before.keys?.includes(key) !== true);
   const hasSameMethods =
@@ -168,7 +203,7 @@ function restorePrototypes(before: Prototypes): void {
     now.hasOwnProperty === before.hasOwnProperty &&
     now.toString === before.toString &&
     now.valueOf === before.valueOf;
-  if (hasSameMethods && !added?.length) return;
+  if (hasSameMethods && !added?.length) return false;
   for (const key of added ?? [])
     for (const prototype of [Object.prototype, Array.prototype]) Reflect.deleteProperty(prototype, key);
   for (const name of mainMethods)
@@ -177,5 +212,5 @@ function restorePrototypes(before: Prototypes): void {
       writable: true,
       configurable: true,
     });
-  refuse();
+  return true;
 }
