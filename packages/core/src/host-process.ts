@@ -50,7 +50,7 @@ function ignoreWriteErrors(output: Output): void {
  *
  * @param what - Names the code. Once it is loaded, later calls with this name need no descriptors.
  * @param descriptors - How many files the import may open at once.
- * @throws SynodError `SYSTEM_REFUSED`, after which the call can be repeated.
+ * @throws SynodError `SYSTEM_REFUSED`, which is retryable unless the descriptors ran out during the import.
  */
 export async function loadCode<Module>(
   what: string,
@@ -59,7 +59,12 @@ export async function loadCode<Module>(
 ): Promise<Module> {
   const error = loaded.has(what) ? undefined : tryDescriptors(descriptors);
   if (isShortage(error)) throw typedSystemError(error, what);
-  const module = await load();
+  const module = await load().catch((cause: unknown) => {
+    // Node.js reports a package as missing if it cannot open its package.json.
+    if (!isShortage(cause) && !isShortage(tryDescriptors(descriptors))) throw cause;
+    const message = `${what} cannot be loaded (${Object(cause).message}): raise ulimit -n and restart the process, because Node.js remembers a failed import`;
+    throw new SynodError({ code: 'SYSTEM_REFUSED', message, cause });
+  });
   loaded.add(what);
   return module;
 }

@@ -1,5 +1,4 @@
 /** Signals and time limits: the options that carry them, and waits that obey them. */
-import { InvalidArgumentError } from '@synod/core';
 import { checkSignal, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/toolkit';
 import { EtcdError } from './errors.js';
 
@@ -29,8 +28,6 @@ export function parseOptions<Options extends CallOptions>(
   options: Options,
   names: readonly string[] = ['signal', 'timeoutMs'],
 ): Options {
-  if (options instanceof AbortSignal)
-    throw new InvalidArgumentError('options is an AbortSignal: pass it as { signal }');
   const { signal, timeoutMs } = parseKnown(options, 'options', names);
   checkSignal(signal);
   if (timeoutMs !== undefined) parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);

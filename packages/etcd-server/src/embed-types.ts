@@ -60,7 +60,7 @@ export interface EmbeddedStore extends ApplicationNode {
    * this node leads, completes the requests in flight, and closes the node.
    *
    * @param options - Limits the wait for the holders.
-   * @throws SynodError `TIMED_OUT` if there is a limit, and the disk hangs for another 15 seconds.
+   * @throws SynodError `TIMED_OUT` if the disk hangs for 15 seconds after that wait.
    */
   close(options?: CloseOptions): Promise<void>;
 }

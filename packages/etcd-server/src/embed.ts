@@ -10,7 +10,7 @@ import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
  * with its errors and an example.
  */
 export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
-  return await limitTask({ what: 'embed', directory: options?.directory }, limits, async (signal) => {
+  return await limitTask({ what: 'embed', options }, limits, async (signal) => {
     // Loaded here, so that `startEtcd` does not pay for the telemetry.
     const { openEmbeddedStore } = await loadCode('the store', () => import('./host/embedded-store.js'));
     return await openEmbeddedStore(options, signal);

@@ -28,7 +28,7 @@ const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/i
  * ```
  */
 export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
-  return await limitTask({ what: 'embed', directory: options?.directory }, limits, async (signal) =>
+  return await limitTask({ what: 'embed', options }, limits, async (signal) =>
     (await loadStore()).openEmbeddedStore(options, signal),
   );
 }
@@ -48,7 +48,7 @@ export async function embedShared(
   options: EmbedOptions & { readonly serve: ServeOptions },
   limits?: CallOptions,
 ): Promise<SharedStore> {
-  return await limitTask({ what: 'embedShared', directory: options?.directory }, limits, async (signal) =>
+  return await limitTask({ what: 'embedShared', options }, limits, async (signal) =>
     (await loadStore()).openSharedStore(options, signal),
   );
 }

@@ -40,7 +40,7 @@ export async function open<State, Commands, Views>(
   options: OpenOptions<State, Commands, Views>,
   limits?: CallOptions,
 ): Promise<Node<State, Commands>> {
-  return await limitTask({ what: 'open', directory: options?.directory }, limits, async (signal) => {
+  return await limitTask({ what: 'open', options }, limits, async (signal) => {
     const { openMachine } = await loadCode('the code for machines', () => import('./node/open-machine.js'));
     return await openMachine(options, signal);
   });

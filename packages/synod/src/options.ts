@@ -9,6 +9,7 @@ import {
   parseFunctions,
   parseInteger,
   parseKnown,
+  parseNumber,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import type { EventCursor } from './machine/event-log.js';
@@ -20,7 +21,7 @@ const keyLengthMax = 256;
 
 /** Checks the time limit of a call, and returns it or the default. */
 export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsMax): number {
-  return timeoutMs === undefined ? callTimeoutMs : parseInteger(timeoutMs, 'timeoutMs', 1, most);
+  return timeoutMs === undefined ? callTimeoutMs : Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, most));
 }
 
 /** Checks an optional abort signal, which may come from another realm. */

@@ -93,7 +93,7 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
     for (const [name, call] of Object.entries(callsOf(node, join(root, 'backup')))) {
       const fails = (limits: Limits, error: object) =>
         expect(call(limits), name).rejects.toMatchObject(error);
-      for (const wrong of [{ timeoutMs: -1 }, { signal: 1 }, { timeout: 1 }])
+      for (const wrong of [{ timeoutMs: -1 }, { signal: 1 }, { timeout: 1 }, AbortSignal.abort()])
         await fails(wrong as Limits, { code: 'INVALID_ARGUMENT' });
       if (name === 'close') continue;
       await fails({ signal: AbortSignal.abort() }, { code: 'ABORTED', effect: 'none' });
@@ -120,6 +120,7 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
         effect: 'none',
       });
     }
+    await expect(start({ id: 'n1', directory, ...patient })).rejects.toThrow('(options, { timeoutMs })');
     expect(await readdir(root)).toEqual([]);
     await abortOnHungDisk(calls.start);
     const late = new AbortController();

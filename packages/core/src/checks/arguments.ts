@@ -184,6 +184,9 @@ export function parseKnown<Options extends object>(
       `${describeValue(name)} in ${subject} is not known: ${advice} ${names.join(', ')}`,
     );
   }
+  // It has no keys of its own, so it would be ignored.
+  if ('throwIfAborted' in options)
+    throw new InvalidArgumentError(`${subject} is an AbortSignal: pass it as { signal }`);
   return options;
 }
 

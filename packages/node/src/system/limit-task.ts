@@ -1,6 +1,6 @@
 /** Limits starts and recoveries. It has its own entry point, because the limit includes the loading of their code. */
 import { resolve } from 'node:path';
-import { type Clock, type Effect, SynodError } from '@synod/core';
+import { type Clock, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
 import { deferred, onAbort, parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, checkCall } from '../calls/call-table.js';
 import { simulated } from './simulated-parts.js';
@@ -13,11 +13,14 @@ export interface Task {
   readonly effect?: Effect;
   /** The directory that it locks. The task first waits for an abandoned one on this directory. */
   readonly directory?: string | undefined;
+  /** The caller's options, with the default of `directory`. */
+  readonly options?: { readonly directory: string };
   readonly clock?: Clock;
 }
 
 /** Time after its limit in which a task can release what it holds, or still succeed, in milliseconds. */
 const graceMs = 100;
+const limitNames = ['timeoutMs', 'signal'];
 const taskSignals = new WeakSet<AbortSignal>();
 /** The tasks that have outlasted their limits and still run, by directory. */
 const abandoned = new Map<string | undefined, Promise<unknown>>();
@@ -29,11 +32,14 @@ const abandoned = new Map<string | undefined, Promise<unknown>>();
  * change, and after its last wait if it returns something to close. A task that is limited by this signal is part of the work.
  */
 export async function limitTask<Value>(
-  { what, effect = 'unknown', directory, clock = systemClock }: Task,
+  { what, effect = 'unknown', options, directory = options?.directory, clock = systemClock }: Task,
   limits: CallOptions = {},
   work: (signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
-  const { timeoutMs, signal } = checkCall(what, parseKnown(limits, 'limits', ['timeoutMs', 'signal']));
+  for (const name of limitNames)
+    if (name in Object(options))
+      throw new InvalidArgumentError(`${name} is not an option: call ${what}(options, { ${name} })`);
+  const { timeoutMs, signal } = checkCall(what, parseKnown(limits, 'limits', limitNames));
   if (signal !== undefined && taskSignals.has(signal)) return await work(signal);
   const [ending, overdue, key] = [new AbortController(), deferred<never>(), keyOf(directory)];
   const end = (code: string, message: string) => {

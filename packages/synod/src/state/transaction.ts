@@ -52,13 +52,14 @@ export class Transaction implements DraftOwner {
   ): Value {
     const clone = globalThis.structuredClone;
     nativeClone = clone === cloneDrafts ? nativeClone : clone;
-    globalThis.structuredClone = cloneDrafts;
+    // An assignment would throw if the application has frozen its globals.
+    Reflect.set(globalThis, 'structuredClone', cloneDrafts);
     try {
       return guardBuiltIns(() =>
         use(this.view(state) as never, noticeData(input) as never, context as never),
       );
     } finally {
-      globalThis.structuredClone = clone;
+      Reflect.set(globalThis, 'structuredClone', clone);
     }
   }
 

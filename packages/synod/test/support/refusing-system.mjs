@@ -9,10 +9,12 @@ import net from 'node:net';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError } from '@synod/core';
+import { loadCode } from '@synod/core/toolkit';
 import { connect, embed, machine, open, verifyBackup } from 'synod';
 
 const [directory, scenario, argument] = process.argv.slice(2);
-const patient = { timeoutMs: 60_000 };
+/** A limit that is computed from `performance.now()` has a fraction. */
+const patient = { timeoutMs: 60_000.5 };
 const counter = machine({
   initial: { total: 0 },
   commands: { add: (state) => ++state.total, log: (_state, _input, { log }) => log('a line') },
@@ -139,6 +141,10 @@ async function descriptors() {
   await withFew(() => node.metrics());
   await withFew(() => node.requestHandler());
   await withFew(() => verifyBackup(`${directory}/backup`));
+  await assert.rejects(
+    loadCode('a part', () => Promise.reject(shortage())),
+    { code: 'SYSTEM_REFUSED', retryable: false },
+  );
   await node.close(patient);
 }
 
@@ -157,6 +163,7 @@ async function output() {
 
 /** Deletes the working directory to which the paths of a node were relative. */
 async function moved() {
+  Object.defineProperty(globalThis, 'structuredClone', { value: structuredClone, writable: false });
   fs.mkdirSync(`${directory}/work`);
   process.chdir(`${directory}/work`);
   const node = await start('machine', {
