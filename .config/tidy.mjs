@@ -10,7 +10,7 @@ const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability
 /** The state machine of the store is pure, unlike the rest of its package. */
 const pureFolder = 'packages/etcd-server/src/kv/';
 /** The helpers of core that perform I/O. They are only for packages that are not pure. */
-const usingTheProcess = ['emitWarning', 'printLine', 'loadCode', 'tryDescriptors'];
+const usingTheProcess = ['emitWarning', 'printLine', 'loadCode', 'limitTask', 'tryDescriptors'];
 /** Exceptions for files and folders of pure packages, each with its reason. */
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
@@ -18,6 +18,7 @@ const allowedInPure = {
   // Helpers of the runtime, the log and the transport, which share no other package.
   'packages/core/src/promises.ts': ['Promise'],
   'packages/core/src/host-process.ts': ['node:', 'async', 'await', 'Promise'],
+  'packages/core/src/limit-task.ts': ['async', 'await', 'Promise', 'setTimeout', 'globalThis'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
   'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
   // Draws the seed for callers that pass none.

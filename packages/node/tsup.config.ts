@@ -1,5 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
 
 export default library({
-  entry: ['src/index.ts', 'src/internal.ts', 'src/backup.ts', 'src/system.ts', 'src/system/limit-task.ts'],
+  entry: ['src/index.ts', 'src/internal.ts', 'src/backup.ts', 'src/system.ts'],
 });

@@ -21,6 +21,7 @@ export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js'
 export { invariant, unreachable } from './errors.js';
 export * from './host-process.js';
 export { parseIncarnation, parseNodeId } from './ids.js';
+export * from './limit-task.js';
 export { ownerOnly } from './owner-only.js';
 export * from './promises.js';
 export { mixBits, naturalLogarithm } from './random.js';

@@ -1,8 +1,7 @@
 /** A durable store inside the application's own processes. */
 
-import { loadCode } from '@synod/core/toolkit';
+import { limitTask, loadCode } from '@synod/core/toolkit';
 import type { CallOptions } from '@synod/node';
-import { limitTask } from '@synod/node/internal/limit-task';
 import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
 
 /**

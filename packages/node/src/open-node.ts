@@ -1,6 +1,7 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
 import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/core';
 import {
+  limitTask,
   onAbort,
   parseArray,
   parseFunction,
@@ -21,7 +22,6 @@ import { answerJoin, checkSender, joinCluster } from './members/joining.js';
 import { Probes } from './members/probes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { closePlatform } from './platform.js';
-import { limitTask } from './system/limit-task.js';
 import { PeerProblems } from './waiting-report.js';
 
 /**

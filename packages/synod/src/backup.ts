@@ -1,9 +1,15 @@
 /** Checks and restores the backups of `embed` and `open`, and recovers their quorum. The code is loaded at the first use. */
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { loadCode, parseChoice, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import {
+  type LimitedTask,
+  limitTask,
+  loadCode,
+  parseChoice,
+  parseKnown,
+  typedSystemError,
+} from '@synod/core/toolkit';
 import type { CallOptions } from '@synod/node';
 import type { CreatedCluster, NewCluster, Recovery } from '@synod/node/backup';
-import { limitTask, type Task } from '@synod/node/internal/limit-task';
 
 type Backups = typeof import('@synod/node/backup');
 
@@ -118,7 +124,7 @@ export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptio
 
 /** Loads the code for backups, and runs a task within limits. An error of the file system has the effect of the task. */
 async function withBackups<Value>(
-  task: Task,
+  task: LimitedTask,
   limits: CallOptions | undefined,
   use: (code: Backups, signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {

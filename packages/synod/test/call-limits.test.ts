@@ -70,7 +70,9 @@ it("does not fail a call of embed at another caller's limit", async () => {
   const options = { id: 'n1', directory: await temporaryDirectory('limits') };
   let second: Promise<EmbeddedStore> | undefined;
   await abortOnHungDisk((limits) => {
-    limits.signal?.addEventListener('abort', () => (second = embed(options)));
+    limits.signal?.addEventListener('abort', () => {
+      second = embed(options);
+    });
     return embed(options, limits);
   });
   await using store = await second;

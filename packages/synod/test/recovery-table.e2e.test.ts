@@ -150,7 +150,7 @@ async function runOld(site: Site) {
   await client.write('kept');
   const [n4, n5] = await Promise.all([startOld(site, 'n4'), startOld(site, 'n5')]);
   await n5.read();
-  await n5.node.close();
+  await closeAll([n5]);
   await n1.node.members.remove('n5');
   await n1.node.backup(backupOf(site));
   const highest = await client.write('later');

@@ -5,7 +5,7 @@ import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, loadCode, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
-import { parseUrls } from '@synod/node';
+import { type ClusterNode, parseUrls } from '@synod/node';
 import { saveBackup } from '@synod/node/backup';
 import {
   applicationOptionNames,
@@ -66,7 +66,7 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
 }
 
 /** See `embedShared`. */
-export async function openSharedStore(options: EmbedOptions, signal: AbortSignal): Promise<SharedStore> {
+export async function openSharedStore(options: EmbedOptions, signal?: AbortSignal): Promise<SharedStore> {
   settingsOf(options);
   return await shareStore(options, openStore, signal);
 }
@@ -165,6 +165,14 @@ async function openStore(
     get isReady() {
       return closed === undefined && node.status().isReady;
     },
+    ...operatorCalls(node, observer),
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  };
+}
+
+function operatorCalls(node: ClusterNode<unknown>, observer: StoreObserver) {
+  return {
     transferLeadership: (to, limits) => node.members.transferLeadership(to, limits),
     status: (limits) => limitCall(node, 'status', limits, async () => observer.status()),
     explain: (limits) => limitCall(node, 'explain', limits, () => observer.explain()),
@@ -174,9 +182,7 @@ async function openStore(
     requestHandler: (given, limits) =>
       limitCall(node, 'requestHandler', limits, async () => createRequestHandler(observer, given)),
     backup: async (file, limits) => void (await saveBackup(node, file, limits)),
-    close,
-    [Symbol.asyncDispose]: () => close(),
-  };
+  } satisfies Partial<EmbeddedStore>;
 }
 
 let portClass: typeof ClientPort | undefined;

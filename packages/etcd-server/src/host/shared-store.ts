@@ -21,8 +21,8 @@ const firstFileMsMax = 30_000;
 /** Connects to the machine's node, and runs it whenever no other process does. */
 export async function shareStore(
   options: EmbedOptions,
-  open: (options: EmbedOptions, signal: AbortSignal) => Promise<EmbeddedStore>,
-  starting: AbortSignal,
+  openStore: (options: EmbedOptions, signal?: AbortSignal) => Promise<EmbeddedStore>,
+  starting?: AbortSignal,
 ): Promise<SharedStore> {
   const { host, port } = localAddressOf(parseObject(options, 'options').serve);
   const [token] = [options.serve?.token].flat();
@@ -30,14 +30,14 @@ export async function shareStore(
   const ending = new AbortController();
   const { signal } = ending;
   const pause = (ms: number) => sleep(ms, undefined, { signal }).catch(() => {});
-  const tryOpen = (limit: AbortSignal) =>
-    open(options, limit).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
+  const tryOpen = (limit?: AbortSignal) =>
+    openStore(options, limit).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
   let store = await tryOpen(starting);
   const endMs = performance.now() + firstFileMsMax;
   // Otherwise the client would use the store of another application, until that one stops.
   while (store === undefined) {
     const isShared = !(await isUnused(options.directory));
-    starting.throwIfAborted();
+    starting?.throwIfAborted();
     if (isShared) break;
     if (performance.now() > endMs)
       throw new InvalidArgumentError(

@@ -34,7 +34,7 @@ export async function joinCluster(
   }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>,
   engine: EngineKind,
   addresses: AddressBook,
-  signal: AbortSignal,
+  signal?: AbortSignal,
   running?: ClusterNode<unknown>,
 ): Promise<MemberList> {
   const { network, storage, transport, clock } = platform;
@@ -56,7 +56,7 @@ export async function joinCluster(
     wasMember: identity !== undefined && network.savedMembers !== undefined,
   } as const;
   for (const endMs = clock.now() + joinMs; ; ) {
-    (running?.ended ?? signal).throwIfAborted();
+    (running?.ended ?? signal)?.throwIfAborted();
     try {
       const answer = await (running?.leader === undefined || joinNeedsAdd === true
         ? network.askToJoin(join, request, signal)

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
-import { describeValue, loadCode, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import { describeValue, limitTask, loadCode, parseKnown, typedSystemError } from '@synod/core/toolkit';
 import { openWalDirectory, processTable, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
@@ -21,7 +21,6 @@ import { parseAddress } from '../members/addresses.js';
 import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
-import { limitTask } from './limit-task.js';
 import { claimDirectory } from './machine-kind.js';
 import { readMemberFile, writeMemberFile } from './member-file.js';
 import { endPacing, paceInput, runInOrder, setAnonymous, systemScheduler } from './paced-input.js';

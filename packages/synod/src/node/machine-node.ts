@@ -120,7 +120,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#guard = new HandlerGuard(node, this.#parts.timeOfDay);
     this.#monitoring.opened(node);
     node.onEvent((event) => this.#followEvents(node, event));
-    node.ended.addEventListener('abort', () => this.#ended(node));
+    if (node.ended.aborted) this.#ended(node);
+    else node.ended.addEventListener('abort', () => this.#ended(node));
     node.whileLeading((signal) => this.#lead(node, signal));
     this.#calls.leaderChanged(node.leader);
     node.ready().then(

@@ -19,6 +19,7 @@ import {
   type Term,
 } from '@synod/core';
 import {
+  limitTask,
   ownerOnly,
   parseArray,
   parseChoice,
@@ -30,7 +31,6 @@ import { createDirectory, openWalDirectory, useWalDirectory, type WalStorage } f
 import type { CallOptions } from '../../calls/call-table.js';
 import { seededEpochMark } from '../../identity/epoch.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
-import { limitTask } from '../limit-task.js';
 import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, exists, syncDirectory } from '../new-file.js';
 import { readBackup } from './backup-file.js';
