@@ -140,10 +140,12 @@ it.for(isLong ? cases : cases.slice(0, 1))(
 );
 
 it.for(isLong ? ([1, 3] as const) : ([1] as const))(
-  'timers that crash are postponed, with %i nodes',
+  'imported functions cannot end the process, and timers that crash are postponed, with %i nodes',
   { timeout },
   async (size) => {
     const { last, supervise, crashes } = await cluster(size);
+    for (const fault of ['importedExit', 'importedKill'])
+      await expect(last.ask('call', fault)).rejects.toThrow(`${fault} has called process.exit`);
     await last.ask('call', 'start', ['crash', 'crashToo', 'crash', 'crashToo', 'healthy']);
     await supervise('the timer crashToo has blocked the leader');
     await supervise('the healthy timer fires');
@@ -170,20 +172,22 @@ it.runIf(isLong).for(['memory', 'objects'])(
 
 describe.runIf(isLong)('under long faults (needs --long)', { timeout }, () => {
   it.for([
-    ['endless', 100, 0],
-    ['scoped', 100, 0],
-    ['crash', 10, 3],
-    ['crash', 100, 3],
+    ['endless', 100, 'hide', 'raft', 0],
+    ['scoped', 100, 'hide', 'raft', 0],
+    ['crash', 10, 'hide', 'raft', 2],
+    ['crash', 100, 'hide', 'paxos', 2],
+    ['crash', 100, 'hideInBusy', 'raft', 2],
+    ['crash', 190, 'hideInBusy', 'paxos', 2],
   ] as const)(
-    'the fault %s in call %i of a busy command fails only that call',
-    async ([fault, at, crashesMax]) => {
-      const { nodes, addLearner, output } = await cluster(3);
+    'the fault %s in call %i of a busy command fails only that call (%s, %s)',
+    async ([fault, at, request, engine, crashesMax]) => {
+      const { nodes, addLearner, output } = await cluster(3, engine);
       // The caller must never lead, because its calls would end with its process.
       const caller = await addLearner();
       let failures: unknown;
       let crashes = 0;
       void caller
-        .ask('hide', fault, at)
+        .ask(request, fault, at)
         .catch(String)
         .then((value) => (failures = value));
       await waitFor('the outcomes', () => {
@@ -198,6 +202,13 @@ describe.runIf(isLong)('under long faults (needs --long)', { timeout }, () => {
       expect(output()).not.toContain('uncaught');
     },
   );
+
+  it('a busy command that leaves an unhandled rejection ends one process', async () => {
+    const { nodes, last, output } = await cluster(3);
+    for (const at of [10, 100]) expect(await last.ask('hideInBusy', 'rejection', at)).toEqual([]);
+    await waitFor('the warning', () => output().includes('run has started asynchronous work'));
+    expect(nodes.map((node) => node.process.isRunning)).toEqual([false, true, true]);
+  });
 
   it.for(['endless', 'memory'])(
     'a migrate with the fault %s does not stop a node that reads',

@@ -39,6 +39,13 @@ it('an interruption inside of the encoder does not damage the next entry', () =>
   }
 });
 
+it('a rejection that the code leaves behind becomes a warning', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warnings.mockRestore());
+  runLimited(node, () => [Promise.reject(new Error('too late'))], 60_000);
+  await expect.poll(() => warnings.mock.calls.join()).toMatch(/migrate has started .* too late/);
+});
+
 it('an interruption leaves no store of the application behind', () => {
   const storage = new AsyncLocalStorage<string>();
   runLimited(node, () => storage.run('request', hang), 50);

@@ -3,7 +3,7 @@
  * file to its own next process. An announcement that was never withdrawn becomes a ban. Nothing is acknowledged or
  * synced, because each wait would make it more likely that a leader ends meanwhile for another reason.
  */
-import { constants } from 'node:fs';
+import { constants, writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '@synod/core';
@@ -18,22 +18,27 @@ export interface Ban {
   readonly run: string;
   /** Digest of the input, if the run has crashed. New calls with that input are refused too. */
   readonly input?: number | undefined;
+  /** For an announcement: its node, and for how many milliseconds a successor waits for that node's restart. */
+  readonly awaited?: { readonly id: NodeId; readonly ms: number };
   readonly reason: string;
   /** Milliseconds since 1970. */
   readonly atMs: number;
 }
 
-/** What a node tells its peers, and the first line of its file. */
+/** What a node tells its peers, and the first line of its file. The second line is a mark, or empty. */
 interface Report {
   readonly bans: readonly Ban[];
   readonly announced?: Ban | undefined;
+  /** Time of day at which the connection to a leader was last lost. */
+  readonly lostAtMs: number;
 }
 
 /** Times for which a ban is recent, and for which it is acute although its leader is back. In milliseconds. */
 const recentMs = 10 * 60_000;
 const acuteMs = 20_000;
-/** Longest wait for the file, in milliseconds. */
+/** Longest wait for the file, and the interval of the checks for a restart. In milliseconds. */
 const saveMsMax = 250;
+const checkMs = 50;
 const bansMax = 64;
 const method = 'bannedRuns';
 
@@ -41,32 +46,48 @@ const method = 'bannedRuns';
 export class Bans {
   /** Oldest first. */
   all: readonly Ban[] = [];
+  /** Resolves when the file has been read. Without the file, the peers still know the bans. */
+  readonly loaded: Promise<void>;
   readonly timeOfDay: () => number;
   readonly #node: ClusterNode<unknown>;
   readonly #announcedByPeers = new Map<NodeId, Ban | undefined>();
   /** The former leaders that have not reported since they were replaced. */
   readonly #lost = new Set<NodeId>();
+  /** The peers that have reported on their present connection. */
+  readonly #present = new Set<NodeId>();
+  #lostAtMs = 0;
   #leader: NodeId | undefined;
   #announced: Ban | undefined;
   #file: FileHandle | undefined;
   #saved: Promise<unknown> = Promise.resolve();
+  /** Position of the second line; `undefined` during a write, so that no mark waits for a disk that hangs. */
+  #markAt: number | undefined;
 
   constructor(node: ClusterNode<unknown>, timeOfDay: () => number) {
     this.#node = node;
     this.timeOfDay = timeOfDay;
+    this.loaded = this.#load().catch(() => undefined);
+    this.#tellPeers();
     node.peers.handle(method, (bytes, from) => {
-      const { bans, announced } = parseReport(bytes);
+      const { bans, announced, lostAtMs } = parseReport(bytes);
+      this.#lostAtMs = Math.max(this.#lostAtMs, lostAtMs);
       this.#announcedByPeers.set(from, announced);
+      this.#present.add(from);
       this.#lost.delete(from);
       this.add(bans);
       return new Uint8Array();
     });
     node.onEvent(({ event }) => {
-      if (event.type === 'peerUp' || event.type === 'leaderChanged')
-        node.platform.defer(() => this.#tellPeers());
+      if (event.type === 'peerUp' || event.type === 'leaderChanged') this.#tellPeers();
+      if (event.type === 'peerDown') this.#present.delete(event.peer);
+      if (event.type === 'peerDown' && (event.peer === this.#leader || this.#lost.has(event.peer)))
+        this.#lostAtMs = timeOfDay();
       if (event.type !== 'leaderChanged') return;
       if (this.#leader !== undefined && this.#leader !== node.id) this.#lost.add(this.#leader);
       this.#leader = event.leader;
+      // On followers too, because the new leader may have been down during the announcement.
+      for (const [id, ban] of this.#announcedByPeers)
+        if (this.#leader && !this.#present.has(id)) this.add([ban]);
     });
   }
 
@@ -75,18 +96,9 @@ export class Bans {
     return this.#lost.size > 0 && this.#node.knownPeers().some(({ id }) => this.#lost.has(id));
   }
 
-  /** Reads the file, and keeps it open until the node ends. Without the file, the peers still know the bans. */
-  async load(directory: string): Promise<void> {
-    const { ended } = this.#node;
-    const path = join(directory, 'handlers.json');
-    const file = await open(path, constants.O_RDWR | constants.O_CREAT, ownerOnly.file);
-    const close = () => void this.#saved.then(() => file.close()).catch(() => undefined);
-    if (ended.aborted) return close();
-    ended.addEventListener('abort', close);
-    const { bans, announced } = parseReport(await file.readFile());
-    this.#file = file;
-    this.add([...bans, announced]);
-    this.#tellPeers();
+  /** Whether a crash of this leader would be the second in a row, and a mark could tell its cause. */
+  get needsMarks(): boolean {
+    return this.#file !== undefined && this.isRecent({ atMs: this.#lostAtMs }, acuteMs);
   }
 
   /** Replaces or withdraws the announcement of this node. Resolves when that has left the process. */
@@ -101,9 +113,26 @@ export class Bans {
     await new Promise<void>((resolve) => defer(() => defer(resolve)));
   }
 
-  /** Bans what earlier leaders have announced and not withdrawn. */
-  inherit(): void {
+  /** Records which of the runs that were announced together is in progress. Only the next process of this node reads it. */
+  mark(ban: Ban | undefined): void {
+    try {
+      if (this.#file && this.#markAt)
+        writeSync(this.#file.fd, `${JSON.stringify(ban) ?? ''}\n`, this.#markAt);
+    } catch {
+      // The log reports a full or failing disk.
+    }
+  }
+
+  /**
+   * Bans what earlier leaders have announced and not withdrawn. Then waits for the restart of those that have ended:
+   * with them the majority survives another crash, and they bring their marks.
+   */
+  async inherit(): Promise<void> {
     this.add([...this.#announcedByPeers.values()]);
+    const { id, ended, platform } = this.#node;
+    const isAway = ({ awaited, atMs }: Ban) =>
+      awaited && awaited.id !== id && !this.#present.has(awaited.id) && this.isRecent({ atMs }, awaited.ms);
+    while (!ended.aborted && this.all.some(isAway)) await sleep(platform.clock, checkMs, ended);
   }
 
   add(bans: readonly (Ban | undefined)[]): void {
@@ -119,7 +148,7 @@ export class Bans {
     this.#tellPeers();
   }
 
-  isRecent({ atMs }: Ban, withinMs = recentMs): boolean {
+  isRecent({ atMs }: Pick<Ban, 'atMs'>, withinMs = recentMs): boolean {
     return Math.abs(this.timeOfDay() - atMs) < withinMs;
   }
 
@@ -129,30 +158,51 @@ export class Bans {
     return this.isRecent(ban, isAway ? recentMs : acuteMs);
   }
 
+  /** Reads the file, and keeps it open until the node ends. */
+  async #load(): Promise<void> {
+    const { ended, platform } = this.#node;
+    if (platform.directory === undefined) return;
+    const path = join(platform.directory, 'handlers.json');
+    const file = await open(path, constants.O_RDWR | constants.O_CREAT, ownerOnly.file);
+    const close = () => void this.#saved.then(() => file.close()).catch(() => undefined);
+    if (ended.aborted) return close();
+    ended.addEventListener('abort', close);
+    const { bans, announced } = parseReport(await file.readFile());
+    this.#file = file;
+    this.add([...bans, announced]);
+  }
+
   #save(): Promise<unknown> {
-    const write = () => this.#file?.write(this.#report(), 0);
-    // The log reports a full or failing disk.
+    const write = async () => {
+      this.#markAt = undefined;
+      const written = await this.#file?.write(`${this.#report()}\n\n`, 0);
+      this.#markAt = written && written.bytesWritten - 1;
+    };
     this.#saved = this.#saved.then(write).catch(() => undefined);
     return this.#saved;
   }
 
+  /** A report without the bans of the file would end the wait for this node too early. */
   #tellPeers(): void {
-    const bytes = Buffer.from(this.#report());
-    for (const id of this.#node.platform.transport.connected())
-      this.#node.peers.call(id, method, bytes).catch(() => undefined);
+    void this.loaded.then(() => {
+      for (const id of this.#node.platform.transport.connected())
+        this.#node.peers.call(id, method, Buffer.from(this.#report())).catch(() => undefined);
+    });
   }
 
   #report(): string {
-    return `${JSON.stringify({ bans: this.all, announced: this.#announced } satisfies Report)}\n`;
+    return JSON.stringify({ bans: this.all, announced: this.#announced, lostAtMs: this.#lostAtMs });
   }
 }
 
 /** Returns no bans if the file is new, or if a power failure has damaged it. */
 function parseReport(bytes: Uint8Array): Report {
   try {
-    const { bans, announced }: Report = JSON.parse(Buffer.from(bytes).toString().split('\n', 1).join());
-    return { bans: bans.filter(({ atMs }) => typeof atMs === 'number'), announced };
+    const [first = '', mark] = Buffer.from(bytes).toString().split('\n', 2);
+    const report: Report = JSON.parse(first);
+    const bans = report.bans.concat(mark ? JSON.parse(mark) : []);
+    return { ...report, bans: bans.filter(({ atMs }) => typeof atMs === 'number') };
   } catch {
-    return { bans: [] };
+    return { bans: [], lostAtMs: 0 };
   }
 }

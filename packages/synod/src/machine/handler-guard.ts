@@ -3,7 +3,7 @@
  * have begun it. Suspects get limits on time and memory, and so do all runs while a former leader is lost.
  *
  * Against crashes that no limit prevents, suspects and rare runs are announced (see `bans.ts`). Nobody can tell such a
- * crash from a leader that was killed meanwhile, so a run is announced by name, and banned, only at the second loss.
+ * crash from a leader that was killed meanwhile, so a run is named, and banned, only at the second loss.
  */
 import { SynodError } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
@@ -11,7 +11,7 @@ import { warn } from '@synod/node/internal';
 import { encode } from '../state/codec.js';
 import { digestOf } from '../state/digest.js';
 import { type Ban, Bans } from './bans.js';
-import { limitMsOf, runLimited } from './limited-run.js';
+import { type Attempt, limitMsOf, runLimited } from './limited-run.js';
 import type { Failure } from './outcome.js';
 import { withoutExit } from './run-handler.js';
 
@@ -27,6 +27,8 @@ export interface Run {
 export const sliceMs = 20;
 /** A handler runs rarely if it has not run for this time, in milliseconds. */
 const rareMs = 1000;
+/** Longest wait for a restart after a first loss, in milliseconds. It is half of the default time limit of a call. */
+const restartMsMax = 5000;
 
 /** The guard of one node. */
 export class HandlerGuard {
@@ -43,21 +45,21 @@ export class HandlerGuard {
   #announced: Ban | undefined;
   #needed: Ban | undefined;
   #isSuspect = false;
+  #isMarking = false;
   #startMs = 0;
   /** The run that has begun last in this step. */
   #last: Run | undefined;
 
   constructor(node: ClusterNode<unknown>, timeOfDay: () => number) {
-    const { directory } = node.platform;
     this.#node = node;
     this.#bans = new Bans(node, timeOfDay);
-    void this.#waitFor(directory === undefined ? undefined : this.#bans.load(directory));
+    void this.#waitFor(this.#bans.loaded);
   }
 
-  /** Must be called before a leader runs handlers. */
-  lead(onReady: () => void): void {
+  /** Must be awaited before a leader runs handlers. */
+  lead(onReady: () => void): Promise<void> {
     this.#onReady = onReady;
-    this.#bans.inherit();
+    return this.#bans.inherit();
   }
 
   /**
@@ -69,11 +71,13 @@ export class HandlerGuard {
     const { clock, directory } = this.#node.platform;
     const [step, limitMs] = [this.#announced?.run, limitMsOf(this.#node)];
     [this.#isSuspect, this.#startMs] = [isSuspect, clock.now()];
+    this.#isMarking = isSuspect && this.#bans.needsMarks;
     try {
       const isLimited = isSuspect ? step !== undefined : this.#bans.isLeaderLost;
-      const attempt = () =>
-        isLimited ? runLimited(this.#node, work, this.#nextMs.get(step)) : { value: work() };
-      const { value, nextMs, excess } = withoutExit(() => this.#last?.name ?? '', attempt);
+      const nameOf = () => this.#last?.name ?? 'a handler';
+      const { value, nextMs, excess }: Attempt<boolean> = isLimited
+        ? runLimited(this.#node, work, this.#nextMs.get(step), nameOf)
+        : { value: withoutExit(nameOf, work) };
       this.#nextMs.delete(step);
       if (value === true) this.#isSearching = false;
       const last = this.#last;
@@ -84,10 +88,10 @@ export class HandlerGuard {
         return value;
       }
       if (nextMs !== undefined && step !== undefined) this.#nextMs.set(step, nextMs);
-      if (nextMs === undefined && last)
-        this.#bans.add([{ name: last.name, run: idOf(last), reason, atMs: this.#bans.timeOfDay() }]);
+      if (nextMs === undefined && last) this.#bans.add([{ ...this.#banOf(last, false), reason }]);
       throw new SynodError({ code: 'NOT_READY', message: 'a handler was interrupted', retryable: true });
     } finally {
+      if (this.#isMarking && step !== undefined) this.#bans.mark(undefined);
       this.#last = undefined;
       this.#announce();
     }
@@ -108,6 +112,8 @@ export class HandlerGuard {
       if (!this.#isCovered(run)) return false;
       this.#lastRunMs.set(run.name, this.#startMs);
     }
+    // One mark is too little evidence to refuse an input that many calls may share.
+    if (this.#isMarking && !this.#announced?.name) this.#bans.mark(this.#banOf(run, this.suspects(run.name)));
     this.#last = run;
     return true;
   }
@@ -138,11 +144,17 @@ export class HandlerGuard {
     const isSingle =
       this.#isSearching || (isRare && this.#bans.all.some((ban) => ban.input && this.#bans.isRecent(ban)));
     if (!isSingle && this.#announced) return true;
-    const [{ id }, atMs] = [this.#node, this.#bans.timeOfDay()];
-    const reason = `has blocked the leader ${id} or ended its process: check it for long loops, crashes and its use of memory`;
-    const subject = isSingle ? { name: run.name, run: idOf(run), input: inputOf(run) } : { run: group };
-    this.#needed = { reason, atMs, ...subject };
+    const ban = this.#banOf(run, isSingle);
+    const restartMs = Math.min(restartMsMax, 2.5 * this.#node.settings.electionTimeoutMs);
+    const awaited = { id: this.#node.id, ms: this.#isMarking && !isSingle ? 2 * restartMs : restartMs };
+    this.#needed = isSingle ? { awaited, ...ban } : { awaited, run: group, reason: '', atMs: ban.atMs };
     return false;
+  }
+
+  #banOf(run: Run, bansInput: boolean): Ban {
+    const reason = `has blocked the leader ${this.#node.id} or ended its process: check it for long loops, crashes and its use of memory`;
+    const input = bansInput ? inputOf(run) : undefined;
+    return { name: run.name, run: idOf(run), input, reason, atMs: this.#bans.timeOfDay() };
   }
 
   #announce(): void {
@@ -151,9 +163,9 @@ export class HandlerGuard {
     void this.#waitFor(this.#bans.announce(this.#announced));
   }
 
-  async #waitFor(work: Promise<void> | undefined): Promise<void> {
+  async #waitFor(work: Promise<void>): Promise<void> {
     this.isReady = false;
-    await work?.catch(() => undefined);
+    await work;
     this.isReady = true;
     this.#onReady?.();
     // Withdraws an announcement that was not used.

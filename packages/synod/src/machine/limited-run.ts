@@ -4,12 +4,14 @@
  * An interruption skips `finally` blocks, so this is only for a node that may otherwise hang or crash.
  */
 import { AsyncResource, executionAsyncId } from 'node:async_hooks';
+import v8 from 'node:v8';
 import { type Context, createContext, runInContext } from 'node:vm';
-import { tryDescriptors } from '@synod/core/toolkit';
+import { describeThrown, tryDescriptors } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
-import { freeMemory } from '@synod/node/internal';
+import { freeMemory, warn } from '@synod/node/internal';
 import { resetEncoder } from '../state/codec.js';
 import { Transaction } from '../state/transaction.js';
+import { withoutExit } from './run-handler.js';
 
 /** The result of an attempt, or the time for the next one in milliseconds, or the limit that the code has exceeded. */
 export type Attempt<Value> = { readonly value?: Value; readonly nextMs?: number; readonly excess?: string };
@@ -35,15 +37,18 @@ export function runLimited<Value>(
   node: ClusterNode<unknown>,
   work: () => Value,
   ms?: number,
+  nameOf = () => 'migrate',
 ): Attempt<Value> {
   const { directory } = node.platform;
   // Node.js aborts the process if the thread gets no file descriptors: it needs five, and the rest is for other threads.
-  if (directory === undefined || tryDescriptors(16, directory) !== undefined) return { value: work() };
+  if (directory === undefined || tryDescriptors(16, directory) !== undefined)
+    return { value: withoutExit(nameOf, work) };
   const [freeBytes, limitMs] = [freeMemory(), limitMsOf(node)];
   const roomBytes = Math.min(Math.max(roomBytesMin, freeBytes), roomBytesMax);
   const timeoutMs = Math.ceil(ms ?? Math.min(limitMs, roomBytes / bytesPerMs));
   // An interrupted `AsyncLocalStorage.run` leaves its store in the current scope.
-  const value = new AsyncResource('synod').runInAsyncScope(() => runFor(timeoutMs, work));
+  const run = () => new AsyncResource('synod').runInAsyncScope(() => runFor(timeoutMs, work));
+  const value = withoutExit(nameOf, () => catchingRejections(nameOf, run));
   if (value !== undefined) return { value };
   const share = (freeBytes - freeMemory()) / roomBytes;
   // The next attempt must not count this garbage.
@@ -51,6 +56,24 @@ export function runLimited<Value>(
   if (share > 1 / 3) return { excess: `more than ${Math.floor(roomBytes / 3 / 2 ** 20)} MiB of memory` };
   if (ms === limitMs) return { excess: `more than ${limitMs} ms` };
   return { nextMs: Math.min(limitMs, timeoutMs * (Math.abs(share) > 1 / 32 ? 1.5 : 3)) };
+}
+
+/** An asynchronous function that a handler calls can end the process by an unhandled rejection. Bun has no such hook. */
+function catchingRejections<Value>(nameOf: () => string, run: () => Value): Value {
+  if (process.versions.bun) return run();
+  const started = new Map<Promise<unknown>, string>();
+  const stop = v8.promiseHooks.onInit((promise) => started.set(promise, nameOf()));
+  try {
+    return run();
+  } finally {
+    stop();
+    for (const [promise, name] of started)
+      promise.catch((error) =>
+        warn(
+          `${name} has started asynchronous work, which must be done outside of handlers: ${describeThrown(error)}`,
+        ),
+      );
+  }
 }
 
 function runFor<Value>(timeout: number, work: () => Value): Value | undefined {

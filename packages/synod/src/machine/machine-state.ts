@@ -7,7 +7,6 @@ import { type ReadListener, Transaction } from '../state/transaction.js';
 import { type Attempt, runLimited } from './limited-run.js';
 import type { Machine } from './machine.js';
 import { ReplicatedMachine } from './replicated-machine.js';
-import { withoutExit } from './run-handler.js';
 import { Versions } from './versions.js';
 
 /** State of one machine on one node. */
@@ -78,8 +77,7 @@ export class MachineState {
     if (migration && !this.#preview) return `migrate has not returned on ${migration.node}, so ${waits}`;
     if (this.#attempt.excess !== undefined) return `migrate needs ${this.#attempt.excess}, so ${waits}`;
     const migrate = () => this.versions.migrate(state, version, number);
-    const limited = () => runLimited(node, migrate, this.#attempt.nextMs);
-    const { value, ...attempt } = withoutExit(() => 'migrate', limited);
+    const { value, ...attempt } = runLimited(node, migrate, this.#attempt.nextMs);
     this.#preview = value && { of: state, index, state: value };
     if (value !== undefined) return undefined;
     this.#attempt = attempt;

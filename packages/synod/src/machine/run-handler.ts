@@ -66,19 +66,24 @@ export function runHandler(tree: WorkingTree, state: Container, run: HandlerRun)
   }
 }
 
-/** Runs code of the application, in which the functions that end the process throw instead. */
+/**
+ * Runs code of the application, in which the functions that end the process throw instead. Code that has imported `kill`
+ * or `exit` by name still calls the originals, of which the first calls `_kill` and the second emits an event.
+ */
 export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
-  const { exit, abort, kill } = process;
+  const { exit, abort, kill, _kill, exitCode } = process as typeof process & { _kill: unknown };
   const refuse = () => {
     const message = `${nameOf()} has called process.exit, abort or kill, which would end one leader after another: throw an error instead`;
+    Object.assign(process, { _exiting: false, exitCode });
     warn(message);
     throw new Error(message);
   };
-  Object.assign(process, { exit: refuse, abort: refuse, kill: refuse });
+  Object.assign(process, { exit: refuse, abort: refuse, kill: refuse, _kill: refuse });
+  process.prependListener('exit', refuse);
   try {
     return run();
   } finally {
-    Object.assign(process, { exit, abort, kill });
+    Object.assign(process, { exit, abort, kill, _kill }).off('exit', refuse);
   }
 }
 

@@ -37,6 +37,7 @@ export class LeaderTasks {
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
   #isTicking = true;
+  #hasView = false;
   #token: Promise<number> | undefined;
 
   constructor(parts: LeaderParts, node: ClusterNode<unknown>) {
@@ -59,7 +60,9 @@ export class LeaderTasks {
   changed(): void {
     this.proposer.check();
     // A node can be elected before it has applied its log, in which an earlier leader has advanced the time.
-    const isBehind = this.#parts.committed.root.uptimeMs > this.#time.lastUptimeMs;
+    // The time before its first view does not count either, because nobody can renew a lock then.
+    const isBehind = !this.#hasView || this.#parts.committed.root.uptimeMs > this.#time.lastUptimeMs;
+    this.#hasView ||= this.#parts.committed.view !== undefined;
     if (isBehind) this.#time = new LeaderTime(this.#parts, this.#platform);
     if (isBehind || this.proposer.nextTimerMs !== this.#timer?.atMs) this.#planTick();
   }

@@ -109,8 +109,8 @@ export class Proposer {
       if (pauses) await sleep(clock, pauseMs);
       while (this.#inFlightBytes > 0) await sleep(clock, pauseMs);
       await this.#node.read(() => undefined);
+      if (this.#isLeading) await this.#parts.guard?.lead(() => this.#advance());
       if (!this.#isLeading) throw this.#notLeader();
-      this.#parts.guard?.lead(() => this.#advance());
       this.#view = new Evaluator(this.#parts, random.uint48());
       this.#isOpening = false;
       this.#advance();

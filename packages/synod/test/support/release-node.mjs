@@ -2,11 +2,12 @@
 // the options of `open`, and with `migration` for version 2. Each line of its input is a request [number, name, ...arguments].
 import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
+import { exit, kill } from 'node:process';
 import { createInterface } from 'node:readline';
 import { machine, open } from 'synod';
 
 const { migration, ...options } = JSON.parse(process.argv[2]);
-const kill = process.kill.bind(process);
+const { _kill: nativeKill } = process;
 process.on('uncaughtExceptionMonitor', (error) => console.log('uncaught', error));
 const spin = (ms) => {
   for (const end = Date.now() + ms; Date.now() < end; );
@@ -22,9 +23,12 @@ const faults = {
     for (let list; ; ) list = { next: list };
   },
   exit: () => process.exit(1),
+  importedExit: () => exit(1),
+  importedKill: () => kill(process.pid, 'SIGKILL'),
+  rejection: () => void Promise.reject(new Error('nobody waits for this')),
   // Cannot be intercepted, like a crash of native code.
-  crash: () => kill(process.pid, 'SIGKILL'),
-  crashToo: () => kill(process.pid, 'SIGKILL'),
+  crash: () => nativeKill(process.pid, 9),
+  crashToo: () => nativeKill(process.pid, 9),
 };
 /** Each node has other code for the same command. */
 const stamps = {
@@ -79,6 +83,11 @@ const requests = {
     const call = (_, at) => requests.call('run', at === position ? fault : at);
     const outcomes = await Promise.allSettled(Array.from({ length: 200 }, call));
     return outcomes.flatMap(({ reason }, at) => (reason ? [at, reason.code] : []));
+  },
+  /** Keeps the command busy, so that its next runs are not announced. */
+  async hideInBusy(fault, position) {
+    await requests.call('run', 'first');
+    return await requests.hide(fault, position);
   },
   /** Makes calls, 1000 at a time. */
   async load(count) {

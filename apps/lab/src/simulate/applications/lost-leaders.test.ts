@@ -30,26 +30,35 @@ it.each([...scenarios, ...partitions])(
   'a run takes effect although its leader is lost: %j',
   async (scenario) => {
     const losses = scenario.isBusy ? 2 : 1;
-    expect(await run(scenario, losses)).toEqual({ losses, effects: 1, code: undefined });
+    expect(await run(scenario, losses)).toEqual({ losses, effects: 1, downMax: expect.any(Number) });
   },
 );
 
 it.each(scenarios)('a run that ends each leader is stopped: %j', async (scenario) => {
   const code = scenario.kind === 'command' ? 'HANDLER_STOPPED' : undefined;
-  expect(await run(scenario, 99)).toEqual({ losses: scenario.isBusy ? 3 : 2, effects: 0, code });
+  const { downMax, ...outcome } = await run(scenario, 99);
+  // Simulated nodes have no file for the mark that saves the third loss.
+  expect(outcome).toEqual({ losses: scenario.isBusy ? 3 : 2, effects: 0, code });
+  if (!scenario.isBusy && scenario.how === 'process') expect(downMax).toBe(1);
 });
 
 async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
   const { machine, open } = await loadLibrary(synod);
-  const result: { losses: number; effects?: number; code?: string } = { losses: 0 };
+  const result: { losses: number; downMax: number; effects?: number; code?: string } = {
+    losses: 0,
+    downMax: 0,
+  };
+  const down = new Set<string>();
   const createApplication =
     ({ deployment }: Stage): Application =>
     async (process) => {
       const { host } = process;
+      down.delete(host.id);
       const work = (state: { effects: number }, isFatal: boolean) => {
         state.effects += Number(isFatal);
         if (!isFatal || result.losses === lossesMax || deployment.network.isCut(host.id, 'c1')) return;
         result.losses++;
+        result.downMax = Math.max(result.downMax, down.add(host.id).size);
         lose(deployment, host, how);
       };
       const definition = machine({
