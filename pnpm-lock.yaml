@@ -534,6 +534,9 @@ importers:
 
   packages/synod:
     dependencies:
+      '@standard-schema/spec':
+        specifier: 1.1.0
+        version: 1.1.0
       '@synod/core':
         specifier: workspace:^
         version: link:../core

@@ -94,8 +94,6 @@ export {
   type MachineDefinition,
   machine,
   type Result,
-  type SchemaIssue,
-  type SchemaResult,
   type StandardSchema,
   type TimerContext,
   type TimerHandlers,

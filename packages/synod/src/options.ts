@@ -4,9 +4,9 @@
  */
 import { type EngineKind, InvalidArgumentError } from '@synod/core';
 import {
+  checkSignal,
   describeValue,
   parseChoice,
-  parseFunctions,
   parseInteger,
   parseKnown,
   parseNumber,
@@ -22,13 +22,6 @@ const keyLengthMax = 256;
 /** Checks the time limit of a call, and returns it or the default. */
 export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsMax): number {
   return timeoutMs === undefined ? callTimeoutMs : Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, most));
-}
-
-/** Checks an optional abort signal, which may come from another realm. */
-export function parseSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
-  return signal === undefined
-    ? undefined
-    : parseFunctions(signal, 'signal', ['addEventListener', 'removeEventListener']);
 }
 
 /** Checks an idempotency key. */
@@ -49,10 +42,11 @@ export interface CallSettings {
 /** Checks the options of a call. */
 export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsMax?: number): CallSettings {
   const { timeoutMs, signal, key } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'key']);
+  checkSignal(signal);
   return {
     timeoutMs: parseTimeout(timeoutMs, timeoutMsMax),
-    signal: parseSignal(signal),
-    key: key === undefined ? undefined : parseKey(key),
+    signal,
+    key: key === undefined ? key : parseKey(key),
   };
 }
 
@@ -77,7 +71,8 @@ export function parseWatchOptions(
     ...others,
   ]);
   if (staleMs !== Number.POSITIVE_INFINITY) parseInteger(staleMs, 'staleMs', 1, timerDelayMsMax);
-  return { signal: parseSignal(signal), staleMs };
+  checkSignal(signal);
+  return { signal, staleMs };
 }
 
 /** Checks the position at which a consumer of events begins. */

@@ -83,7 +83,7 @@ async function cluster(size: 1 | 3, engine = 'raft', flags: readonly string[] = 
   const addLearner = async () => {
     const address = `ws://${await reserveAddress()}`;
     const learner = new ReleaseNode(
-      { id: 'n3', directory: join(folder, '3'), address, join: peers.n0 },
+      { id: 'n3', directory: join(folder, '3'), address, join: peers.n0, engine },
       'UTC',
       flags,
     );

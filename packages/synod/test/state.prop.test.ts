@@ -8,7 +8,7 @@ import { decode, encode } from '../src/state/codec.js';
 import { type Container, isContainer } from '../src/state/container.js';
 import { digestOf } from '../src/state/digest.js';
 import { copyPlain, isSameValue, plainSize } from '../src/state/plain-data.js';
-import { type Change, StateTree } from '../src/state/state-tree.js';
+import { StateTree } from '../src/state/state-tree.js';
 import { Transaction } from '../src/state/transaction.js';
 import { WorkingTree } from '../src/state/working-tree.js';
 import { changeRandomly, describeData, newState } from './support/random-changes.js';
@@ -29,9 +29,7 @@ type State = ReturnType<typeof newState>;
 function change<Value>(tree: StateTree, state: Container, handler: (state: State) => Value): Value {
   const transaction = new Transaction(new WorkingTree());
   const value = transaction.run(state, (view) => handler(view as State));
-  const changes: Change[] = [];
-  for (const draft of transaction.settle().drafts) draft.addChanges(changes);
-  for (const each of changes) tree.apply(each);
+  for (const { changes } of transaction.settle().drafts) for (const each of changes) tree.apply(each);
   transaction.close();
   return value;
 }

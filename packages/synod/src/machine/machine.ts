@@ -1,4 +1,5 @@
 /** Defines state machines whose handlers are plain functions. */
+import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
@@ -167,7 +168,10 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
 }
 
 /** A state machine, for `open`, `openCluster` and `play`. */
-export interface Machine<State, Commands, Views = unknown> {
+export interface Machine<State, Commands, Views = unknown>
+  extends Required<
+    Pick<MachineDefinition<object, never, never, never, never>, 'freeingCommands' | 'version' | 'log'>
+  > {
   /** State of a new cluster. */
   readonly initial: State;
   /** Handlers of commands. */
@@ -176,20 +180,14 @@ export interface Machine<State, Commands, Views = unknown> {
   readonly timers: Readonly<Record<string, unknown>>;
   /** Validators of inputs. */
   readonly schemas: Readonly<Record<string, unknown>>;
-  /** Names of the commands that are accepted on a full disk. */
-  readonly freeingCommands: readonly string[];
   /** Queries that clients can read and watch. */
   readonly views: Views;
   /** Validators of the inputs of views. */
   readonly viewSchemas: Readonly<Record<string, unknown>>;
-  /** Number of this version. */
-  readonly version: number;
   /** The previous version of the machine. */
   readonly previous: Machine<unknown, unknown> | undefined;
   /** Converts the state of the previous version. */
   readonly migrate: ((old: never) => State) | undefined;
-  /** Receives the lines that handlers log. */
-  readonly log: (line: LogLine) => void;
 }
 
 /** Options of a call. */
@@ -311,36 +309,8 @@ export function parseMachine<Value>(value: Value, subject = 'machine'): Value {
   );
 }
 
-/**
- * Validator of a library such as Zod, Valibot or ArkType: the part of Standard Schema (standardschema.dev, version 1)
- * that is used to validate inputs.
- */
-export interface StandardSchema<Output> {
-  /** Properties of the standard. */
-  readonly '~standard': {
-    /** Version of the standard. */
-    readonly version: 1;
-    /** Name of the library. */
-    readonly vendor: string;
-    /** Validates a value. */
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    /** Types of input and output; not present at run time. */
-    readonly types?: { readonly input: unknown; readonly output: Output } | undefined;
-  };
-}
-
-/** Result of a validation. */
-export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
-
-/** One validation error. */
-export interface SchemaIssue {
-  /** Description. */
-  readonly message: string;
-  /** Path to the invalid field, as a list of keys. */
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
+/** Validator of a library that implements Standard Schema (standardschema.dev), such as Zod, Valibot or ArkType. */
+export type StandardSchema<Output> = StandardSchemaV1<unknown, Output>;
 
 /** Returns whether a value implements the standard. */
 export function isStandardSchema(value: unknown): value is StandardSchema<unknown> {

@@ -71,6 +71,11 @@ export function errorOf(command: string, { code, message, effect = 'none', throw
   return new CommandFailedError(command, message, Object.assign(new Type(), copy.error));
 }
 
+/** Returns whether an error of the application is certainly not one of its answers. */
+export function isBug(error: unknown): boolean {
+  return error instanceof TypeError || error instanceof ReferenceError;
+}
+
 function copyOf(read: () => unknown): unknown {
   try {
     const copy = copyPlain(read(), 'the error');

@@ -4,7 +4,7 @@ import type { SynodError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
 import { Evaluator } from './evaluator.js';
 import { encodeEntry } from './log-format.js';
-import { type Machine, parseMachine } from './machine.js';
+import { type CommandInput, type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';
 import { errorOf, type Outcome } from './outcome.js';
 import type { Request, Stamp } from './requests.js';
@@ -12,13 +12,9 @@ import { validateInputNow } from './validate-input.js';
 
 /** Functions that execute the commands of a machine immediately. */
 export type PlayedCommands<Commands> = {
-  readonly [Name in keyof Commands]: Commands[Name] extends (
-    state: never,
-    input: infer Input,
-    ...rest: never[]
-  ) => infer Output
-    ? (...input: unknown extends Input ? [] : [input: Input]) => Output
-    : never;
+  readonly [Name in keyof Commands]: (
+    ...input: unknown extends CommandInput<Commands[Name]> ? [] : [input: CommandInput<Commands[Name]>]
+  ) => Commands[Name] extends (...all: never[]) => infer Output ? Output : never;
 };
 
 /** A machine that runs in memory. */

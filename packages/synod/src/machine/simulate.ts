@@ -11,7 +11,7 @@ import { decode, encode } from '../state/codec.js';
 import { Evaluator, type EvaluatorParts } from './evaluator.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
 import { MachineState } from './machine-state.js';
-import { errorOf } from './outcome.js';
+import { errorOf, isBug } from './outcome.js';
 import { stampAt } from './play.js';
 import { ReplicatedMachine } from './replicated-machine.js';
 import type { Command } from './requests.js';
@@ -216,9 +216,5 @@ class SimulatedMachine extends ReplicatedMachine {
 }
 
 function isMistake({ code, cause }: SynodError): boolean {
-  return (
-    !['COMMAND_FAILED', 'OVERLOADED'].includes(code) ||
-    cause instanceof TypeError ||
-    cause instanceof ReferenceError
-  );
+  return !['COMMAND_FAILED', 'OVERLOADED'].includes(code) || isBug(cause);
 }

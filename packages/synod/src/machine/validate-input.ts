@@ -1,8 +1,9 @@
 /** Validates a command's input against the machine's schema for that command. */
+import type { StandardSchemaV1 as Schema } from '@standard-schema/spec';
 import { describeThrown } from '@synod/core/toolkit';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
-import { isStandardSchema, type Machine, type SchemaIssue, type SchemaResult } from './machine.js';
+import { isStandardSchema, type Machine } from './machine.js';
 
 /**
  * Validates and copies an input.
@@ -22,11 +23,11 @@ export function validateInput(
   const refuse = (problem: unknown): never => {
     throw new InvalidInputError(`${subject} is not valid: ${describeThrown(problem)}`);
   };
-  const accept = (result: SchemaResult<unknown>) =>
+  const accept = (result: Schema.Result<unknown>) =>
     result.issues === undefined
       ? copyPlain(result.value, subject)
       : refuse(result.issues.map(describeIssue).join('; '));
-  let result: SchemaResult<unknown> | Promise<SchemaResult<unknown>>;
+  let result: Schema.Result<unknown> | Promise<Schema.Result<unknown>>;
   try {
     result = schema['~standard'].validate(copyIfPlain(input));
   } catch (error) {
@@ -60,7 +61,7 @@ function copyIfPlain(input: unknown): unknown {
   }
 }
 
-function describeIssue({ message, path = [] }: SchemaIssue): string {
+function describeIssue({ message, path = [] }: Schema.Issue): string {
   const keys = path.map((part) => String(typeof part === 'object' ? part.key : part));
   return keys.length === 0 ? message : `${keys.join('.')}: ${message}`;
 }

@@ -1,7 +1,6 @@
 /** What the leader does besides consensus: it keeps the time, evaluates requests, fires timers, and runs the application's tasks. */
-import { describeThrown, sleep } from '@synod/core/toolkit';
+import { describeThrown, onAbort, sleep } from '@synod/core/toolkit';
 import type { ClusterNode, Platform } from '@synod/node';
-import { warn } from '@synod/node/internal';
 import type { EvaluatorParts } from '../machine/evaluator.js';
 import type { Stamp } from '../machine/requests.js';
 import type { LeaderTask } from './node.js';
@@ -11,6 +10,8 @@ import { Proposer } from './proposer.js';
 export interface LeaderParts extends EvaluatorParts {
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
+  /** Reports a task that has thrown. */
+  jobFailed(message: string): void;
 }
 
 /**
@@ -74,7 +75,20 @@ export class LeaderTasks {
       const startMs = clock.now();
       // A migration can delay the token.
       const token = await this.#issueToken().catch(() => undefined);
-      if (leading.aborted || (token !== undefined && (await runOnce(task, token, leading)))) return;
+      if (leading.aborted) return;
+      // Each run has its own signal, so that what a failed run has started ends before the next run.
+      const run = new AbortController();
+      const ignoreLeading = onAbort(leading, () => run.abort());
+      try {
+        if (token !== undefined) return void (await task({ signal: run.signal, token }));
+      } catch (error) {
+        if (leading.aborted) return;
+        this.#parts.jobFailed(
+          `a task of whileLeading failed, and will be started again: ${describeThrown(error)}`,
+        );
+      }
+      ignoreLeading();
+      run.abort();
       if (clock.now() - startMs > retryMsMax) delayMs = retryMs;
       await sleep(clock, delayMs, leading);
     }
@@ -118,24 +132,6 @@ export class LeaderTasks {
       this.proposer.submit({ type: 'tick' }, mayUseReserve).catch(() => undefined);
     });
     this.#timer = { atMs, stop };
-  }
-}
-
-/** Returns whether the task needs no further run. */
-async function runOnce(task: LeaderTask, token: number, leading: AbortSignal): Promise<boolean> {
-  // Each run has its own signal, so that what a failed run has started ends before the next run.
-  const run = new AbortController();
-  const abort = () => run.abort();
-  leading.addEventListener('abort', abort);
-  try {
-    await task({ signal: run.signal, token });
-    return true;
-  } catch (error) {
-    if (leading.aborted) return true;
-    leading.removeEventListener('abort', abort);
-    abort();
-    warn(`a task of whileLeading failed, and will be started again: ${describeThrown(error)}`);
-    return false;
   }
 }
 

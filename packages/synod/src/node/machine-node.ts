@@ -140,9 +140,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   whileLeading(task: LeaderTask): () => void {
     parseFunction(task, 'task');
     if (this.#closing.signal.aborted) throw new ClosedError(`node ${this.id}`);
-    const counted = this.#monitoring.countingFailures(task);
     // The node's own task was registered first, so it has already set `#tasks`.
-    const stop = this.#running().whileLeading((signal) => void this.#tasks?.run(counted, signal));
+    const stop = this.#running().whileLeading((signal) => void this.#tasks?.run(task, signal));
     const ignoreClosing = onAbort(this.#closing.signal, stop);
     return () => {
       ignoreClosing();
@@ -267,11 +266,13 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
     if (this.#isClosed) return;
     const { versions, committed } = this.#state;
-    const timerFailed = ({ message }: Error) => {
+    const jobFailed = (message: string) => {
       this.#monitoring.count('JOB_FAILED', message);
-      warn(`${message}. It has changed nothing, and runs again later`);
+      warn(message);
     };
-    const parts = { ...this.#parts, versions, committed, timerFailed, guard: this.#guard };
+    const timerFailed = ({ message }: Error) =>
+      jobFailed(`${message}. It has changed nothing, and runs again later`);
+    const parts = { ...this.#parts, versions, committed, jobFailed, timerFailed, guard: this.#guard };
     const tasks = new LeaderTasks(parts, node);
     this.#tasks = tasks;
     if (this.#closing.signal.aborted) tasks.stopTicks();

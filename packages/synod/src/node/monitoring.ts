@@ -1,14 +1,13 @@
 /** Connects a node to its observer, and tells that what the callers of the machine experience. */
 import { createHash } from 'node:crypto';
 import { isSynodError, type LogIndex } from '@synod/core';
-import { describeThrown } from '@synod/core/toolkit';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import type { ClusterNode, NodeOptions } from '@synod/node';
 import { closePlatform } from '@synod/node/internal';
 import { NodeObserver, type ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
+import { isBug } from '../machine/outcome.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
-import type { LeaderTask } from './node.js';
 
 /** The call with which the observer of another node asks for the status of this one. */
 const statusMethod = 'status';
@@ -92,19 +91,6 @@ export class Monitoring {
       this.count('TIMED_OUT', `${what}: the caller gave up after ${Math.round(waitedMs)} ms`);
   }
 
-  /** Returns a task that does the same, and whose failures are counted. */
-  countingFailures(task: LeaderTask): LeaderTask {
-    return async (term) => {
-      try {
-        await task(term);
-      } catch (error) {
-        if (!term.signal.aborted)
-          this.count('JOB_FAILED', `a task of whileLeading: ${describeThrown(error)}`);
-        throw error;
-      }
-    };
-  }
-
   /** Counts a failure for the diagnosis. */
   count(code: string, message: string, address?: string): void {
     this.#observer?.traffic.refusal(code, address, () => message);
@@ -126,8 +112,4 @@ export class Monitoring {
     this.#isClosed = true;
     await this.#observer?.close();
   }
-}
-
-function isBug(error: unknown): boolean {
-  return error instanceof TypeError || error instanceof ReferenceError;
 }

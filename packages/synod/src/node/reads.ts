@@ -7,9 +7,8 @@ import { type EventCursor, type EventLog, type LoggedEvent, pageOf } from '../ma
 import type { MachineState } from '../machine/machine-state.js';
 import {
   callTimeoutMs,
+  parseCallOptions,
   parseCursor,
-  parseSignal,
-  parseTimeout,
   parseWatchOptions,
   type WatchSettings,
 } from '../options.js';
@@ -61,15 +60,12 @@ export class Reads {
   }
 
   async read<Value>(select: (state: never) => Value, options: ReadOptions = {}): Promise<Value> {
-    const {
-      timeoutMs,
-      signal,
-      staleMs = 0,
-    } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'staleMs']);
+    const { staleMs = 0, ...limits } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'staleMs']);
+    const { timeoutMs, signal } = parseCallOptions(limits);
     parseFunction(select, 'the query');
     if (staleMs !== Number.POSITIVE_INFINITY) parseNumber(staleMs, 'staleMs', 0);
     const query = () => this.#state.read(select);
-    return (await this.#read(query, staleMs, parseTimeout(timeoutMs), parseSignal(signal)))();
+    return (await this.#read(query, staleMs, timeoutMs, signal))();
   }
 
   watch<Value>(

@@ -65,16 +65,11 @@ export class ChangeWriter {
   write({ drafts, origins }: Edits, bytes = 0, bytesMax = Number.POSITIVE_INFINITY): number | undefined {
     this.#origins = origins;
     this.#indexes = undefined;
-    const changes: Change[] = [];
     let recipes: Map<Change, Recipe> | undefined;
-    let cleared: Set<Container> | undefined;
     let total = bytes;
-    for (const draft of drafts) {
+    for (const { draft, changes } of drafts) {
       this.#numberOf(draft);
-      if (draft.isCleared) cleared = (cleared ?? new Set()).add(draft.container);
-      let at = changes.length;
-      for (draft.addChanges(changes); at < changes.length; at++) {
-        const change = changes[at] as Change;
+      for (const change of changes) {
         if (change.type === 'delete' && draft.isCleared) continue;
         const isSplice = change.type === 'splice';
         const recipe = isSplice
@@ -88,9 +83,10 @@ export class ChangeWriter {
     this.bytes += total;
     if (recipes)
       for (const recipe of recipes.values()) this.#readTokens = this.tokens.push(operations.build, recipe);
-    if (cleared)
-      for (const each of cleared) this.tokens.push(operations.clear, this.#opened.get(each)?.number);
-    for (const change of changes) this.#add(change, recipes?.has(change), cleared?.has(change.container));
+    for (const { draft, changes } of drafts) {
+      if (draft.isCleared) this.tokens.push(operations.clear, this.#numberOf(draft));
+      for (const change of changes) this.#add(change, recipes?.has(change), draft.isCleared);
+    }
     return undefined;
   }
 

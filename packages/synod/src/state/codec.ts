@@ -44,7 +44,8 @@ export function decode(bytes: Uint8Array): unknown {
  * each string.
  */
 function hasMark(bytes: Uint8Array): boolean {
-  for (let at = bytes.indexOf(0xef); at >= 0; at = bytes.indexOf(0xef, at + 1))
+  const { indexOf } = Uint8Array.prototype; // That of Buffer calls into C++.
+  for (let at = indexOf.call(bytes, 0xef); at >= 0; at = indexOf.call(bytes, 0xef, at + 1))
     if (bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf) return true;
   return false;
 }

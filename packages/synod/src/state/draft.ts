@@ -70,10 +70,8 @@ export abstract class Draft<Base extends Container = Container> implements Place
     this.copies = undefined;
   }
 
-  /** Copies the values that were written, so that nothing else refers to them. Returns whether there are changes. */
-  abstract settle(): boolean;
-  /** Appends the settled changes to a list. All positions refer to the array as it was before them. */
-  abstract addChanges(changes: Change[]): void;
+  /** Returns the changes, with values to which nothing else refers. All positions are those from before the changes. */
+  abstract settle(): readonly Change[] | undefined;
   /** Whether the changes delete all old keys of a map or set. */
   abstract readonly isCleared: boolean;
 

@@ -1,11 +1,11 @@
 /** Drafts of objects, maps and sets: the proxies through which a handler reads and changes them. */
 import { noticeText, readOnly } from './built-ins.js';
-import { deleteKey, hasKey, type Key, type Keyed, keysOf, setKey, valueAt } from './container.js';
+import { deleteKey, hasKey, type Key, type Keyed, setKey, valueAt } from './container.js';
 import { Draft, draftKey, draftMethod, proxyTarget, shallowCopy } from './draft.js';
 import { checkKey, checkName, copyPlain, copyScalar } from './plain-data.js';
 import type { Change } from './state-tree.js';
+import { Overlay } from './working-tree.js';
 
-const deleted: unique symbol = Symbol('deleted');
 /**
  * Key under which the proxy of a map or set shows its content. `isDeepStrictEqual` and `assert` do not recognize such a
  * proxy as a collection, and compare only its properties.
@@ -15,26 +15,19 @@ const targets = { object: proxyTarget({}), map: proxyTarget(new Map()), set: pro
 
 /** An object, map or set as a handler sees it, with the changes that are not applied yet. */
 abstract class KeyedDraft extends Draft<Keyed> {
-  /** New values by key, in the order in which new keys were added. */
-  #values: Map<Key, unknown> | undefined;
-  /** Keys that were deleted and then set again, which moves them to the end. */
-  #moved: Set<Key> | undefined;
-  /** For a map or set, the number of keys that were added, minus the number that were deleted. */
-  #growth = 0;
-  /** Whether all new values are numbers that a copy would not change. */
-  #isSettled = true;
+  #overlay: Overlay | undefined;
   isCleared = false;
 
   /** Number of keys of a map or set. */
   get size(): number {
     this.owner.checkReadable(this.base);
-    return Number(this.base.size) + this.#growth;
+    return Number((this.depth === undefined ? this.base : (this.#overlay ?? this.base)).size);
   }
 
   contains(key: Key): boolean {
     const stored = copyScalar(key);
     this.owner.checkReadable(this.base, stored);
-    return this.#has(stored);
+    return hasKey(this.#overlay ?? this.base, stored);
   }
 
   read(key: Key): unknown {
@@ -47,29 +40,15 @@ abstract class KeyedDraft extends Draft<Keyed> {
     this.owner.checkWritable();
     const value = this.owner.receive(given);
     if (this.depth === undefined) return setKey(this.base, key, value);
-    if (this instanceof CollectionDraft && !this.#has(key)) this.#growth++;
-    if (this.#values === undefined) this.#values = new Map();
-    else if (this.#values.get(key) === deleted) {
-      this.#moved ??= new Set();
-      this.#moved.add(key);
-      this.#values.delete(key);
-    }
-    this.#values.set(key, value);
-    this.#isSettled &&= typeof value === 'number' && value !== 0;
+    this.#changed().add({ type: 'set', container: this.container, key, value });
   }
 
   remove(given: Key): boolean {
     const key = copyScalar(given);
     this.owner.checkWritable();
-    if (!this.#has(key)) return false;
-    if (this.depth === undefined) {
-      deleteKey(this.base, key);
-      return true;
-    }
-    this.#growth--;
-    this.#values ??= new Map();
-    if (hasKey(this.base, key)) this.#values.set(key, deleted);
-    else this.#values.delete(key);
+    if (!this.contains(key)) return false;
+    if (this.depth === undefined) deleteKey(this.base, key);
+    else this.#changed().add({ type: 'delete', container: this.container, key, value: undefined });
     return true;
   }
 
@@ -79,48 +58,28 @@ abstract class KeyedDraft extends Draft<Keyed> {
    */
   *keys(): Generator<Key, undefined> {
     this.owner.checkReadable(this.base);
-    for (const key of keysOf(this.base)) {
-      if (this.#values?.get(key) !== deleted && this.#moved?.has(key) !== true) yield noticeText(key);
-    }
-    if (this.#values === undefined) return;
-    for (const [key, value] of this.#values) {
-      if (value !== deleted && (this.#moved?.has(key) === true || !hasKey(this.base, key))) yield key;
-    }
+    for (const key of this.#changed().keys()) yield noticeText(key);
   }
 
-  settle(): boolean {
-    if (this.copies !== undefined)
-      for (const [original, { key }] of this.copies) {
-        const copy = this.changedCopy(original);
-        if (copy !== undefined && this.#values?.has(key) !== true) this.write(key, copy);
-      }
-    const values = this.#values;
-    if (values === undefined || this.#isSettled) return Boolean(values?.size);
-    for (const [key, value] of values)
-      if (value !== deleted) values.set(key, copyPlain(value, 'the state', this.depth, this.owner));
-    return values.size > 0;
+  settle(): readonly Change[] | undefined {
+    this.copies?.forEach(({ key }, original) => {
+      const copy = this.changedCopy(original);
+      if (copy !== undefined && !this.#overlay?.pending(key)) this.write(key, copy);
+    });
+    const changes = this.#overlay?.changes();
+    if (changes)
+      for (const each of changes) each.value = copyPlain(each.value, 'the state', this.depth, this.owner);
+    return changes;
   }
 
-  addChanges(changes: Change[]): void {
-    const { container } = this;
-    for (const [key, value] of this.#values ?? []) {
-      if (value === deleted || this.#moved?.has(key) === true)
-        changes.push({ type: 'delete', container, key, value: undefined });
-      if (value !== deleted) changes.push({ type: 'set', container, key, value });
-    }
-  }
-
-  #has(key: Key): boolean {
-    const value = this.#values?.get(key);
-    if (value === undefined && this.#values?.has(key) !== true) return hasKey(this.base, key);
-    return value !== deleted;
+  #changed(): Overlay {
+    this.#overlay ??= new Overlay(this.base);
+    return this.#overlay;
   }
 
   #get(key: Key): unknown {
-    const value = this.#values?.get(key);
-    if (value !== undefined || this.#values?.has(key) === true)
-      return value === deleted ? undefined : this.owner.viewNew(value);
-    return this.view(valueAt(this.base, key), key);
+    const pending = this.#overlay?.pending(key);
+    return pending ? this.owner.viewNew(pending.last.value) : this.view(valueAt(this.base, key), key);
   }
 }
 
@@ -148,9 +107,7 @@ export class ObjectDraft extends KeyedDraft implements ProxyHandler<object> {
   }
 
   ownKeys(): string[] {
-    // JavaScript objects list integer keys first. Pass the keys through a real object, so that the handler sees the
-    // order that they will have once the changes are applied.
-    return Object.keys(Object.fromEntries([...this.keys()].map((key) => [key, 0])));
+    return Array.from(this.keys(), String);
   }
 
   getOwnPropertyDescriptor(target: object, name: string | symbol): PropertyDescriptor | undefined {

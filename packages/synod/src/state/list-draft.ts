@@ -126,8 +126,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     return this.proxy;
   }
 
-  settle(): boolean {
-    if (this.depth === undefined) return false;
+  settle(): readonly Change[] | undefined {
+    if (this.depth === undefined) return undefined;
     const stored = (element: unknown) => {
       const value = element instanceof Inserted ? element.value : this.changedCopy(element);
       return value === undefined ? element : copyPlain(value, 'the state', this.depth, this.owner);
@@ -136,28 +136,21 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
         this.#replaced = (this.#replaced ?? new Map()).set(key, original);
     });
-    this.#replaced?.forEach((element, slot, replaced) => {
-      if (slot >= this.#from && slot < this.#to) replaced.set(slot, stored(element));
-      else replaced.delete(slot);
-    });
-    this.#tail = this.#tail.map(stored);
-    const isWhole = this.#from === this.#start && this.#to === this.base.length;
-    return !isWhole || this.#tail.length > 0 || this.#replaced !== undefined;
-  }
-
-  addChanges(changes: Change[]): void {
-    const [base, tail, start] = [this.base, this.#tail, this.#start];
+    const [base, tail, start] = [this.base, this.#tail.map(stored), this.#start];
+    const changes: Change[] = [];
     const splice = (position: number, count: number, value: readonly unknown[]) => {
       if (count + value.length > 0)
         changes.push({ type: 'splice', container: this.container, position, count, value });
     };
-    this.#replaced?.forEach((element, slot) => void splice(slot - start, 1, [element]));
+    for (const [slot, element] of this.#replaced ?? [])
+      if (slot >= this.#from && slot < this.#to) splice(slot - start, 1, [stored(element)]);
     // The last elements may have been moved into the tail only because something before them has changed.
     let [end, kept] = [base.length, tail.length];
     while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1]))
       [end, kept] = [end - 1, kept - 1];
     splice(this.#to - start, end - this.#to, tail.slice(0, kept));
     splice(0, this.#from - start, []);
+    return changes;
   }
 
   /** Returns the element to store for a value of the handler. */

@@ -6,7 +6,7 @@ import { Capture, StateReader, writeState } from './snapshot-format.js';
 
 /** A change of one container. */
 export type Change =
-  | { readonly type: 'set' | 'delete'; readonly container: Keyed; readonly key: Key; readonly value: unknown }
+  | { readonly type: 'set' | 'delete'; readonly container: Keyed; readonly key: Key; value: unknown }
   | {
       readonly type: 'splice';
       readonly container: unknown[];

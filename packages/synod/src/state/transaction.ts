@@ -9,14 +9,17 @@ import { type Draft, type DraftOwner, draftKey, type Place, StateAccessError } f
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 import { checkName, copyPlain, isPlainPrototype } from './plain-data.js';
+import type { Change } from './state-tree.js';
 import type { WorkingTree } from './working-tree.js';
 
 /** Is told what a query reads. The key is `undefined` if the query depends on the whole container. */
 export type ReadListener = (container: Container, key: Key) => void;
 
+type Edit = { readonly draft: Draft; readonly changes: readonly Change[] };
+
 /** The changes of a transaction, which are not applied yet. */
 export interface Edits {
-  readonly drafts: readonly Draft[];
+  readonly drafts: readonly Edit[];
   /** The new containers that are copies of old ones, perhaps with changes. */
   readonly origins: ReadonlyMap<unknown, Place> | undefined;
 }
@@ -107,9 +110,12 @@ export class Transaction implements DraftOwner {
    * @throws PlainDataError when the handler wrote anything but plain data. Nothing has changed then.
    */
   settle(): Edits {
-    const edits: Draft[] = [];
+    const edits: Edit[] = [];
     // Copying can create drafts of further containers. They are visited too, and have no changes.
-    for (const draft of this.#drafts) if (draft.settle()) edits.push(draft);
+    for (const draft of this.#drafts) {
+      const changes = draft.settle();
+      if (changes?.length) edits.push({ draft, changes });
+    }
     return { drafts: edits, origins: this.#origins };
   }
 

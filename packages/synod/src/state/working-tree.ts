@@ -42,7 +42,8 @@ export class WorkingTree {
       return spliceList(copy, position, count, value);
     }
     const overlay = this.#overlays.get(change.container);
-    if (overlay === undefined) this.#overlays.set(change.container, new Overlay(change));
+    if (overlay === undefined)
+      this.#overlays.set(change.container, new Overlay(change.container).add(change));
     else overlay.add(change);
   }
 
@@ -71,78 +72,88 @@ interface Pending {
   appended: KeyChange | undefined;
 }
 
-/** An object, map or set with its changes in flight, without a copy. */
-class Overlay extends KeyedView implements Pending {
+/** An object, map or set with changes that are not applied yet, without a copy. A draft has one on top of the view's. */
+export class Overlay extends KeyedView {
+  /** `NaN` for an object. */
   size: number;
   readonly #base: Keyed;
-  /** The newest change. Further objects for it would cost a cache miss at each read. */
-  last: KeyChange;
-  appended: KeyChange | undefined;
+  #newest: Pending | undefined;
   /** The changed keys in the order in which they were appended. Most overlays have only one, and need no map. */
   #all: Map<Key, Pending> | undefined;
 
-  constructor(change: KeyChange) {
+  constructor(base: Keyed) {
     super();
-    this.#base = change.container;
-    this.size = this.#base instanceof Map || this.#base instanceof Set ? this.#base.size : 0;
-    this.last = change;
-    this.#record(change, hasKey(this.#base, change.key), undefined);
+    this.#base = base;
+    this.size =
+      base instanceof Map || base instanceof Set || base instanceof Overlay ? base.size : Number.NaN;
   }
 
-  add(change: KeyChange): void {
-    const before = this.#pending(change.key);
-    if (!before) this.#all ??= new Map().set(this.last.key, { last: this.last, appended: this.appended });
-    this.#record(change, this.has(change.key), before?.appended);
-  }
-
-  #record(change: KeyChange, hadKey: boolean, appended: KeyChange | undefined): void {
-    const growth = Number(change.type === 'set') - Number(hadKey);
+  add(change: KeyChange): this {
+    const before = this.pending(change.key);
+    if (!before && this.#newest) this.#index();
+    const growth = Number(change.type === 'set') - Number(this.has(change.key));
+    const earlier = growth === 0 ? before?.appended : undefined;
     this.size += growth;
-    this.last = change;
-    this.appended = growth === 0 ? appended : undefined;
-    if (growth > 0) {
-      this.appended = change;
-      this.#all?.delete(change.key);
-    }
-    this.#all?.set(change.key, { last: change, appended: this.appended });
+    this.#newest = { last: change, appended: growth > 0 ? change : earlier };
+    if (growth > 0) this.#all?.delete(change.key);
+    this.#all?.set(change.key, this.#newest);
+    return this;
   }
 
   /** Forgets a change that the base now has. Returns whether it was the last. */
   retire(change: KeyChange): boolean {
-    const pending = this.#all === undefined ? this : this.#all.get(change.key);
+    const pending = this.pending(change.key);
     if (pending?.last === change) this.#all?.delete(change.key);
     else if (pending?.appended === change) pending.appended = undefined;
-    return this.last === change;
+    return this.#newest?.last === change;
+  }
+
+  /** Returns the fewest changes that give the base this content. A key that has moved to the end is deleted first. */
+  changes(): KeyChange[] {
+    const newest = this.#newest;
+    if (!this.#all && newest?.last.type === 'set' && !newest.appended) return [newest.last];
+    const changes: KeyChange[] = [];
+    for (const { last, appended } of this.#index().values()) {
+      if ((appended || last.type === 'delete') && hasKey(this.#base, last.key))
+        changes.push({ type: 'delete', container: last.container, key: last.key, value: undefined });
+      if (last.type === 'set') changes.push(last);
+    }
+    return changes;
   }
 
   has(key: Key): boolean {
-    const pending = this.#pending(key);
+    const pending = this.pending(key);
     return pending === undefined ? hasKey(this.#base, key) : pending.last.type === 'set';
   }
 
   get(key: Key): unknown {
-    const pending = this.#pending(key);
+    const pending = this.pending(key);
     return pending === undefined ? valueAt(this.#base, key) : pending.last.value;
   }
 
   keys(): Iterable<Key> {
-    if (this.#base instanceof Map || this.#base instanceof Set) return this.#keys();
+    if (!Number.isNaN(this.size)) return this.#keys();
     // An object lists its integer keys first.
     return Object.keys(Object.fromEntries(Array.from(this.#keys(), (key) => [key, 0])));
   }
 
-  *#keys(): Generator<Key, undefined> {
-    for (const key of keysOf(this.#base)) {
-      const pending = this.#pending(key);
-      if (pending === undefined || (pending.last.type === 'set' && pending.appended === undefined)) yield key;
-    }
-    for (const pending of this.#all?.values() ?? [this]) if (pending.appended) yield pending.last.key;
-  }
-
-  #pending(key: Key): Pending | undefined {
+  pending(key: Key): Pending | undefined {
     if (this.#all !== undefined) return this.#all.get(key);
     // As in a Map, NaN equals itself, and -0 equals 0.
-    const own = this.last.key;
-    return own === key || Object.is(own, key) ? this : undefined;
+    const own = this.#newest?.last.key;
+    return own === key || Object.is(own, key) ? this.#newest : undefined;
+  }
+
+  *#keys(): Generator<Key, undefined> {
+    for (const key of keysOf(this.#base)) {
+      const pending = this.pending(key);
+      if (pending === undefined || (pending.last.type === 'set' && pending.appended === undefined)) yield key;
+    }
+    for (const { appended } of this.#index().values()) if (appended) yield appended.key;
+  }
+
+  #index(): Map<Key, Pending> {
+    this.#all ??= this.#newest ? new Map().set(this.#newest.last.key, this.#newest) : new Map();
+    return this.#all;
   }
 }
