@@ -9,7 +9,7 @@ import { type Container, childAt } from '../state/container.js';
 import { digestOf } from '../state/digest.js';
 import { copyPlain, plainSize } from '../state/plain-data.js';
 import type { Change } from '../state/state-tree.js';
-import { Transaction } from '../state/transaction.js';
+import { cloningDrafts, Transaction } from '../state/transaction.js';
 import { WorkingTree } from '../state/working-tree.js';
 import type { HandlerGuard } from './handler-guard.js';
 import { type Entry, encodeBody } from './log-format.js';
@@ -123,7 +123,7 @@ export class Evaluator {
       const context = { now, leaderToken, epoch, log, timers: this.#active.timers };
       const state = this.#field('state');
       const step: Step = { root, state, context, writer, notices: [], names: new Set() };
-      const isComplete = this.#handle(step, request);
+      const isComplete = cloningDrafts(() => this.#handle(step, request));
       if (root.index !== this.#index) root.index = this.#index;
       return { step, isComplete };
     });

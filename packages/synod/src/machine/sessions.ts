@@ -98,10 +98,13 @@ export class Sessions {
   readonly #committed: SessionData;
   readonly #answerShares = new ClientShares<string>(clientAnswerBytesMax, clientShareBytesMin);
   readonly #keyShares = new ClientShares<string>(keptBytesMax, clientShareBytesMin);
+  /** The node of each session. A search through the drafts would cost more than most handlers. */
+  readonly #nodeOf = new Map<number, NodeId>();
   #nodeKeyBytes = 0;
 
   constructor(committed: SessionData) {
     this.#committed = committed;
+    for (const [node, { id }] of committed.nodes) this.#nodeOf.set(id, node);
     for (const kept of committed.keys.values()) this.#countKey(kept, 1);
     for (const [token, { answers }] of committed.clients)
       for (const [bytes] of answers.values()) this.#answerShares.add(token, bytes);
@@ -113,6 +116,7 @@ export class Sessions {
     if (current?.token === token) return current.id;
     const id = 1 + Math.max(0, ...Array.from(nodes.values(), (session) => session.id));
     nodes.set(node, { id, token, version, requests: new Map(), bytes: 0, last: 0 });
+    this.#nodeOf.set(id, node);
     return id;
   }
 
@@ -128,9 +132,9 @@ export class Sessions {
     execute: (command: Command) => Outcome,
     mustPause: (command: NumberedCommand) => boolean,
   ): boolean {
-    const session = findSession(data, id);
-    if (session === undefined || after > session.last) {
-      notices.push([session === undefined ? 'replaced' : 'early', id]);
+    const session = data.nodes.get(this.#nodeOf.get(id) ?? '');
+    if (session?.id !== id || after > session.last) {
+      notices.push([session?.id === id ? 'early' : 'replaced', id]);
       return true;
     }
     const heldBytes = session.bytes - release(session.requests, lowest);
@@ -252,7 +256,7 @@ export function readOutcomes(
   last: number | undefined,
   report: (call: number, outcome: Outcome) => void,
 ): void {
-  const requests = findSession(data, id)?.requests;
+  const requests = [...data.nodes.values()].find((session) => session.id === id)?.requests;
   for (const request of last === undefined ? (requests?.values() ?? []) : [requests?.get(last)]) {
     const answers = request?.[1] ?? [];
     for (let at = 0; at < answers.length; at += 2) {
@@ -283,11 +287,6 @@ export function outcomeOf(data: SessionData, answer: Answer | undefined): Outcom
   return 'client' in answer
     ? outcomeOf(data, data.clients.get(answer.client)?.answers.get(answer.call)?.[1])
     : answer;
-}
-
-function findSession({ nodes }: SessionData, id: number): NodeSession | undefined {
-  for (const session of nodes.values()) if (session.id === id) return session;
-  return undefined;
 }
 
 /** Deletes the answers of the calls below `lowest`, which the caller has received. Returns their size in bytes. */

@@ -118,7 +118,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
     this.#node = node;
     this.#guard = new HandlerGuard(node, this.#parts.timeOfDay);
-    this.#monitoring.opened(node);
+    this.#monitoring.observer.attach(node);
     node.onEvent((event) => this.#followEvents(node, event));
     if (node.ended.aborted) this.#ended(node);
     else node.ended.addEventListener('abort', () => this.#ended(node));
@@ -219,8 +219,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async #openNode(signal: AbortSignal | undefined): Promise<ClusterNode<unknown>> {
-    const { node: options, monitoring } = this.#parts;
-    const hooks = monitoring && (await this.#monitoring.start(monitoring, options));
+    const { node: options, monitoring = {} } = this.#parts;
+    const hooks = await this.#monitoring.start(monitoring, options);
     const evaluate = this.#evaluate.bind(this);
     return await openNode({ ...options, ...hooks, machine: this.#machine, evaluate }, { signal });
   }
@@ -244,8 +244,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #observe<Value>(what: string, options: Limits | undefined, ask: (of: NodeObserver) => Promise<Value>) {
-    const node = this.#opened();
-    return limitCall(node, what, options, () => ask(this.#monitoring.observer(node)));
+    return limitCall(this.#opened(), what, options, () => ask(this.#monitoring.observer));
   }
 
   #opened(): ClusterNode<unknown> {

@@ -1,27 +1,23 @@
 /** Connects a node to its observer, and tells that what the callers of the machine experience. */
 import { createHash } from 'node:crypto';
 import { isSynodError, type LogIndex } from '@synod/core';
+import { invariant } from '@synod/core/toolkit';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
-import type { ClusterNode, NodeOptions } from '@synod/node';
+import type { NodeOptions } from '@synod/node';
 import { closePlatform } from '@synod/node/internal';
 import { NodeObserver, type ObserverOptions } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import { isBug } from '../machine/outcome.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
 
-/** The call with which the observer of another node asks for the status of this one. */
-const statusMethod = 'status';
-const statusMs = 1000;
 /** A caller that aborts after this time has given up, in milliseconds. */
 const patienceMs = 80;
 const unmeasured = { requestBytes: 0, responseBytes: 0 };
 
-/** The observer of one node. The nodes of a test cluster get theirs at its first use. */
+/** The observer of one node. */
 export class Monitoring {
   readonly #options: ObserverOptions;
   #observer: NodeObserver | undefined;
-  #stopWaiting: (() => void) | undefined;
-  #isClosed = false;
 
   constructor(
     { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
@@ -55,23 +51,9 @@ export class Monitoring {
     }
   }
 
-  /** Attaches the observer. If there is none yet, a diagnosis on another node will create it. */
-  opened(node: ClusterNode<unknown>): void {
-    if (this.#observer !== undefined) return this.#observer.attach(node);
-    this.#stopWaiting = node.peers.handle(statusMethod, async (request) => {
-      const copy = new Uint8Array(request);
-      this.observer(node);
-      return await node.peers.call(node.id, statusMethod, copy, statusMs);
-    });
-  }
-
-  /** Returns the observer, and creates it if necessary. */
-  observer(node: ClusterNode<unknown>): NodeObserver {
-    if (this.#observer !== undefined) return this.#observer;
-    this.#observer = new NodeObserver(this.#options);
-    this.#stopWaiting?.();
-    this.#observer.attach(node);
-    if (this.#isClosed) void this.#observer.close();
+  /** The observer, once {@link Monitoring.start} has created it. */
+  get observer(): NodeObserver {
+    invariant(this.#observer !== undefined, 'the monitoring must have started');
     return this.#observer;
   }
 
@@ -109,7 +91,6 @@ export class Monitoring {
 
   /** Stops measuring and completes the recording. */
   async close(): Promise<void> {
-    this.#isClosed = true;
     await this.#observer?.close();
   }
 }

@@ -9,16 +9,6 @@ export type Key = string | number | bigint | boolean | null | undefined;
 /** A container with keys. A set maps each element to itself. */
 export type Keyed = Record<string, unknown> | Map<Key, unknown> | Set<Key>;
 
-/** Stands for an object, map or set in the functions that read one. */
-export abstract class KeyedView {
-  [name: string]: unknown;
-  /** Number of keys of a map or set. */
-  abstract readonly size: number;
-  abstract has(key: Key): boolean;
-  abstract get(key: Key): unknown;
-  abstract keys(): Iterable<Key>;
-}
-
 /** Any container. */
 export type Container = Keyed | unknown[];
 
@@ -35,25 +25,27 @@ export function isContainer(value: unknown): value is Container {
 /** The types of containers. Snapshots contain their positions in this object, and the log their names. */
 export const containerTypes = { object: Object, map: Map, set: Set, list: Array };
 
+/** Returns whether a container is a plain object. An overlay has a tag as maps and sets do, and is read like a map. */
+export function isRecord(container: Keyed): container is Record<string, unknown> {
+  return (container as Set<Key>)[Symbol.toStringTag] === undefined;
+}
+
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */
 export function keysOf(container: Keyed): Iterable<Key> {
-  if (container instanceof KeyedView) return container.keys();
-  return container instanceof Map || container instanceof Set ? container.keys() : Object.keys(container);
+  return isRecord(container) ? Object.keys(container) : container.keys();
 }
 
 /** Returns whether a key exists. */
 export function hasKey(container: Keyed, key: Key): boolean {
-  return container instanceof Map || container instanceof Set || container instanceof KeyedView
-    ? container.has(key)
-    : Object.hasOwn(container, String(key));
+  return isRecord(container) ? Object.hasOwn(container, key as string) : container.has(key);
 }
 
 /** Returns the value of a key; `undefined` if the key does not exist. */
 export function valueAt(container: Keyed, key: Key): unknown {
-  if (container instanceof Map || container instanceof KeyedView) return container.get(key);
+  if (isRecord(container))
+    return Object.hasOwn(container, key as string) ? container[key as string] : undefined;
   if (container instanceof Set) return container.has(key) ? key : undefined;
-  const name = String(key);
-  return Object.hasOwn(container, name) ? container[name] : undefined;
+  return container.get(key);
 }
 
 /** Returns the value of a key, or the element at a position. */

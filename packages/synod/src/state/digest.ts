@@ -14,6 +14,7 @@ import {
   type Container,
   hasKey,
   isContainer,
+  isRecord,
   type Key,
   type Keyed,
   keysOf,
@@ -197,12 +198,11 @@ function isOrdered(container: Keyed, key: Key): boolean {
   const name = nameOf(container, key);
   // Most keys do not begin with a digit, and are decided at once.
   if (typeof name !== 'string' || !(name.charCodeAt(0) >= 48 && name.charCodeAt(0) <= 57)) return true;
-  if (container instanceof Map || container instanceof Set) return true;
-  return String(Number(name) >>> 0) !== name || name === '4294967295';
+  return !isRecord(container) || String(Number(name) >>> 0) !== name || name === '4294967295';
 }
 
 function nameOf(container: Keyed, key: Key): Key {
-  return typeof key === 'string' || container instanceof Map || container instanceof Set ? key : String(key);
+  return typeof key === 'string' || !isRecord(container) ? key : String(key);
 }
 
 /** A key in a circular list. */

@@ -53,17 +53,8 @@ export class Transaction implements DraftOwner {
     input?: unknown,
     context?: unknown,
   ): Value {
-    const clone = globalThis.structuredClone;
-    nativeClone = clone === cloneDrafts ? nativeClone : clone;
-    // An assignment would throw if the application has frozen its globals.
-    Reflect.set(globalThis, 'structuredClone', cloneDrafts);
-    try {
-      return guardBuiltIns(() =>
-        use(this.view(state) as never, noticeData(input) as never, context as never),
-      );
-    } finally {
-      Reflect.set(globalThis, 'structuredClone', clone);
-    }
+    const run = () => use(this.view(state) as never, noticeData(input) as never, context as never);
+    return isCloning ? guardBuiltIns(run) : cloningDrafts(() => guardBuiltIns(run));
   }
 
   view(container: Container, depth = 1, parent?: Place, key?: Key): object {
@@ -191,16 +182,25 @@ const dictionary: object = new Proxy(Object.create(null), {
   },
 });
 
-let nativeClone = globalThis.structuredClone;
+let isCloning = false;
 
-/** Replaces `structuredClone` while a handler runs, because the native function refuses proxies. */
-const cloneDrafts: typeof structuredClone = (value, options) => {
+/** Replaces `structuredClone`, which refuses proxies, while some work runs. Several handlers can share one call. */
+export function cloningDrafts<Value>(work: () => Value): Value {
+  const [native, wasCloning] = [globalThis.structuredClone, isCloning];
+  isCloning = true;
+  globalThis.structuredClone = (value, options) => {
+    try {
+      return native(value, options);
+    } catch {
+      return copyPlain(value, 'the argument of structuredClone') as typeof value;
+    }
+  };
   try {
-    return nativeClone(value, options);
-  } catch {
-    return copyPlain(value, 'the argument of structuredClone') as typeof value;
+    return work();
+  } finally {
+    [globalThis.structuredClone, isCloning] = [native, wasCloning];
   }
-};
+}
 
 /** Returns the draft behind a proxy; `undefined` for other objects. */
 function draftOf(value: object): Draft | undefined {

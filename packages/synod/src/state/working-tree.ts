@@ -5,9 +5,9 @@
 import {
   type Container,
   hasKey,
+  isRecord,
   type Key,
   type Keyed,
-  KeyedView,
   keysOf,
   spliceList,
   startOf,
@@ -73,8 +73,9 @@ interface Pending {
 }
 
 /** An object, map or set with changes that are not applied yet, without a copy. A draft has one on top of the view's. */
-export class Overlay extends KeyedView {
-  /** `NaN` for an object. */
+export class Overlay {
+  [name: string]: unknown;
+  /** Number of keys of a map or set. */
   size: number;
   readonly #base: Keyed;
   #newest: Pending | undefined;
@@ -82,16 +83,18 @@ export class Overlay extends KeyedView {
   #all: Map<Key, Pending> | undefined;
 
   constructor(base: Keyed) {
-    super();
     this.#base = base;
-    this.size =
-      base instanceof Map || base instanceof Set || base instanceof Overlay ? base.size : Number.NaN;
+    this.size = isRecord(base) ? 0 : base.size;
+  }
+
+  get [Symbol.toStringTag](): string {
+    return 'Overlay';
   }
 
   add(change: KeyChange): this {
     const before = this.pending(change.key);
     if (!before && this.#newest) this.#index();
-    const growth = Number(change.type === 'set') - Number(this.has(change.key));
+    const growth = (change.type === 'set' ? 1 : 0) - (this.has(change.key) ? 1 : 0);
     const earlier = growth === 0 ? before?.appended : undefined;
     this.size += growth;
     this.#newest = { last: change, appended: growth > 0 ? change : earlier };
@@ -132,7 +135,7 @@ export class Overlay extends KeyedView {
   }
 
   keys(): Iterable<Key> {
-    if (!Number.isNaN(this.size)) return this.#keys();
+    if (!isRecord(this.#base instanceof Overlay ? this.#base.#base : this.#base)) return this.#keys();
     // An object lists its integer keys first.
     return Object.keys(Object.fromEntries(Array.from(this.#keys(), (key) => [key, 0])));
   }
