@@ -71,19 +71,21 @@ export function runHandler(tree: WorkingTree, state: Container, run: HandlerRun)
  * or `exit` by name still calls the originals, of which the first calls `_kill` and the second emits an event.
  */
 export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
-  const { exit, abort, kill, _kill, exitCode } = process as typeof process & { _kill: unknown };
+  const own = process as typeof process & { _kill: unknown };
+  const { exit, abort, kill, _kill, exitCode } = own;
   const refuse = () => {
     const message = `${nameOf()} has called process.exit, abort or kill, which would end one leader after another: throw an error instead`;
     Object.assign(process, { _exiting: false, exitCode });
     warn(message);
     throw new Error(message);
   };
-  Object.assign(process, { exit: refuse, abort: refuse, kill: refuse, _kill: refuse });
+  own.exit = own.abort = own.kill = own._kill = refuse;
   process.prependListener('exit', refuse);
   try {
     return run();
   } finally {
-    Object.assign(process, { exit, abort, kill, _kill }).off('exit', refuse);
+    [own.exit, own.abort, own.kill, own._kill] = [exit, abort, kill, _kill];
+    process.off('exit', refuse);
   }
 }
 

@@ -25,9 +25,10 @@ export function isContainer(value: unknown): value is Container {
 /** The types of containers. Snapshots contain their positions in this object, and the log their names. */
 export const containerTypes = { object: Object, map: Map, set: Set, list: Array };
 
-/** Returns whether a container is a plain object. An overlay has a tag as maps and sets do, and is read like a map. */
+/** Returns whether a container is a plain object. An overlay has the tag of a map, and is read like one. */
 export function isRecord(container: Keyed): container is Record<string, unknown> {
-  return (container as Set<Key>)[Symbol.toStringTag] === undefined;
+  const tag = (container as Set<Key>)[Symbol.toStringTag];
+  return tag === undefined || (tag !== 'Map' && tag !== 'Set');
 }
 
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */

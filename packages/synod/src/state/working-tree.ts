@@ -88,7 +88,7 @@ export class Overlay {
   }
 
   get [Symbol.toStringTag](): string {
-    return 'Overlay';
+    return 'Map';
   }
 
   add(change: KeyChange): this {

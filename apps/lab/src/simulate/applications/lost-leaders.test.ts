@@ -54,17 +54,22 @@ async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
     async (process) => {
       const { host } = process;
       down.delete(host.id);
-      const work = (state: { effects: number }, isFatal: boolean) => {
-        state.effects += Number(isFatal);
+      const work = (state: { effects: number; isLate: boolean }, isFatal: boolean) => {
+        state.effects += Number(isFatal && (!state.isLate || lossesMax > 1));
         if (!isFatal || result.losses === lossesMax || deployment.network.isCut(host.id, 'c1')) return;
         result.losses++;
         result.downMax = Math.max(result.downMax, down.add(host.id).size);
         lose(deployment, host, how);
       };
       const definition = machine({
-        initial: { effects: 0 },
-        timers: { work },
-        commands: { command: work, timer: (_, isFatal: boolean, { after }) => after(50, 'work', isFatal) },
+        initial: { effects: 0, isLate: false },
+        // Like the expiry of a lock, this timer must pause while a successor waits for the lost leader.
+        timers: { work, expire: (state, isLate: boolean) => void Object.assign(state, { isLate }) },
+        commands: {
+          lock: (_, ms: number, { after }) => after(ms, 'expire', true),
+          command: work,
+          timer: (_, isFatal: boolean, { after }) => after(50, 'work', isFatal),
+        },
       });
       // The caller is a learner, because the calls of a leader end with its process.
       const { peers, ...options } = deployment.nodeOptions(host);
@@ -74,6 +79,7 @@ async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
       if (!host.isNode) {
         await timers.setTimeout(4000);
         if (isBusy) await node.commands[kind](false).then(() => timers.setTimeout(200));
+        await node.commands.lock(500);
         await node.commands[kind](true, { timeoutMs: 20_000 }).catch(({ code }) =>
           Object.assign(result, { code }),
         );
