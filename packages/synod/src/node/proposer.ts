@@ -12,7 +12,7 @@ import type { Request, Stamp } from '../machine/requests.js';
 export interface ProposerParts extends EvaluatorParts {
   /** Returns the time for a request. */
   stamp(): Stamp;
-  /** Called when the timers of the working view may have changed. */
+  /** Called before the first request of a view, and when its timers may have changed. */
   evaluated?(): void;
 }
 
@@ -113,6 +113,7 @@ export class Proposer {
       if (!this.#isLeading) throw this.#notLeader();
       this.#view = new Evaluator(this.#parts, random.uint48());
       this.#isOpening = false;
+      this.#parts.evaluated?.();
       this.#advance();
     } catch (error) {
       this.#isOpening = false;
