@@ -188,17 +188,20 @@ let isCloning = false;
 export function cloningDrafts<Value>(work: () => Value): Value {
   const [native, wasCloning] = [globalThis.structuredClone, isCloning];
   isCloning = true;
-  globalThis.structuredClone = (value, options) => {
+  const clone: typeof native = (value, options) => {
     try {
       return native(value, options);
     } catch {
       return copyPlain(value, 'the argument of structuredClone') as typeof value;
     }
   };
+  // An assignment would throw if the application has frozen its globals.
+  Reflect.set(globalThis, 'structuredClone', clone);
   try {
     return work();
   } finally {
-    [globalThis.structuredClone, isCloning] = [native, wasCloning];
+    Reflect.set(globalThis, 'structuredClone', native);
+    isCloning = wasCloning;
   }
 }
 
