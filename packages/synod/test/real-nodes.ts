@@ -186,9 +186,9 @@ export function first(nodes: readonly RealNode[]): RealNode {
   return nodes[0] ?? expect.unreachable();
 }
 
-/** Closes nodes. That takes about 40 turns of the event loop, which all nodes of the concurrent tests share. */
+/** Closes nodes. */
 export async function closeAll(nodes: readonly RealNode[]): Promise<void> {
-  await Promise.all(nodes.map(({ node }) => node.close({ timeoutMs: 120_000 })));
+  await Promise.all(nodes.map(({ node }) => node.close()));
 }
 
 /** Waits until a node has sent or received a refusal. */
