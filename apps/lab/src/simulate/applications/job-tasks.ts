@@ -97,8 +97,11 @@ export function shareParts(tasks: Tasks, client: Client, writes: Writes, { ttlMs
   });
 }
 
+/** A start may reject only at a shutdown, or if it says that the process's node was refused for its empty disk. */
 function start(tasks: Tasks, starting: Promise<unknown>): void {
-  starting.catch(
-    (error) => tasks.signal.aborted || tasks.fail('documented behaviour', `a job does not start: ${error}`),
-  );
+  starting.catch((error) => {
+    const isExplained = tasks.process.host.diskFault === 'empty' && /replaced or wiped/.test(`${error}`);
+    if (!isExplained && !tasks.signal.aborted)
+      tasks.fail('documented behaviour', `a job does not start: ${error}`);
+  });
 }
