@@ -92,8 +92,20 @@ export function receiveReadRequest(state: PaxosState, message: ReadRequest): voi
   const { from: id, startNumber, request } = message;
   const reader = { type: 'follower', id, startNumber, request } as const;
   const possible = state.role === 'leader' && pendingReads(state) < state.settings.pendingReadsMax;
-  if (possible) state.reads.waiting.push(reader);
-  else answerFollower(state, reader, undefined);
+  if (!possible) answerFollower(state, reader, undefined);
+  else if (confirmsLeader(state, message)) {
+    report(state, { type: 'readConfirmed', index: state.commitIndex, reads: 1 });
+    answerFollower(state, reader, state.commitIndex);
+  } else state.reads.waiting.push(reader);
+}
+
+/**
+ * Whether a request needs no read round. It was sent after its reads began, so for these reads it proves the same as a
+ * heartbeat answer: that its sender knew no later ballot.
+ */
+function confirmsLeader(state: PaxosState, { from, ballot }: ReadRequest): boolean {
+  const isQuorum = state.quorums.phase2((voter) => voter === state.id || voter === from) === 'won';
+  return isQuorum && ballot === state.proposer.ballot && knowsDecisions(state);
 }
 
 /**
