@@ -110,7 +110,10 @@ describe.each([
   it('passes every setting on', async () => {
     for (const sample of samplesOf(scope, program)) {
       // It has no directory and no TLS.
-      const settings = host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
+      const settings: typeof sample =
+        host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
+      // `open` refuses it, because each entry of a machine builds on the one before.
+      if (host === 'open') settings.skipCommands = [];
       // A node in memory writes no backups.
       const given = program === undefined ? { ...settings, ...noBackups } : settings;
       const { backupDirectory, backupIntervalMs, backupsKept } = parseSettings(given, 'store');
