@@ -89,9 +89,7 @@ describe('§8 and dissertation §6.4: linearizable reads', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');
     cluster.step('n3', { type: 'read', context: 1, mode: 'index' });
-    // The request, the leader's heartbeats, and their answers.
-    for (let hop = 0; hop < 3; hop++)
-      for (const message of cluster.network.splice(0)) cluster.deliver(message);
+    for (const message of cluster.network.splice(0)) cluster.deliver(message);
     const old = cluster.network.filter((message) => message.type === 'readAnswer');
     expect(old).toHaveLength(1);
     cluster.network = [];

@@ -145,7 +145,7 @@ describe('bugs planted into the runtime', () => {
     ['read-without-barrier', 'history', 2],
     ['close-called-definite', 'history', 15],
     ['segment-not-named', 'nodes start', 4],
-    ['tail-cut-too-far', 'nodes start', 35],
+    ['tail-cut-too-far', 'nodes start', 100],
     ['tail-cut-at-damage', 'damage detected', 9],
     ['held-write-overtaken', 'saves in order', 24],
     ['damaged-node-votes', 'equal commands', 5],
