@@ -33,11 +33,8 @@ beforeAll(async () => {
     args: ['--record', path.join(directory, 'recordings')],
   });
   await cluster.put('large', value);
-  await Promise.all(
-    Array.from({ length: 8 }, async (_, client) => {
-      for (let count = 0; count < 150; count++) await cluster.put(`key-${client}`, `value ${count}`);
-    }),
-  );
+  // One at a time: concurrent writes share their events, so the length of the recording would depend on timing.
+  for (let count = 0; count < 1200; count++) await cluster.put(`key-${count % 8}`, `value ${count}`);
   await cluster.kill('n1');
   await fs.cp(path.join(cluster.data, 'n1'), path.join(directory, 'n1-copy'), { recursive: true });
   await fs.cp(path.join(directory, 'recordings'), path.join(directory, 'recordings-copy'), {
