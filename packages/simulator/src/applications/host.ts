@@ -26,6 +26,8 @@ export interface OpenedNode {
 export class Process {
   readonly host: Host;
   readonly random: Random;
+  /** The machine's clock in an object of its own. Modules use it as the key of what a process remembers until it ends. */
+  readonly clock: Host['clock'];
   readonly startedMs: number;
   /** Aborted to shut the process down, as by SIGTERM. */
   readonly shutdown = new AbortController();
@@ -50,6 +52,7 @@ export class Process {
 
   constructor(host: Host, number: number) {
     this.host = host;
+    this.clock = { ...host.clock };
     this.random = host.random.fork(`process ${number}`);
     this.startedMs = this.reachedMs = this.unreachedMs = host.world.nowMs;
   }

@@ -32,8 +32,8 @@ async function openPlatform(
   { address = 'ws://127.0.0.1:0' }: SystemPlatformOptions,
   recording: ClusterRecorder | undefined,
 ): Promise<Platform> {
-  const { host, random } = process;
-  const { clock, defer } = host;
+  const { host, random, clock } = process;
+  const { defer } = host;
   let listener: Parameters<NonNullable<Platform['onEvent']>>[0] | undefined;
   const storage = await openWal({
     fileSystem: host.drive.boot(),

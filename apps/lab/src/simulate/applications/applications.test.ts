@@ -59,6 +59,28 @@ it.each(
   expect(result.rule, explanation).toBeUndefined();
 });
 
+it('revokes the leases of a process that could not save its mark on a full disk', async () => {
+  const script = {
+    seed: 1335,
+    product: 'store',
+    nodes: 3,
+    clients: 2,
+    ttlMs: 5000,
+    faults: [
+      { kind: 'outage', atMs: 3158, durationMs: 1976, target: 41, seed: 70565927 },
+      { kind: 'shutdown', atMs: 3189, durationMs: 7716, target: 'holder', seed: 3178378010 },
+      { kind: 'emptyDisk', atMs: 4760, durationMs: 7719, target: 'holder', seed: 754120270 },
+      { kind: 'fullDisks', atMs: 6346, durationMs: 4106, target: 'holder', seed: 2254974663 },
+      { kind: 'shutdown', atMs: 7170, durationMs: 7808, target: 'holder', seed: 2116619724 },
+      { kind: 'shutdown', atMs: 10052, durationMs: 4152, target: 31, seed: 1066089053 },
+    ],
+  };
+  const { result, explanation } = await applicationSimulation({ engine: 'raft' })
+    .parse(JSON.stringify(script))
+    .run();
+  expect(result.rule, explanation).toBeUndefined();
+});
+
 it('hides the real process id, which would make runs differ', async () => {
   const [real, seen] = [process.pid, new Set<number>()];
   const application = ({ stopping }: { stopping: Promise<unknown> }) =>
