@@ -2,26 +2,27 @@ import { drawScript, runScript, shrink } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { raftSubject } from '../engine-subjects.js';
 import { bugBank } from './bug-bank.js';
-import { bugRow, pageIntroduction, searchBug } from './bug-search.js';
+import { bugRow, pageIntroduction } from './bug-search.js';
+import { searchNear } from './known-seed.js';
 import { bugNamed, inRaft } from './planted-bug.js';
 import { storageBugs } from './storage-bugs.js';
 
 /**
  * Bugs that are searched in every test run, because they violate different invariants. Each search starts at the seed
- * that is known to find the bug, and continues with later seeds if the code has changed.
+ * that is known to find the bug.
  */
 const searched = [
   ['vote-before-save', 'durable before promised', 1],
   ['small-majority', 'committed is durable', 1],
   ['any-log-wins', 'leader completeness', 1],
   ['conflict-kept', 'state machine safety', 8],
-  ['applied-twice', 'user check', 4],
+  ['applied-twice', 'user check', 6],
   ['reads-without-leader', 'read freshness', 1],
   ['stale-cache', 'history', 1],
   ['commit-old-term', 'leader completeness', 1],
   ['joint-by-all', 'committed is durable', 3],
   ['members-not-rolled-back', 'membership', 6],
-  ['lease-from-answer', 'one lease', 28],
+  ['lease-from-answer', 'one lease', 26],
   ['uncommitted-bytes-leak', 'liveness', 2],
 ] as const;
 
@@ -29,7 +30,7 @@ describe('planted bugs in Raft', () => {
   it.each(searched)(
     '%s is found as a violation of: %s',
     async (name, invariant, seed) => {
-      const result = await searchBug(bugNamed(name, bugBank), { engine: 'raft' }, seed);
+      const result = await searchNear(bugNamed(name, bugBank), { engine: 'raft' }, seed);
       expect(result.run?.result.rule).toBe(invariant);
       expect(bugRow(result)).toContain(invariant);
       expect(pageIntroduction([result], { engine: 'raft' })).toContain('1 of 1 bugs were found');

@@ -1,13 +1,14 @@
 import { drawScript, runScript, type ScriptStep } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { paxosSubject } from '../engine-subjects.js';
-import { pageIntroduction, searchBug } from './bug-search.js';
+import { pageIntroduction } from './bug-search.js';
+import { searchNear } from './known-seed.js';
 import { paxosBugs } from './paxos-bugs.js';
 import { bugNamed, loadChanged } from './planted-bug.js';
 
 /**
  * Bugs that are searched in every test run, because they violate different invariants. Each search starts at the seed
- * that is known to find the bug, and continues with later seeds if the code has changed.
+ * that is known to find the bug.
  */
 const searched = [
   ['vote-before-save', 'durable before promised', 1],
@@ -21,7 +22,7 @@ describe('planted bugs in Multi-Paxos', () => {
   it.each(searched)(
     '%s is found as a violation of: %s',
     async (name, invariant, seed) => {
-      const result = await searchBug(bugNamed(name, paxosBugs), { engine: 'paxos' }, seed);
+      const result = await searchNear(bugNamed(name, paxosBugs), { engine: 'paxos' }, seed);
       expect(result.run?.result.rule).toBe(invariant);
       expect(pageIntroduction([result], { engine: 'paxos' })).toContain('--engine paxos --bugs');
     },

@@ -1,6 +1,6 @@
 /** Runs whole nodes with etcd's services in virtual time: a few short runs, and the search for planted bugs. */
 import { expect, it } from 'vitest';
-import { searchBug } from '../bugs/bug-search.js';
+import { searchNear } from '../bugs/known-seed.js';
 import { bugNamed } from '../bugs/planted-bug.js';
 import { nodeBugs } from './node-bugs.js';
 import { runtimeSimulation } from './runtime-simulation.js';
@@ -24,7 +24,7 @@ it('does not compare the log of a discarded cluster with that of the next one', 
   expect(result.rule, explanation).toBeUndefined();
 }, 60_000);
 
-// Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
+// Each search starts at the seed that is known to find the bug.
 // It counts a seed only if the shipped code passes it.
 it.each([
   ['introduction-ignored', /members|recovery/, 14],
@@ -32,7 +32,7 @@ it.each([
 ])(
   'the planted bug %s is found',
   async (name, rule, seed) => {
-    const { run } = await searchBug(bugNamed(name, nodeBugs), { node: true, engine: 'raft' }, seed);
+    const { run } = await searchNear(bugNamed(name, nodeBugs), { node: true, engine: 'raft' }, seed);
     expect(run?.result.rule).toMatch(rule);
   },
   120_000,

@@ -11,7 +11,8 @@ import {
   runRuntime,
 } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
-import { bugRow, searchBug } from '../bugs/bug-search.js';
+import { bugRow } from '../bugs/bug-search.js';
+import { searchNear } from '../bugs/known-seed.js';
 import { bugNamed } from '../bugs/planted-bug.js';
 import { run as simulateCommand } from '../command.js';
 import { runtimeBugs } from './runtime-bugs.js';
@@ -48,8 +49,9 @@ describe('the real runtime in virtual time', () => {
       'damaged storage refused',
     ]);
     for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
-      // A write is rarely torn among the other faults.
+      // A write is rarely torn among the other faults. Without them, seed 34 is known to tear one.
       const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
+      if (lacksOnlyTears) seed = Math.max(seed, 34);
       const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
       const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
       const { finding, coverage } = await runRuntimeOn(script, 'raft');
@@ -140,20 +142,20 @@ describe('the real runtime in virtual time', () => {
 });
 
 describe('bugs planted into the runtime', () => {
-  // Each search starts at the seed that is known to find the bug, and continues with later seeds if the code has changed.
+  // Each search starts at the seed that is known to find the bug.
   it.each([
-    ['read-without-barrier', 'history', 2],
-    ['close-called-definite', 'history', 15],
+    ['read-without-barrier', 'history', 4],
+    ['close-called-definite', 'history', 16],
     ['segment-not-named', 'nodes start', 4],
     ['tail-cut-too-far', 'nodes start', 100],
     ['tail-cut-at-damage', 'damage detected', 9],
-    ['held-write-overtaken', 'saves in order', 24],
+    ['held-write-overtaken', 'saves in order', 29],
     ['damaged-node-votes', 'equal commands', 5],
     ['other-epoch-believed', 'hosts keep running', 22],
   ])(
     '%s is found as a violation of: %s',
     async (name, rule, seed) => {
-      const result = await searchBug(bugNamed(name, runtimeBugs), runtime, seed);
+      const result = await searchNear(bugNamed(name, runtimeBugs), runtime, seed);
       expect(result.run?.result.rule).toBe(rule);
       expect(bugRow(result)).toContain(rule);
     },
@@ -168,7 +170,7 @@ describe('bugs planted into the runtime', () => {
 
   it('a failing script is reduced while it violates the same rule', async () => {
     const bug = bugNamed('read-without-barrier', runtimeBugs);
-    const { run } = await searchBug(bug, runtime, 2);
+    const { run } = await searchNear(bug, runtime, 4);
     if (run === undefined) return expect.unreachable('the bug is found');
     const smallest = await run.shrink(true);
     expect(smallest.result.rule).toBe(run.result.rule);
