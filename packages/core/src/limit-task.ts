@@ -1,4 +1,7 @@
-/** Limits starts and recoveries. It is in this package because the limit includes the loading of the others. */
+/**
+ * Gives a start or a recovery a time limit and an abort signal. The time for importing the other packages counts too,
+ * so this code is in the package that is loaded first.
+ */
 import { type AbortSource, onAbort } from './abort-listeners.js';
 import { checkSignal, parseKnown, parseNumber } from './checks/arguments.js';
 import { type Clock, timerDelayMsMax } from './contracts/clock.js';
@@ -11,10 +14,10 @@ export interface LimitedTask {
   readonly what: string;
   /** The effect of giving up. Default `unknown`. */
   readonly effect?: Effect;
-  /** The directory that it locks. The task first waits for an abandoned one with the same text here. */
+  /** The directory that it locks. If an abandoned task still uses this path, the new one waits for it. */
   readonly directory?: string | undefined;
   /** The caller's options, with the default of `directory`. */
-  readonly options?: Pick<LimitedTask, 'directory'>;
+  readonly options?: object & Pick<LimitedTask, 'directory'>;
   /** Default: the global timers. */
   readonly clock?: Pick<Clock, 'after'>;
 }

@@ -1,11 +1,13 @@
 /** An etcd cluster inside the current process, for tests and development. Its data is kept in memory. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { parseInteger, parseString, sleep } from '@synod/core/toolkit';
+import { limitTask, parseInteger, parseString, sleep } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
 import {
+  type CallOptions,
   ClosedError,
   memoryPlatform,
   NotReadyError,
@@ -80,6 +82,7 @@ const leaderTimeoutMs = 10_000;
  * timers of Vitest or Jest, the nodes keep the real time, and `client` follows the fake one.
  *
  * @param options - Number of nodes, port and settings.
+ * @param limits - Time limit and signal of the start, which then rejects with `TIMED_OUT` or `ABORTED`. Default: none.
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with the code `LISTEN_FAILED` when `port` is in use.
  * @example
  * ```ts
@@ -88,7 +91,12 @@ const leaderTimeoutMs = 10_000;
  * await (await etcd.leader()).stop();
  * ```
  */
-export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
+export async function startEtcd(options: StartEtcdOptions = {}, limits?: CallOptions): Promise<Etcd> {
+  const task = { what: 'startEtcd', effect: 'none', options, clock: realClock } as const;
+  return await limitTask(task, limits, (signal) => start(options, signal));
+}
+
+async function start(options: StartEtcdOptions, signal: AbortSignal): Promise<Etcd> {
   const settings = parseSettings(options, 'store', { others: ['nodes', 'port'] });
   for (const name of ['memoryAlarm', 'commonNameAuth'] as const)
     if (options[name]) throw new InvalidArgumentError(`${name} has no effect in startEtcd: use embed`);
@@ -98,7 +106,8 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<Etcd> {
   parseInteger(port, 'port', 0, 65_536 - nodes);
   const cluster = new Cluster(nodes, port, settings);
   try {
-    await cluster.open();
+    await Promise.race([cluster.open(), once(signal, 'abort')]);
+    signal.throwIfAborted();
     return cluster;
   } catch (error) {
     await cluster.close();

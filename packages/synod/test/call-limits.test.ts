@@ -4,6 +4,7 @@ import { type FileHandle, open as openFile, readdir, writeFile } from 'node:fs/p
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { deferred } from '@synod/core/toolkit';
+import { startEtcd } from '@synod/etcd-server';
 import { NodeObserver } from '@synod/telemetry';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -77,6 +78,14 @@ it("does not fail a call of embed at another caller's limit", async () => {
   });
   await using store = await second;
   expect(await store?.members.list(patient)).toHaveLength(1);
+});
+
+it('ends the start of a cluster for tests at its signal, and releases its ports', async () => {
+  const [options, caller] = [{ nodes: 3, port: await reservePorts(3) }, new AbortController()];
+  setImmediate(() => caller.abort());
+  await expect(startEtcd(options, { signal: caller.signal })).rejects.toMatchObject({ code: 'ABORTED' });
+  await using etcd = await vi.waitFor(() => startEtcd(options, patient), patient.timeoutMs);
+  expect(etcd.endpoints).toHaveLength(3);
 });
 
 describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>([
