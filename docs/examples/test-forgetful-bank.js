@@ -28,7 +28,7 @@ const subject = {
 };
 
 // Short runs with a few kinds of faults are the quickest. By default, runs are longer and have all kinds.
-const faults = ['kill', 'isolate', 'reset', 'snapshot'];
+const faults = ['kill', 'snapshot'];
 const report = await simulate({ ...subject, seeds: [1, 500], seconds: 3, faults });
 console.log(report.explanation);
 
