@@ -129,7 +129,9 @@ function skipReason(test: TestCase): string[] {
   const result = test.result();
   if (result.state !== 'skipped') return [];
   if (hasFailedHook(test.parent)) return ['a hook failed before them'];
-  return [result.note ?? /\((needs .*)\)/.exec(test.fullName)?.[1] ?? `in ${test.module.relativeModuleId}`];
+  return [
+    result.note ?? /\((needs [^)]*)\)/.exec(test.fullName)?.[1] ?? `in ${test.module.relativeModuleId}`,
+  ];
 }
 
 function hasFailedHook(suite: TestSuite | TestModule): boolean {

@@ -1,5 +1,6 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
 // the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
+import { readFileSync, statfsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { defineConfig } from 'vitest/config';
@@ -87,7 +88,17 @@ const processes = {
   maxWorkers: 4,
   execArgv: quiet,
   sequence: { groupOrder: 1 },
+  // Dozens of nodes sync at once, and a shared virtual disk can then stall all of them for seconds. A killed process
+  // leaves the same files in memory as on a disk. The other projects, and all with `--long`, use the disk.
+  env: !isLong && hasRoomInMemory() ? { TMPDIR: '/dev/shm' } : {},
 };
+
+function hasRoomInMemory(): boolean {
+  if (process.platform !== 'linux' || process.env.TMPDIR !== undefined) return false;
+  if (!readFileSync('/proc/mounts', 'utf8').includes(' /dev/shm tmpfs rw')) return false;
+  const { bavail, bsize } = statfsSync('/dev/shm');
+  return bavail * bsize >= 4 * 2 ** 30;
+}
 
 /**
  * Without the durations of an earlier run, vitest sorts by project and then by file size. These slow files would come last,
@@ -96,7 +107,8 @@ const processes = {
 class SlowFilesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const isSlow = ({ project, moduleId }: TestSpecification) =>
-      project.name === 'processes-paxos' || moduleId.includes('/apps/lab/test/client/');
+      project.name === 'processes-paxos' ||
+      /\/apps\/lab\/test\/client\/|\/docs\/test\/examples/.test(moduleId);
     const sorted = await super.sort(files);
     return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
   }
@@ -152,7 +164,7 @@ export default defineConfig({
           include: simulations,
         },
       },
-      { extends: true, test: { name: 'smoke', ...processes, include: smoke, exclude: never } },
+      { extends: true, test: { name: 'smoke', ...processes, env: {}, include: smoke, exclude: never } },
       {
         extends: true,
         test: {
@@ -167,7 +179,7 @@ export default defineConfig({
         test: {
           name: 'processes-paxos',
           ...processes,
-          env: { SYNOD_ENGINE: 'paxos' },
+          env: { ...processes.env, SYNOD_ENGINE: 'paxos' },
           include: onBothEngines,
         },
       },
