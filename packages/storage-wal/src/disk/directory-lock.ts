@@ -48,6 +48,8 @@ interface Owner {
 
 /** The lock of a directory. */
 export interface DirectoryLock {
+  /** Called once a second, when a renewal is due, so that other periodic work needs no timer. */
+  onTick?: (() => void) | undefined;
   /** Returns whether the directory still contains the file of this lock, and no other process has taken it over. */
   isHeld(): boolean;
   /** Releases the lock. */
@@ -237,7 +239,10 @@ function hold(
     await file.utimes(new Date(), new Date()).catch(() => undefined);
     isRenewing = false;
   };
-  const timer = setInterval(() => void renew(), renewEveryMs).unref();
+  const timer = setInterval(() => {
+    void renew();
+    lock.onTick?.();
+  }, renewEveryMs).unref();
   const release = async () => {
     clearInterval(timer);
     // Also deletes the socket.
@@ -249,7 +254,8 @@ function hold(
     }
   };
   let released: Promise<void> | undefined;
-  return { isHeld, release: () => (released ??= release()) };
+  const lock: DirectoryLock = { isHeld, release: () => (released ??= release()) };
+  return lock;
 }
 
 function isAlive(pid: number): boolean {

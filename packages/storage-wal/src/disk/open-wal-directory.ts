@@ -42,11 +42,11 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
     return lockDirectory(root);
   });
   const fileSystem = new WatchedDirectory(root, lock);
+  lock.onTick = () => fileSystem.checkAll();
   try {
     const incarnation = randomBytes(16).toString('hex');
     return locked(await openWal({ ...settings, fileSystem, incarnation }), fileSystem, lock);
   } catch (error) {
-    fileSystem.stop();
     await lock.release();
     throw error;
   }
@@ -55,10 +55,13 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
 /** Returns a storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
 function locked(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock): WalStorage {
   const closeFiles = storage.close.bind(storage);
-  // After a power loss, the loss of the batches of the last second cannot be noticed.
-  directory.onCheck = () => void storage.syncLogEnd();
+  lock.onTick = () => {
+    // After a power loss, the loss of the batches of the last second cannot be noticed.
+    void storage.syncLogEnd();
+    directory.checkAll();
+  };
   const close = async () => {
-    directory.stop();
+    lock.onTick = undefined;
     const isReported = directory.isLost;
     try {
       await closeFiles();

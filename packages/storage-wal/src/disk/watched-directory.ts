@@ -14,8 +14,6 @@ import { hasCode, StorageLostError } from '../errors.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { nodeFileSystem } from './node-file-system.js';
 
-const checkEveryMs = 1000;
-
 /** Paths of the files that a restart needs. A lost snapshot is not among them, because the node takes another one. */
 const neededPaths = /^identity$|\.log$/;
 
@@ -41,13 +39,10 @@ export class WatchedDirectory implements FileSystem {
   readonly #lost = deferred<never>();
   /** Never resolves. Rejects with a {@link StorageLostError} when a file is lost. */
   readonly lost = this.#lost.promise;
-  /** Called once a second, so that other periodic work needs no timer. */
-  onCheck: (() => void) | undefined;
   readonly #directory: string;
   readonly #disk: FileSystem;
   readonly #lock: DirectoryLock;
   readonly #files = new Map<string, KnownFile>();
-  readonly #timer = setInterval(() => this.#checkAll(), checkEveryMs).unref();
   #loss: StorageLostError | undefined;
 
   /** @param directory - Absolute path of the directory. */
@@ -106,11 +101,6 @@ export class WatchedDirectory implements FileSystem {
     return (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Ends the periodic checks. */
-  stop(): void {
-    clearInterval(this.#timer);
-  }
-
   #remember(path: string): KnownFile | undefined {
     if (!neededPaths.test(path)) return undefined;
     const known = { bytesMin: this.#stat(path)?.size ?? 0, samples: [] };
@@ -154,9 +144,8 @@ export class WatchedDirectory implements FileSystem {
     if (this.#loss !== undefined) throw this.#loss;
   }
 
-  /** The checks are synchronous, so that they never overlap with the storage's own changes of the known files. */
-  #checkAll(): void {
-    this.onCheck?.();
+  /** Checks the lock and the known files. It is synchronous, so that it never overlaps with the storage's own changes. */
+  checkAll(): void {
     try {
       this.#checkLock();
       for (const [path, known] of this.#files) {
