@@ -85,7 +85,8 @@ const inProcess = {
 const processes = {
   testTimeout: 120_000,
   hookTimeout: 120_000,
-  maxWorkers: 4,
+  maxWorkers: 3,
+  setupFiles: [fileURLToPath(new URL('fair-processes.ts', import.meta.url))],
   execArgv: quiet,
   sequence: { groupOrder: 1 },
   // Dozens of nodes sync at once, and a shared virtual disk can then stall all of them for seconds. A killed process

@@ -32,9 +32,9 @@ describe('disk failures of a running node', () => {
     await putWithRetries('during');
     const exit = await cluster.exitOf(follower);
     expect(exit.code).toBe(12);
-    // The node also saves its peers' write counts from time to time, so either file can be the first to fail.
+    // The node also saves its peers' write counts and the end of its log from time to time, so any of these can fail first.
     expect(exit.message).toMatch(
-      /writing (to the log|the incarnation register) failed \(EIO.*restart the node once the disk works again/,
+      /(writing to the log|writing the incarnation register|syncing the end of the log) failed \(EIO.*restart the node once the disk works again/,
     );
     await fs.rm(faultFile);
     await cluster.restart(follower);

@@ -162,7 +162,7 @@ describe('a node that cannot use an address or directory', () => {
     for (const directory of [
       'file',
       'file/below',
-      ...(process.platform === 'linux' ? ['../../proc/none'] : []),
+      ...(process.platform === 'linux' ? [path.relative(data, '/proc/none')] : []),
     ]) {
       const { code, stderr } = await start('n1', 'raft', { directory }).ended;
       expect(code).toBe(2);

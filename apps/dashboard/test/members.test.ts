@@ -59,7 +59,7 @@ describe('the members dialog', () => {
   });
 
   it('shows what a promotion waits for, and stops waiting', async () => {
-    await page.setExtraHTTPHeaders({ 'synod-timeout-ms': '1000' });
+    await page.setExtraHTTPHeaders({ 'synod-timeout-ms': '4000' });
     await press('Promote absent');
     await page.getByText('Waiting: not connected yet: absent').waitFor();
     await press('Stop waiting');

@@ -159,7 +159,10 @@ async function runOld(site: Site) {
   return { client, highest };
 }
 
-it.concurrent.for(rows)('%s', { timeout: 300_000 }, async ([, { product, engine, ...row }], test) => {
+// Rows that run at once put 25 nodes on one event loop, which a busy machine cannot serve within their time limits.
+const settings = { timeout: 300_000, concurrent: process.env.SYNOD_LONG !== undefined };
+
+it.for(rows)('%s', settings, async ([, { product, engine, ...row }], test) => {
   const site = await Site.create(product, engine, test);
   const procedure: Procedure = procedures[row.procedure];
   const [survivorId, isClone] = [survivors[row.survivor], row.procedure === 'clone'];
