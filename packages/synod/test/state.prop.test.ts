@@ -8,6 +8,7 @@ import { decode, encode } from '../src/state/codec.js';
 import { type Container, isContainer } from '../src/state/container.js';
 import { digestOf } from '../src/state/digest.js';
 import { copyPlain, isSameValue, plainSize } from '../src/state/plain-data.js';
+import { StateReader } from '../src/state/snapshot-format.js';
 import { StateTree } from '../src/state/state-tree.js';
 import { Transaction } from '../src/state/transaction.js';
 import { WorkingTree } from '../src/state/working-tree.js';
@@ -115,6 +116,15 @@ describe('a long array', () => {
 });
 
 describe('a snapshot', () => {
+  it('keeps its state however many others are begun before it is read', () => {
+    const [tree, state] = [new StateTree(), {}];
+    const snapshots = Array.from({ length: 10 }, (_, at) => {
+      tree.set(state, `key ${at}`, at);
+      return { expected: { ...state }, pieces: tree.snapshot({ state }) };
+    });
+    for (const { expected, pieces } of snapshots) expect(restored([...pieces], new Random(1))).toEqual(expected);
+  });
+
   it('contains the state of the moment when it was begun, whatever changes while it is written', () => {
     fc.assert(
       fc.property(seeds, fc.integer({ min: 1, max: 400 }), (seed, size) => {
@@ -146,7 +156,7 @@ describe('a snapshot', () => {
 function restored(pieces: readonly Uint8Array[], random: Random): unknown {
   const bytes = Buffer.concat(pieces);
   let state: unknown;
-  const restore = new StateTree().restore((root) => {
+  const restore = new StateReader((root) => {
     state = Reflect.get(root, 'state');
   });
   for (let start = 0; start < bytes.length; ) {

@@ -2,6 +2,7 @@
 import type { LogIndex, StateMachine, StateMachineRestore } from '@synod/core';
 import { applyChanges } from '../state/changes.js';
 import { digestOf } from '../state/digest.js';
+import { StateReader } from '../state/snapshot-format.js';
 import { StateTree } from '../state/state-tree.js';
 import { decodeBody, decodeEntry, otherFormat } from './log-format.js';
 import type { MigrationAttempt } from './requests.js';
@@ -100,7 +101,7 @@ export class ReplicatedMachine implements StateMachine<boolean> {
   }
 
   restore(): StateMachineRestore {
-    return this.tree.restore((root) => {
+    return new StateReader((root) => {
       if (!('head' in root)) throw otherFormat('the snapshot');
       this.root = root as Root;
       this.view = undefined;

@@ -7,7 +7,7 @@
  *
  * Each piece consists of a length (four bytes, little-endian), followed by that many bytes of tokens in MessagePack.
  */
-import { ByteWriter, DecodeError } from '@synod/core';
+import { ByteWriter, DecodeError, type StateMachineRestore } from '@synod/core';
 import { decode, encode } from './codec.js';
 import {
   type Container,
@@ -115,12 +115,18 @@ interface OpenContainer {
 }
 
 /** Reads the output of {@link writeState}. The input may be split into chunks at any byte. */
-export class StateReader {
+export class StateReader implements StateMachineRestore {
+  readonly #restored: (root: Keyed) => void;
   /** Bytes of the incomplete piece. */
   readonly #rest = new ByteWriter();
   readonly #open: OpenContainer[] = [];
   /** Set when the state is complete. */
   #root: Container | undefined;
+
+  /** @param restored - Receives the state from {@link StateReader.finish}. */
+  constructor(restored: (root: Keyed) => void) {
+    this.#restored = restored;
+  }
 
   /**
    * Reads the next bytes.
@@ -149,15 +155,15 @@ export class StateReader {
   }
 
   /**
-   * Returns the state.
+   * Passes the state on.
    *
    * @throws DecodeError when it is incomplete.
    */
-  finish(): Keyed {
+  finish(): void {
     if (this.#rest.length > 0 || this.#root === undefined)
       throw new DecodeError('the snapshot is incomplete');
     if (Array.isArray(this.#root)) throw new DecodeError('the snapshot does not contain an object');
-    return this.#root;
+    this.#restored(this.#root);
   }
 
   #begin([type, size]: readonly unknown[]): void {

@@ -1,8 +1,7 @@
 /** The state of a machine: a tree of plain data that can be written to a snapshot while it changes. */
-import type { StateMachineRestore } from '@synod/core';
 import { type Container, deleteKey, hasKey, type Key, type Keyed, setKey, spliceList } from './container.js';
 import { beforeDelete, beforeSet, beforeSplice } from './digest.js';
-import { Capture, StateReader, writeState } from './snapshot-format.js';
+import { Capture, writeState } from './snapshot-format.js';
 
 /** A change of one container. */
 export type Change =
@@ -15,16 +14,12 @@ export type Change =
       readonly value: readonly unknown[];
     };
 
-/**
- * Maximum number of snapshots that are written at the same time. At the limit, a new snapshot cancels the oldest, which
- * was probably abandoned: the tree is not notified when a reader stops early.
- */
-const capturesMax = 4;
-
 /** A tree of plain data. Once a tree has been built, all changes must go through these methods, which also update its digest. */
 export class StateTree {
-  /** Old values for the snapshots that are being written, oldest first. */
+  /** Old values for the snapshots that are being written. */
   #captures: readonly Capture[] = [];
+  /** A reader can drop a snapshot without ending it. Until it is garbage, that looks like a slow reader. */
+  readonly #abandoned = new FinalizationRegistry<Capture>((capture) => this.#release(capture));
   /** Called at each change. The key is `undefined` if any part of the container may have changed. */
   onChange: ((container: Container, key: Key) => void) | undefined;
 
@@ -70,33 +65,22 @@ export class StateTree {
   /** Writes the current state. The state may change while the pieces are read. */
   snapshot(root: Keyed): Iterable<Uint8Array> {
     const capture = new Capture();
-    this.#captures = [...this.#captures, capture].slice(-capturesMax);
-    const release = () => {
-      this.#captures = this.#captures.filter((each) => each !== capture);
-    };
-    return (function* () {
-      try {
-        yield* writeState(root, capture);
-      } finally {
-        release();
-      }
-    })();
+    const pieces = this.#write(root, capture);
+    this.#captures = [...this.#captures, capture];
+    this.#abandoned.register(pieces, capture, capture);
+    return pieces;
   }
 
-  /**
-   * Reads a snapshot.
-   *
-   * @param restored - Called with the root of the new tree when the snapshot is complete.
-   */
-  restore(restored: (root: Keyed) => void): StateMachineRestore {
-    const reader = new StateReader();
-    return {
-      write: (chunk) => reader.write(chunk),
-      finish: () => {
-        const root = reader.finish();
-        this.#captures = [];
-        restored(root);
-      },
-    };
+  *#write(root: Keyed, capture: Capture): Generator<Uint8Array> {
+    try {
+      yield* writeState(root, capture);
+    } finally {
+      this.#release(capture);
+    }
+  }
+
+  #release(capture: Capture): void {
+    this.#captures = this.#captures.filter((each) => each !== capture);
+    this.#abandoned.unregister(capture);
   }
 }
