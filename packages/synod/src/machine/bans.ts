@@ -1,7 +1,10 @@
 /**
  * The runs of handlers that must not be repeated. A leader can announce a run before it begins: to its peers, and in a
- * file to its own next process. An announcement that was never withdrawn becomes a ban. Nothing is acknowledged or
+ * file that it reads after a restart. An announcement that was never withdrawn becomes a ban. Nothing is acknowledged or
  * synced, because each wait would make it more likely that a leader ends meanwhile for another reason.
+ *
+ * One announcement can cover a batch of runs, and then does not tell which of them crashed. So a leader whose predecessor
+ * has just ended also writes each run to the file as it begins. After a crash, the restarted node bans that current run.
  */
 import { constants, writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -25,7 +28,7 @@ export interface Ban {
   readonly atMs: number;
 }
 
-/** What a node tells its peers, and the first line of its file. The second line is a mark, or empty. */
+/** What a node tells its peers, and the first line of its file. The second line is the current run, or empty. */
 interface Report {
   readonly bans: readonly Ban[];
   readonly announced?: Ban | undefined;
@@ -60,8 +63,8 @@ export class Bans {
   #announced: Ban | undefined;
   #file: FileHandle | undefined;
   #saved: Promise<unknown> = Promise.resolve();
-  /** Position of the second line; `undefined` during a write, so that no mark waits for a disk that hangs. */
-  #markAt: number | undefined;
+  /** Offset of the second line. It is `undefined` during a save: if the disk hangs, a synchronous write would block. */
+  #currentRunOffset: number | undefined;
 
   constructor(node: ClusterNode<unknown>, timeOfDay: () => number) {
     this.#node = node;
@@ -96,8 +99,8 @@ export class Bans {
     return this.#lost.size > 0 && this.#node.knownPeers().some(({ id }) => this.#lost.has(id));
   }
 
-  /** Whether a crash of this leader would be the second in a row, and a mark could tell its cause. */
-  get needsMarks(): boolean {
+  /** Whether the current run must be written to the file: a leader was just lost, and this one may crash too. */
+  get needsCurrentRun(): boolean {
     return this.#file !== undefined && this.isRecent({ atMs: this.#lostAtMs }, acuteMs);
   }
 
@@ -113,11 +116,11 @@ export class Bans {
     await new Promise<void>((resolve) => defer(() => defer(resolve)));
   }
 
-  /** Records which of the runs that were announced together is in progress. Only the next process of this node reads it. */
-  mark(ban: Ban | undefined): void {
+  /** Writes the ban that applies if the process ends during the current run. `undefined` erases it. */
+  writeCurrentRun(ban: Ban | undefined): void {
     try {
-      if (this.#file && this.#markAt)
-        writeSync(this.#file.fd, `${JSON.stringify(ban) ?? ''}\n`, this.#markAt);
+      if (this.#file && this.#currentRunOffset)
+        writeSync(this.#file.fd, `${JSON.stringify(ban) ?? ''}\n`, this.#currentRunOffset);
     } catch {
       // The log reports a full or failing disk.
     }
@@ -125,7 +128,7 @@ export class Bans {
 
   /**
    * Bans what earlier leaders have announced and not withdrawn. Then waits for the restart of those that have ended:
-   * with them the majority survives another crash, and they bring their marks.
+   * with them the majority survives another crash, and their files may name the run that crashed.
    */
   async inherit(): Promise<void> {
     this.add([...this.#announcedByPeers.values()]);
@@ -174,9 +177,9 @@ export class Bans {
 
   #save(): Promise<unknown> {
     const write = async () => {
-      this.#markAt = undefined;
+      this.#currentRunOffset = undefined;
       const written = await this.#file?.write(`${this.#report()}\n\n`, 0);
-      this.#markAt = written && written.bytesWritten - 1;
+      this.#currentRunOffset = written && written.bytesWritten - 1;
     };
     this.#saved = this.#saved.then(write).catch(() => undefined);
     return this.#saved;
@@ -198,9 +201,9 @@ export class Bans {
 /** Returns no bans if the file is new, or if a power failure has damaged it. */
 function parseReport(bytes: Uint8Array): Report {
   try {
-    const [first = '', mark] = Buffer.from(bytes).toString().split('\n', 2);
+    const [first = '', currentRun] = Buffer.from(bytes).toString().split('\n', 2);
     const report: Report = JSON.parse(first);
-    const bans = report.bans.concat(mark ? JSON.parse(mark) : []);
+    const bans = report.bans.concat(currentRun ? JSON.parse(currentRun) : []);
     return { ...report, bans: bans.filter(({ atMs }) => typeof atMs === 'number') };
   } catch {
     return { bans: [], lostAtMs: 0 };

@@ -40,12 +40,14 @@ export class HandlerGuard {
   #onReady: (() => void) | undefined;
   /** The time for the next attempt of each announced step that was interrupted. */
   readonly #nextMs = new Map<string | undefined, number>();
-  #isSearching = false; // for the run that has stopped a leader, among those that were announced together
+  /** Whether runs are announced one by one, because their batch has stopped a leader. */
+  #isSearching = false;
   /** The announcement for this step, and the one that the next step needs. */
   #announced: Ban | undefined;
   #needed: Ban | undefined;
   #isSuspect = false;
-  #isMarking = false;
+  /** Whether this step writes each run to the file before it begins. */
+  #writesRuns = false;
   #startMs = 0;
   /** The run that has begun last in this step. */
   #last: Run | undefined;
@@ -71,7 +73,7 @@ export class HandlerGuard {
     const { clock, directory } = this.#node.platform;
     const [step, limitMs] = [this.#announced?.run, limitMsOf(this.#node)];
     [this.#isSuspect, this.#startMs] = [isSuspect, clock.now()];
-    this.#isMarking = isSuspect && this.#bans.needsMarks;
+    this.#writesRuns = isSuspect && this.#bans.needsCurrentRun;
     try {
       const isLimited = isSuspect ? step !== undefined : this.#bans.isLeaderLost;
       const nameOf = () => this.#last?.name ?? 'a handler';
@@ -91,7 +93,7 @@ export class HandlerGuard {
       if (nextMs === undefined && last) this.#bans.add([{ ...this.#banOf(last, false), reason }]);
       throw new SynodError({ code: 'NOT_READY', message: 'a handler was interrupted', retryable: true });
     } finally {
-      if (this.#isMarking && step !== undefined) this.#bans.mark(undefined);
+      if (this.#writesRuns && step !== undefined) this.#bans.writeCurrentRun(undefined);
       this.#last = undefined;
       this.#announce();
     }
@@ -112,8 +114,8 @@ export class HandlerGuard {
       if (!this.#isCovered(run)) return false;
       this.#lastRunMs.set(run.name, this.#startMs);
     }
-    // One mark is too little evidence to refuse an input that many calls may share.
-    if (this.#isMarking && !this.#announced?.name) this.#bans.mark(this.#banOf(run, this.suspects(run.name)));
+    // Many calls may share this input, so a crash bans the input only if the handler was banned before.
+    if (this.#writesRuns && !this.#announced?.name) this.#bans.writeCurrentRun(this.#banOf(run, this.suspects(run.name)));
     this.#last = run;
     return true;
   }
@@ -146,7 +148,7 @@ export class HandlerGuard {
     if (!isSingle && this.#announced) return true;
     const ban = this.#banOf(run, isSingle);
     const restartMs = Math.min(restartMsMax, 2.5 * this.#node.settings.electionTimeoutMs);
-    const awaited = { id: this.#node.id, ms: this.#isMarking && !isSingle ? 2 * restartMs : restartMs };
+    const awaited = { id: this.#node.id, ms: this.#writesRuns && !isSingle ? 2 * restartMs : restartMs };
     this.#needed = isSingle ? { awaited, ...ban } : { awaited, run: group, reason: '', atMs: ban.atMs };
     return false;
   }
