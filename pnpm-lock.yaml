@@ -549,12 +549,6 @@ importers:
       '@synod/node':
         specifier: workspace:*
         version: link:../node
-      '@synod/paxos':
-        specifier: workspace:^
-        version: link:../paxos
-      '@synod/raft':
-        specifier: workspace:^
-        version: link:../raft
       '@synod/storage-wal':
         specifier: workspace:*
         version: link:../storage-wal

@@ -75,7 +75,6 @@ const mayOpenParts = [
   'packages/transport-ws/',
   // Test tools.
   'apps/lab/',
-  'packages/synod/src/machine/simulate.ts',
   // Runs engines in the browser.
   'apps/dashboard/src/viewer/protocols.ts',
 ];

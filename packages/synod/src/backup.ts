@@ -112,12 +112,7 @@ export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptio
     const recovery = await code.recoverQuorum(target, { signal });
     if (dryRun) return recovery;
     const kinds = await loadCode('the recovery', () => import('@synod/node/internal'));
-    const kind = await kinds.readMachineKind(directory);
-    if (kind !== kinds.storeKind && kind !== kinds.applicationKind)
-      throw new InvalidArgumentError(
-        `${directory} contains a state machine of your own: pass it to recoverQuorum of @synod/node/backup`,
-      );
-    const machine = kind === kinds.storeKind ? await emptyStore() : await emptyMachine();
+    const { machine } = await emptyMachine(await kinds.readMachineKind(directory), directory);
     return await code.recoverQuorum({ ...target, machine }, { signal });
   });
 }
@@ -136,26 +131,25 @@ async function withBackups<Value>(
   );
 }
 
-/** Returns a state machine that can read a backup, and the version of the state once it has read it. */
+/** Returns a state machine that can read a backup. */
 async function machineFor(code: Backups, file: string) {
   const { machineKind } = await code.readBackupHeader(file).catch((error: unknown) => {
     throw typedSystemError(error, file);
   });
-  if (machineKind === 'kv') return { machine: await emptyStore(), version: () => 0 };
-  if (machineKind === '')
+  return await emptyMachine(machineKind, file);
+}
+
+/** Returns a state machine for the data at a path, and the version of the state once it has read it. */
+async function emptyMachine(kind: string | undefined, path: string) {
+  if (kind === 'kv') {
+    const code = await loadCode('the store', () => import('@synod/etcd-server/internal/embed'));
+    return { machine: new code.KvStateMachine(), version: () => 0 };
+  }
+  if (kind !== 'synod')
     throw new InvalidArgumentError(
-      `${file} contains a state machine of your own: pass it to @synod/node/backup`,
+      `${path} contains a state machine of your own: pass it to @synod/node/backup`,
     );
-  const machine = await emptyMachine();
-  return { machine, version: () => machine.root.version };
-}
-
-async function emptyMachine() {
   const code = await loadCode('the state of machines', () => import('./machine/replicated-machine.js'));
-  return new code.ReplicatedMachine();
-}
-
-async function emptyStore() {
-  const code = await loadCode('the store', () => import('@synod/etcd-server/internal/embed'));
-  return new code.KvStateMachine();
+  const machine = new code.ReplicatedMachine();
+  return { machine, version: () => machine.root.version };
 }

@@ -2,11 +2,10 @@
  * Validates options at run time, for callers that do not use TypeScript. Each check throws an InvalidArgumentError that
  * names the option.
  */
-import { type EngineKind, InvalidArgumentError } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
 import {
   checkSignal,
   describeValue,
-  parseChoice,
   parseInteger,
   parseKnown,
   parseNumber,
@@ -18,11 +17,7 @@ import type { EventCursor } from './machine/event-log.js';
 export const callTimeoutMs = 10_000;
 /** Maximum length of an idempotency key. Keys are part of the replicated state. */
 const keyLengthMax = 256;
-
-/** Checks the time limit of a call, and returns it or the default. */
-export function parseTimeout(timeoutMs: number | undefined, most = timerDelayMsMax): number {
-  return timeoutMs === undefined ? callTimeoutMs : Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, most));
-}
+const callOptionNames = ['timeoutMs', 'signal', 'key'];
 
 /** Checks an idempotency key. */
 export function parseKey(key: unknown): string {
@@ -40,14 +35,11 @@ export interface CallSettings {
 }
 
 /** Checks the options of a call. */
-export function parseCallOptions(options: Partial<CallSettings> = {}, timeoutMsMax?: number): CallSettings {
-  const { timeoutMs, signal, key } = parseKnown(options, 'options', ['timeoutMs', 'signal', 'key']);
+export function parseCallOptions(options: Partial<CallSettings> = {}, msMax = timerDelayMsMax): CallSettings {
+  const { timeoutMs = callTimeoutMs, signal, key } = parseKnown(options, 'options', callOptionNames);
   checkSignal(signal);
-  return {
-    timeoutMs: parseTimeout(timeoutMs, timeoutMsMax),
-    signal,
-    key: key === undefined ? key : parseKey(key),
-  };
+  if (key !== undefined) parseKey(key);
+  return { timeoutMs: Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, msMax)), signal, key };
 }
 
 /** Options of a watch, with their defaults. */
@@ -81,9 +73,4 @@ export function parseCursor({ from, epoch }: EventCursor): EventCursor {
     from: parseInteger(from, 'from', 0),
     epoch: epoch === undefined ? epoch : parseInteger(epoch, 'epoch', 0),
   };
-}
-
-/** Checks the name of an engine, and returns it or the default. */
-export function parseEngine(engine: unknown = 'raft'): EngineKind {
-  return parseChoice(engine, 'engine', ['raft', 'paxos']);
 }

@@ -1,10 +1,9 @@
 /** Runs a user's jobs as simulated processes, on the real store and client, under faults. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { describeThrown, parseChoice, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
 import { type Client, connect } from '@synod/etcd-client';
 import type { Application, ApplicationScript, Stage } from '@synod/simulator/internal/applications';
 import { importSimulator, parseSeeds, type SimulateOptions } from './machine/simulate.js';
-import { parseEngine } from './options.js';
 
 /** What a simulated process knows about itself. */
 export interface SimulatedProcess<Shared> {
@@ -74,7 +73,7 @@ export async function simulateApplication<Shared = undefined>(
   for (const name of ['shared', 'check', 'log'] as const)
     if (options[name] !== undefined) parseFunction(options[name], name);
   const ttlMs = parseInteger(options.ttlMs ?? 10_000, 'ttlMs', 1000);
-  const engine = parseEngine(options.engine);
+  const engine = parseChoice(options.engine ?? 'raft', 'engine', ['raft', 'paxos']);
   const [first, last] = parseSeeds(options.seeds);
   parseInteger(last, 'the last seed', parseInteger(first, 'the first seed', 0));
   if (options.script !== undefined && options.seeds !== undefined)

@@ -122,7 +122,8 @@ describe('a snapshot', () => {
       tree.set(state, `key ${at}`, at);
       return { expected: { ...state }, pieces: tree.snapshot({ state }) };
     });
-    for (const { expected, pieces } of snapshots) expect(restored([...pieces], new Random(1))).toEqual(expected);
+    for (const { expected, pieces } of snapshots)
+      expect(restored([...pieces], new Random(1))).toEqual(expected);
   });
 
   it('contains the state of the moment when it was begun, whatever changes while it is written', () => {

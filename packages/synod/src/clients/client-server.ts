@@ -16,7 +16,7 @@ import { isLoopback } from '@synod/node/system';
 import { mountAt, TransportListenError } from '@synod/transport-ws';
 import { WebSocketServer } from 'ws';
 import { ClientShares } from '../machine/client-shares.js';
-import { type Offer, ServedClient, type View } from './served-client.js';
+import { type Offer, ServedClient } from './served-client.js';
 import type { ServedNode } from './served-node.js';
 
 /** What a node offers to clients. */
@@ -88,18 +88,32 @@ export class ClientServer {
   readonly #anonymous = new AnonymousConnections({ headerBytesMax, deadlineMs: handshakeMs });
   readonly #clients = new Set<ServedClient>();
   #timer: NodeJS.Timeout | undefined;
-  #stopListening: () => unknown = () => undefined;
+  #stopListening: (() => unknown) | undefined;
   #bufferedBytes = 0;
 
-  private constructor(node: ServedNode, options: ServeOptions<never, never>, connectionsMax: number) {
+  /**
+   * @throws InvalidArgumentError when an option is wrong, and a SynodError with the code `UNPROTECTED` when other machines
+   * could connect without authorization.
+   */
+  constructor(node: ServedNode, options: ServeOptions<never, never>, connectionsMax: number) {
+    const place = options?.server === undefined ? ['port', 'host'] : ['server', 'path'];
+    parseKnown(options, 'serve', [
+      ...place,
+      'commands',
+      'views',
+      'origins',
+      'authorize',
+      'insecureAllowAnyClient',
+    ]);
+    checkProtection(options);
     const { origins = [], authorize = () => true } = options;
     parseFunction(authorize, 'serve.authorize');
     parseArray(origins, 'serve.origins');
     this.#connectionsMax = connectionsMax;
     this.#offer = {
       node,
-      commands: pick(node.machine.commands, options.commands ?? [], 'serve.commands'),
-      views: pick<View>(node.machine.views, options.views ?? [], 'serve.views'),
+      commands: parseNames(node.machine.commands, 'serve.commands', options.commands),
+      views: parseNames(node.machine.views, 'serve.views', options.views),
       messageBytesMax: inputBytesMax / 2,
       inputs: new ClientShares(inputBytesMax, shareBytesMin),
       requests: new ClientShares(requestBytesMax, shareBytesMin),
@@ -135,41 +149,21 @@ export class ClientServer {
     });
   }
 
-  /**
-   * Starts listening.
-   *
-   * @throws InvalidArgumentError when an option is wrong, TransportListenError, and a SynodError with the code
-   * `UNPROTECTED` when other machines could connect without authorization.
-   */
-  static async open(
-    node: ServedNode,
-    options: ServeOptions<never, never>,
-    connectionsMax: number,
-  ): Promise<ClientServer> {
-    const place = options?.server === undefined ? ['port', 'host'] : ['server', 'path'];
-    parseKnown(options, 'serve', [
-      ...place,
-      'commands',
-      'views',
-      'origins',
-      'authorize',
-      'insecureAllowAnyClient',
-    ]);
-    checkProtection(options);
-    const served = new ClientServer(node, options, connectionsMax);
-    if (options.server === undefined) await served.#listen(options);
-    else served.#mount(options.server, options.path);
-    served.#timer = setInterval(() => {
-      for (const client of served.#clients) client.ping();
+  /** Starts listening. Throws a TransportListenError if the port cannot be used. */
+  async open({ server, path, ...address }: ServeOptions<never, never>): Promise<void> {
+    if (server === undefined) await this.#listen(address);
+    else this.#mount(server, path);
+    this.#timer = setInterval(() => {
+      for (const client of this.#clients) client.ping();
     }, pingMs).unref();
-    return served;
   }
 
   /** Stops listening, and closes all connections. */
-  async close(): Promise<void> {
+  close(): void {
     clearInterval(this.#timer);
     for (const socket of this.#sockets) socket.destroy();
-    this.#stopListening();
+    this.#stopListening?.();
+    this.#stopListening = undefined;
   }
 
   async #listen({ port: given, host = '127.0.0.1' }: ServeOptions<never, never>): Promise<void> {
@@ -193,16 +187,12 @@ export class ClientServer {
       throw new InvalidArgumentError(
         `serve.path is ${describeValue(path)}: it must be the path of a URL without a slash at its end, such as /state`,
       );
-    const unmount = mountAt(server, path, {
+    this.#stopListening = mountAt(server, path, {
       upgrade: (request, head) => {
         this.#admit(request.socket);
         this.#upgrade(request, head);
       },
     });
-    this.#stopListening = () => {
-      this.#stopListening = () => undefined;
-      unmount();
-    };
   }
 
   /** Counts a new connection. One more than the limit may be open, so that a client can show that it is authorized. */
@@ -260,18 +250,15 @@ function newestOfBusiestAddress(sockets: Iterable<Socket>): Socket | undefined {
   return newest;
 }
 
-/** Returns the named functions. */
-function pick<Value>(from: unknown, names: readonly string[], option: string): ReadonlyMap<string, Value> {
-  const functions = new Map(Object.entries(from as Readonly<Record<string, Value>>));
-  return new Map(
-    parseArray(names, option).map((name) => {
-      const value = functions.get(name);
-      if (value !== undefined) return [name, value];
+/** Checks that the machine has the commands or views that an option names. */
+function parseNames(functions: unknown, option: string, names: readonly string[] = []): ReadonlySet<string> {
+  const known = Object.keys(functions as object);
+  for (const name of parseArray(names, option))
+    if (!known.includes(name))
       throw new InvalidArgumentError(
-        `${option} contains ${JSON.stringify(name)}, which the machine does not have: it has ${[...functions.keys()].join(', ') || 'none'}`,
+        `${option} contains ${JSON.stringify(name)}, which the machine does not have: it has ${known.join(', ') || 'none'}`,
       );
-    }),
-  );
+  return new Set(names);
 }
 
 /** Refuses to serve other machines unless the application has decided who may connect. */

@@ -52,9 +52,7 @@ const againMs = 100;
 const againMsMax = 5000;
 /** Interval between pings that check whether the connection still works, in milliseconds. */
 const pingMs = 2000;
-/**
- * Number of ping intervals without a response after which the client tries the next address (initial value).
- */
+/** Bounds of the number of ping intervals without a response after which the client tries the next address. */
 const silentPingsMin = 3;
 const silentPingsMax = 30;
 

@@ -8,9 +8,10 @@ import type { WebSocket } from 'ws';
 import type { ClientShares } from '../machine/client-shares.js';
 import { pageOf } from '../machine/event-log.js';
 import { checkDecodedSize } from '../machine/input-size.js';
-import { validateInput } from '../machine/validate-input.js';
+import { handlerOf } from '../machine/run-handler.js';
+import { type Schemas, validateInput } from '../machine/validate-input.js';
 import type { Progress } from '../node/query.js';
-import { parseCursor, parseKey, parseTimeout } from '../options.js';
+import { parseCallOptions, parseCursor, parseKey } from '../options.js';
 import { noticeData } from '../state/built-ins.js';
 import { decode, encode } from '../state/codec.js';
 import {
@@ -27,14 +28,11 @@ import {
 import { inspectMessage } from './inspect-message.js';
 import type { ServedNode } from './served-node.js';
 
-/** A view of the machine. */
-export type View = (state: never, input: unknown) => unknown;
-
 /** What all clients of a node share. */
 export interface Offer {
   readonly node: ServedNode;
-  readonly commands: ReadonlyMap<string, unknown>;
-  readonly views: ReadonlyMap<string, View>;
+  readonly commands: ReadonlySet<string>;
+  readonly views: ReadonlySet<string>;
   /** Memory that one message may need once it is decoded, in bytes. */
   readonly messageBytesMax: number;
   /** Memory for open requests, and for their inputs. */
@@ -192,11 +190,10 @@ export class ServedClient {
   }
 
   async #call(message: CallMessage, signal: AbortSignal): Promise<void> {
-    const [number, , name, given, givenKey, givenTimeoutMs, ...session] = message;
+    const [number, , name, given, key, givenTimeoutMs, ...session] = message;
     const [token = crypto.randomUUID(), lowest = 1, isResent] = session;
     const { machine, calls } = this.#offer.node;
-    const key = givenKey === undefined ? undefined : parseKey(givenKey);
-    const timeoutMs = parseTimeout(givenTimeoutMs, callTimeoutMsMax);
+    const { timeoutMs } = parseCallOptions({ key, timeoutMs: givenTimeoutMs }, callTimeoutMsMax);
     this.#token ??= parseKey(token);
     const client = {
       token: this.#token,
@@ -259,8 +256,9 @@ export class ServedClient {
 
   /** Binds a view to its validated input. */
   async #bind(name: string, given: unknown, signal: AbortSignal) {
-    const input = await validInput(this.#offer.node.machine.viewSchemas, name, given, signal);
-    return { input, view: (state: never) => this.#offer.views.get(name)?.(state, noticeData(input)) };
+    const { views, viewSchemas } = this.#offer.node.machine;
+    const input = await validInput(viewSchemas, name, given, signal);
+    return { input, view: (state: never) => handlerOf(views, name)?.(state, noticeData(input)) };
   }
 
   async #fail(number: number, error: unknown): Promise<void> {
@@ -313,12 +311,12 @@ class Turns {
 
 /** Validates an input. If the request is aborted, an asynchronous schema is not awaited any longer. */
 async function validInput(
-  schemas: Readonly<Record<string, unknown>>,
+  schemas: Schemas,
   name: string,
   given: unknown,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const valid = validateInput({ schemas }, name, given);
+  const valid = validateInput(schemas, name, given);
   if (!(valid instanceof Promise)) return valid;
   return await Promise.race([valid, once(signal, 'abort').then(() => signal.throwIfAborted())]);
 }
@@ -334,8 +332,8 @@ function tooLarge(bytes: number, bytesMax: number): SynodError {
   return new SynodError({ code: 'TOO_LARGE', message });
 }
 
-function notOffered(what: string, name: string, offered: ReadonlyMap<string, unknown>): SynodError {
-  const names = [...offered.keys()].join(', ') || 'none';
+function notOffered(what: string, name: string, offered: ReadonlySet<string>): SynodError {
+  const names = [...offered].join(', ') || 'none';
   const message = `the ${what} ${describeValue(name)} is not offered to clients: clients may use ${names}`;
   return new SynodError({ code: 'NOT_OFFERED', message });
 }

@@ -16,10 +16,10 @@ import { type Entry, encodeBody } from './log-format.js';
 import { errorOf, type Outcome } from './outcome.js';
 import type { ReplicatedMachine, Root } from './replicated-machine.js';
 import type { Command, NumberedCommand, Request, Stamp } from './requests.js';
-import { type Handler, type HandlerRun, runHandler } from './run-handler.js';
+import { type Handler, type HandlerRun, handlerOf, runHandler } from './run-handler.js';
 import { type Notice, Sessions } from './sessions.js';
 import { type TimerRecord, Timers, timerId } from './timers.js';
-import type { MachineVersion, Versions } from './versions.js';
+import type { Versions } from './versions.js';
 
 /** What an evaluator works with. */
 export interface EvaluatorParts {
@@ -71,7 +71,7 @@ export class Evaluator {
   frozenUntilMs: number;
   readonly #parts: EvaluatorParts;
   readonly #tree = new WorkingTree();
-  readonly #active: MachineVersion;
+  readonly #active: Versions['newest'];
   readonly #sessions: Sessions;
   /** The steps in flight, oldest first, with the id of their last entry. */
   readonly #inFlight: (readonly [id: number, changes: readonly Change[], notices: readonly Notice[]])[] = [];
@@ -105,13 +105,9 @@ export class Evaluator {
   evaluate(request: Request, stamp: Stamp): Evaluation {
     if (request.type === 'upgrade') return this.#upgrade(request);
     const writer = this.#unsent ?? new ChangeWriter(this.#tree, this.#parts.committed.root);
+    const { initial, version, timers } = this.#active;
     if (this.#field('version') === 0)
-      this.#edit(writer, (root) =>
-        Object.assign(root, {
-          state: copyPlain(this.#active.machine.initial, 'initial'),
-          version: this.#active.number,
-        }),
-      );
+      this.#edit(writer, (root) => Object.assign(root, { state: copyPlain(initial, 'initial'), version }));
     const { step, isComplete } = this.#edit(writer, (root) => {
       if (stamp.nowMs > root.nowMs) root.nowMs = stamp.nowMs;
       if (stamp.uptimeMs > root.uptimeMs) {
@@ -119,8 +115,8 @@ export class Evaluator {
         root.uptimeMs = stamp.uptimeMs;
       }
       const { nowMs: now, leaderToken = 0, epoch = 0 } = root;
-      const { log } = this.#parts.versions.newest.machine;
-      const context = { now, leaderToken, epoch, log, timers: this.#active.timers };
+      const { log } = this.#parts.versions.newest;
+      const context = { now, leaderToken, epoch, log, timers };
       const state = this.#field('state');
       const step: Step = { root, state, context, writer, notices: [], names: new Set() };
       const isComplete = cloningDrafts(() => this.#handle(step, request));
@@ -194,14 +190,14 @@ export class Evaluator {
   }
 
   #execute(step: Step, { name, input }: Command): Outcome {
-    const { commands, number } = this.#active;
+    const { commands, version } = this.#active;
     const { newest } = this.#parts.versions;
-    const handler = commands.get(name);
+    const handler = handlerOf(commands, name);
     step.names.add(name);
     if (handler !== undefined) return this.#run(step, name, handler, input);
-    const message = newest.commands.has(name)
-      ? `${name} is a command of version ${newest.number}, but version ${number} is active: start all members with the new version`
-      : `the leader has no command ${JSON.stringify(name)}, only ${[...commands.keys()].join(', ')}: deploy a new command to all nodes before you call it`;
+    const message = handlerOf(newest.commands, name)
+      ? `${name} is a command of version ${newest.version}, but version ${version} is active: start all members with the new version`
+      : `the leader has no command ${JSON.stringify(name)}, only ${Object.keys(commands as object).join(', ')}: deploy a new command to all nodes before you call it`;
     return { code: 'UNKNOWN_COMMAND', message };
   }
 
@@ -236,7 +232,7 @@ export class Evaluator {
   #fire(step: Step, id: string, timer: TimerRecord): void {
     const { name, input, failures } = timer;
     const subject = `the timer ${name}`;
-    const handler = this.#active.timers.get(name);
+    const handler = handlerOf(this.#active.timers, name);
     this.timers.set(step.root, id, undefined);
     const outcome: Outcome =
       handler === undefined

@@ -115,7 +115,8 @@ export class HandlerGuard {
       this.#lastRunMs.set(run.name, this.#startMs);
     }
     // Many calls may share this input, so a crash bans the input only if the handler was banned before.
-    if (this.#writesRuns && !this.#announced?.name) this.#bans.writeCurrentRun(this.#banOf(run, this.suspects(run.name)));
+    if (this.#writesRuns && !this.#announced?.name)
+      this.#bans.writeCurrentRun(this.#banOf(run, this.suspects(run.name)));
     this.#last = run;
     return true;
   }

@@ -29,7 +29,7 @@ export class MachineState {
 
   /** Version of the machine whose handlers run. */
   get version(): number {
-    return this.committed.root.version || this.versions.newest.number;
+    return this.committed.root.version || this.versions.newest.version;
   }
 
   /**
@@ -43,7 +43,7 @@ export class MachineState {
    */
   read<Value>(select: (state: never) => Value, onRead?: ReadListener): Value {
     // The migrated copy that a newer version reads is no part of the tree, and any handler can change it.
-    onRead?.(this.committed.root, this.version === this.versions.newest.number ? 'state' : undefined);
+    onRead?.(this.committed.root, this.version === this.versions.newest.version ? 'state' : undefined);
     const transaction = new Transaction(undefined, onRead);
     try {
       const value = transaction.run(this.#preview?.state ?? this.committed.root.state, select);
@@ -67,16 +67,16 @@ export class MachineState {
    */
   prepareRead(node: ClusterNode<unknown>): string | undefined {
     const { state, index, version, migration } = this.committed.root;
-    const { number } = this.versions.newest;
+    const newest = this.versions.newest.version;
     if (version === 0) return 'the initial state is not written yet';
-    if (version === number) this.#preview = undefined;
-    if (version === number || (this.#preview?.of === state && this.#preview.index === index))
+    if (version === newest) this.#preview = undefined;
+    if (version === newest || (this.#preview?.of === state && this.#preview.index === index))
       return undefined;
-    const waits = `reads on ${node.id} wait until version ${number} is active`;
+    const waits = `reads on ${node.id} wait until version ${newest} is active`;
     // The same code may just have stopped the leader.
     if (migration && !this.#preview) return `migrate has not returned on ${migration.node}, so ${waits}`;
     if (this.#attempt.excess !== undefined) return `migrate needs ${this.#attempt.excess}, so ${waits}`;
-    const migrate = () => this.versions.migrate(state, version, number);
+    const migrate = () => this.versions.migrate(state, version, newest);
     const { value, ...attempt } = runLimited(node, migrate, this.#attempt.nextMs);
     this.#preview = value && { of: state, index, state: value };
     if (value !== undefined) return undefined;

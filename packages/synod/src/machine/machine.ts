@@ -114,6 +114,9 @@ export type CommandInput<Handler> = Handler extends (
   ? Input
   : never;
 
+/** Validator of a library that implements Standard Schema (standardschema.dev), such as Zod, Valibot or ArkType. */
+export type StandardSchema<Output> = StandardSchemaV1<unknown, Output>;
+
 /** Input validators, by command name. They can come from any library that implements Standard Schema. */
 export type CommandSchemas<Commands> = {
   readonly [Name in keyof Commands]?: StandardSchema<CommandInput<Commands[Name]>>;
@@ -290,7 +293,7 @@ function printLog({ now, handler, message }: LogLine): void {
 
 function parseSchemas(schemas: object, subject: string, functions: object): void {
   for (const [name, schema] of Object.entries(parseKnown(schemas, subject, Object.keys(functions))))
-    if (!isStandardSchema(schema))
+    if (!('~standard' in Object(schema)))
       throw new InvalidArgumentError(
         `the schema of ${name} is ${describeValue(schema)}: it must implement Standard Schema`,
       );
@@ -307,13 +310,4 @@ export function parseMachine<Value>(value: Value, subject = 'machine'): Value {
   throw new InvalidArgumentError(
     `${subject} is ${describeValue(value)}: it must be the result of machine({ initial, commands })`,
   );
-}
-
-/** Validator of a library that implements Standard Schema (standardschema.dev), such as Zod, Valibot or ArkType. */
-export type StandardSchema<Output> = StandardSchemaV1<unknown, Output>;
-
-/** Returns whether a value implements the standard. */
-export function isStandardSchema(value: unknown): value is StandardSchema<unknown> {
-  // Some libraries use functions as validators.
-  return (typeof value === 'object' || typeof value === 'function') && value !== null && '~standard' in value;
 }

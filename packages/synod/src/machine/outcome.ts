@@ -49,14 +49,9 @@ function propertiesOf(cause: Error): Record<string, unknown> {
     'message',
     ...(bugs.some((type) => cause instanceof type) ? ['stack'] : []),
   ];
-  const error: Record<string, unknown> = {};
-  for (const name of names)
-    Object.assign(
-      error,
-      copyOf(() => ({ [name]: Reflect.get(cause, name) })),
-    );
-  error.name = copyOf(() => (cause.name === 'Error' ? cause.constructor.name : cause.name));
-  return error;
+  const copies = names.map((name) => copyOf(() => ({ [name]: Reflect.get(cause, name) })));
+  const name = copyOf(() => (cause.name === 'Error' ? cause.constructor.name : cause.name));
+  return Object.assign({}, ...copies, { name });
 }
 
 /** Returns the error for the caller of a command. It shares nothing with the failure. */

@@ -57,7 +57,7 @@ export function play<State, Commands>(machine: Machine<State, Commands>): Played
   const commands = Object.keys(machine.commands as object).map((name) => [
     name,
     (input: unknown) => {
-      const command = { name, input: validateInputNow(machine, name, input), key: undefined };
+      const command = { name, input: validateInputNow(machine.schemas, name, input), key: undefined };
       const outcome = run({ type: 'direct', command });
       if (outcome !== undefined && 'code' in outcome) throw errorOf(name, outcome);
       return outcome?.result;

@@ -34,10 +34,8 @@ export interface Root extends SessionData, Record<string, unknown> {
 export interface MachineListener {
   /** An entry has a notice for the callers on some node. */
   noticed?(notice: Notice): void;
-  /** The state was replaced by a snapshot, which may contain the outcomes of pending calls. */
-  restored?(): void;
-  /** Changes were applied, or a snapshot was restored. */
-  changed?(): void;
+  /** Changes were applied, or a snapshot was restored, which may contain the outcomes of pending calls. */
+  changed?(isRestored: boolean): void;
 }
 
 /** The state machine that runs on each node. */
@@ -88,7 +86,7 @@ export class ReplicatedMachine implements StateMachine<boolean> {
       this.view?.commit(id) ?? this.#applyBody(isFirst ? part : Buffer.concat([...root.parts, part]));
     tree.splice(root.parts, 0, root.parts.length, []);
     for (const notice of notices) this.#listener.noticed?.(notice);
-    this.#listener.changed?.();
+    this.#listener.changed?.(false);
     return true;
   }
 
@@ -105,8 +103,7 @@ export class ReplicatedMachine implements StateMachine<boolean> {
       if (!('head' in root)) throw otherFormat('the snapshot');
       this.root = root as Root;
       this.view = undefined;
-      this.#listener.restored?.();
-      this.#listener.changed?.();
+      this.#listener.changed?.(true);
     });
   }
 

@@ -12,8 +12,8 @@ import type { HandlerContext, LogLine } from './machine.js';
 import { type Failure, failureOf } from './outcome.js';
 import type { TimerRecord } from './timers.js';
 
-/** A handler of a command or timer. */
-export type Handler = (state: unknown, input: unknown, context: object) => unknown;
+/** A handler of a command or timer, or a view. */
+export type Handler = (state: unknown, input: unknown, context?: object) => unknown;
 
 /** A timer that a handler starts or cancels. */
 interface TimerChange extends Pick<TimerRecord, 'name' | 'input'> {
@@ -39,7 +39,7 @@ export interface HandlerRun {
   readonly timer: TimerRecord | undefined;
   readonly context: Pick<HandlerContext, 'now' | 'leaderToken' | 'epoch'> & {
     /** The timers that the handler may start. */
-    readonly timers: ReadonlyMap<string, unknown>;
+    readonly timers: object;
     readonly log: (line: LogLine) => void;
   };
 }
@@ -64,6 +64,12 @@ export function runHandler(tree: WorkingTree, state: Container, run: HandlerRun)
   } finally {
     transaction.close();
   }
+}
+
+/** Looks up one of the commands, timers or views of a machine. It can call the others through `this`. */
+export function handlerOf(functions: unknown, name: string): Handler | undefined {
+  const handlers = functions as Readonly<Record<string, Handler>>;
+  return Object.hasOwn(handlers, name) ? handlers[name]?.bind(handlers) : undefined;
 }
 
 /**
@@ -122,8 +128,9 @@ function contextOf(run: HandlerRun, changes: TimerChange[]): object {
 
 function changeOf(run: HandlerRun, name: string, input: unknown, ms: number | undefined): TimerChange {
   const { timers } = run.context;
-  if (timers.has(name)) return { name, input: copyPlain(input, `the input of the timer ${name}`), ms };
-  const names = [...timers.keys()].join(', ');
+  if (typeof name === 'string' && Object.hasOwn(timers, name))
+    return { name, input: copyPlain(input, `the input of the timer ${name}`), ms };
+  const names = Object.keys(timers).join(', ');
   throw new InvalidArgumentError(
     `there is no timer ${JSON.stringify(name)}: ${names === '' ? 'the machine has none' : `the timers are ${names}`}`,
   );

@@ -1,12 +1,9 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
 import { type EngineKind, InvalidArgumentError, type Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/toolkit';
-import type { ClusterNode } from '@synod/node';
-import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
-import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+import { type ClusterNode, loadEngine } from '@synod/node';
 import type { NodeWorkload } from '@synod/simulator';
 import { Proposer } from '../node/proposer.js';
-import { parseEngine } from '../options.js';
 import { decode, encode } from '../state/codec.js';
 import { Evaluator, type EvaluatorParts } from './evaluator.js';
 import { type CommandInput, type Machine, parseMachine } from './machine.js';
@@ -96,7 +93,7 @@ export async function simulate<State, Commands>(
   options: SimulateOptions<State, Commands>,
 ): Promise<SimulateResult> {
   parseKnown(options, 'options', ['commands', 'check', 'engine', 'seeds', 'seconds']);
-  const { commands, check, seconds = 5 } = options;
+  const { commands, check, engine = 'raft', seconds = 5 } = options;
   const seeds = parseSeeds(options.seeds);
   parseKnown(commands, 'commands', Object.keys(parseMachine(machine).commands as object));
   if (check !== undefined) parseFunction(check, 'check');
@@ -114,7 +111,7 @@ export async function simulate<State, Commands>(
     next: ({ client, sequence, random }): Request => {
       const { name, draw } = inputs[random.integer(0, inputs.length)] ?? first;
       const atMs = sequence * stepMsMax + random.integer(0, stepMsMax);
-      const input = validateInputNow(machine, name, draw(random));
+      const input = validateInputNow(machine.schemas, name, draw(random));
       return { name, input, key: `${client}/${sequence}`, atMs };
     },
     encode,
@@ -129,11 +126,8 @@ export async function simulate<State, Commands>(
     },
   };
   const { simulate: runSimulation } = await importSimulator(() => import('@synod/simulator'));
-  const run = { workload, seconds, seeds };
-  const engine = parseEngine(options.engine);
-  const report = await (engine === 'raft'
-    ? runSimulation({ ...run, engine: { create: createRaftEngine, codec: raftMessageCodec } })
-    : runSimulation({ ...run, engine: { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec } }));
+  const { create, codec } = await loadEngine(engine);
+  const report = await runSimulation({ workload, seconds, seeds, engine: { create, codec } });
   if (report.failure !== undefined) throw new Error(report.explanation);
   newest?.fireTimers();
   return { runs: report.seeds, answered: report.answered };

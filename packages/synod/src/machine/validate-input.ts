@@ -3,7 +3,10 @@ import type { StandardSchemaV1 as Schema } from '@standard-schema/spec';
 import { describeThrown } from '@synod/core/toolkit';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
-import { isStandardSchema, type Machine } from './machine.js';
+import type { Machine } from './machine.js';
+
+/** The validators of a machine's commands, or of its views. */
+export type Schemas = Machine<unknown, unknown>['schemas'];
 
 /**
  * Validates and copies an input.
@@ -12,14 +15,9 @@ import { isStandardSchema, type Machine } from './machine.js';
  * if the schema is asynchronous.
  * @throws {@link InvalidInputError} naming all problems, and PlainDataError.
  */
-export function validateInput(
-  { schemas }: Pick<Machine<unknown, unknown>, 'schemas'>,
-  command: string,
-  input: unknown,
-): unknown {
+export function validateInput(schemas: Schemas, command: string, input: unknown): unknown {
   const subject = `the input of ${command}`;
-  const schema = schemas[command];
-  if (!isStandardSchema(schema)) return copyPlain(input, subject);
+  if (!Object.hasOwn(schemas, command)) return copyPlain(input, subject);
   const refuse = (problem: unknown): never => {
     throw new InvalidInputError(`${subject} is not valid: ${describeThrown(problem)}`);
   };
@@ -29,7 +27,7 @@ export function validateInput(
       : refuse(result.issues.map(describeIssue).join('; '));
   let result: Schema.Result<unknown> | Promise<Schema.Result<unknown>>;
   try {
-    result = schema['~standard'].validate(copyIfPlain(input));
+    result = (schemas[command] as Schema)['~standard'].validate(copyIfPlain(input));
   } catch (error) {
     return refuse(error);
   }
@@ -41,12 +39,8 @@ export function validateInput(
  *
  * @throws {@link InvalidInputError} when the input is invalid or the schema is asynchronous.
  */
-export function validateInputNow(
-  machine: Machine<unknown, unknown>,
-  command: string,
-  input: unknown,
-): unknown {
-  const valid = validateInput(machine, command, input);
+export function validateInputNow(schemas: Schemas, command: string, input: unknown): unknown {
+  const valid = validateInput(schemas, command, input);
   if (!(valid instanceof Promise)) return valid;
   valid.catch(() => undefined);
   throw new InvalidInputError(`the schema of ${command} is asynchronous: test this command with openCluster`);

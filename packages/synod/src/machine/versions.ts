@@ -4,27 +4,16 @@ import { describeAsyncValue } from '@synod/core/toolkit';
 import { guardBuiltIns, noticeData } from '../state/built-ins.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
-import { type Handler, withoutExit } from './run-handler.js';
-
-/** One version of a machine. */
-export interface MachineVersion {
-  readonly number: number;
-  readonly commands: ReadonlyMap<string, Handler>;
-  readonly timers: ReadonlyMap<string, Handler>;
-  readonly machine: Machine<unknown, unknown>;
-}
+import { withoutExit } from './run-handler.js';
 
 /** All versions that a node has, oldest first. */
 export class Versions {
-  readonly newest: MachineVersion;
-  readonly #versions: readonly MachineVersion[];
+  readonly newest: Machine<unknown, unknown>;
+  readonly #versions: Machine<unknown, unknown>[] = [];
 
-  constructor(machine: Machine<unknown, unknown>) {
-    this.newest = versionOf(machine);
-    const versions = [this.newest];
-    for (let older = machine.previous; older !== undefined; older = older.previous)
-      versions.unshift(versionOf(older));
-    this.#versions = versions;
+  constructor(newest: Machine<unknown, unknown>) {
+    this.newest = newest;
+    for (let each: typeof newest.previous = newest; each; each = each.previous) this.#versions.unshift(each);
   }
 
   /**
@@ -32,12 +21,12 @@ export class Versions {
    *
    * @throws SynodError `VERSION_MISSING` when this node does not have it. That stops the node.
    */
-  get(number: number): MachineVersion {
-    const version = number === 0 ? this.newest : this.#versions.find((each) => each.number === number);
+  get(number: number): Machine<unknown, unknown> {
+    const version = number === 0 ? this.newest : this.#versions.find((each) => each.version === number);
     if (version !== undefined) return version;
-    const numbers = this.#versions.map((each) => each.number).join(', ');
+    const numbers = this.#versions.map((each) => each.version).join(', ');
     const remedy =
-      number > this.newest.number ? 'the newer code' : `the machine of version ${number} as "previous"`;
+      number > this.newest.version ? 'the newer code' : `the machine of version ${number} as "previous"`;
     const message = `the state was written by version ${number} of the machine, but this node has only ${numbers}: start the node with ${remedy}`;
     throw new SynodError({ code: 'VERSION_MISSING', message });
   }
@@ -51,9 +40,9 @@ export class Versions {
   migrate(state: unknown, from: number, to: number): Record<string, unknown> {
     this.get(from);
     let migrated = copyPlain(state, 'the state') as Record<string, unknown>;
-    for (const { number, machine } of this.#versions) {
-      if (number <= from || number > to) continue;
-      const { initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
+    for (const machine of this.#versions) {
+      if (machine.version <= from || machine.version > to) continue;
+      const { version, initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
       const run = () => guardBuiltIns(() => migrate(noticeData(migrated) as never));
       const next: unknown = withoutExit(() => 'migrate', run);
       if (
@@ -64,20 +53,10 @@ export class Versions {
       )
         throw new SynodError({
           code: 'MIGRATION_FAILED',
-          message: `migrate of version ${number} did not return a plain object: it must return the new state`,
+          message: `migrate of version ${version} did not return a plain object: it must return the new state`,
         });
-      migrated = copyPlain(next, `the state of version ${number}`) as Record<string, unknown>;
+      migrated = copyPlain(next, `the state of version ${version}`) as Record<string, unknown>;
     }
     return migrated;
   }
-}
-
-function versionOf(machine: Machine<unknown, unknown>): MachineVersion {
-  const { version: number, commands, timers } = machine;
-  return { number, commands: handlersOf(commands), timers: handlersOf(timers), machine };
-}
-
-function handlersOf(functions: unknown): ReadonlyMap<string, Handler> {
-  const entries = Object.entries(functions as Readonly<Record<string, Handler>>);
-  return new Map(entries.map(([name, handler]) => [name, handler.bind(functions)]));
 }

@@ -14,8 +14,7 @@ import {
   NotLeaderError,
   openNode,
 } from '@synod/node';
-import { limitCall, warn, withAdvice } from '@synod/node/internal';
-import type { NodeObserver } from '@synod/telemetry';
+import { closePlatform, limitCall, warn, withAdvice } from '@synod/node/internal';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { HandlerGuard } from '../machine/handler-guard.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
@@ -57,10 +56,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #server: ClientServer | undefined;
   /** Present while this node leads. */
   #tasks: LeaderTasks | undefined;
-  #failure: SynodError | undefined;
   /** Ends the application's tasks. */
   readonly #closing = new AbortController();
-  #isClosed = false;
+  /** Aborted when the node stops answering, with a ClosedError or its failure. */
+  readonly #ending = new AbortController();
 
   constructor(parts: NodeParts<State, Commands>) {
     const { id, platform } = parts.node;
@@ -70,12 +69,17 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#token = [id, random.uint48(), random.uint48()].join('-');
     this.#machine = new ReplicatedMachine({
       noticed: (notice) => this.#calls.noticed(notice, this.#machine.root),
-      restored: () => this.#calls.restored(this.#machine.root),
-      changed: () => this.#changed(),
+      changed: (isRestored) => this.#changed(isRestored),
     });
     this.#state = new MachineState(parts.machine, this.#machine);
-    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine);
-    this.#reads = new Reads(this.#state, () => this.#running(), platform, this.#monitoring);
+    this.#monitoring = new Monitoring(parts.node, this.#machine, parts.machine, parts.monitoring);
+    this.#reads = new Reads(
+      this.#state,
+      () => this.#running(),
+      this.#ending.signal,
+      this.#monitoring,
+      platform,
+    );
     this.#calls = new OpenCalls({
       id,
       clock,
@@ -92,7 +96,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   get leader(): NodeId | undefined {
-    return this.#isClosed ? undefined : this.#node?.leader;
+    return this.#ending.signal.aborted ? undefined : this.#node?.leader;
   }
 
   get version(): number {
@@ -100,7 +104,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   get isReady(): boolean {
-    return !this.#isClosed && this.#opened().status().isReady;
+    return !this.#ending.signal.aborted && this.#opened().status().isReady;
   }
 
   get members(): Members {
@@ -112,13 +116,13 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const { node: options } = this.#parts;
     const node = await this.#openNode(signal).catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
-      await this.#server?.close();
+      this.#server?.close();
       await this.#monitoring.close();
       throw withAdvice(error, options);
     });
     this.#node = node;
     this.#guard = new HandlerGuard(node, this.#parts.timeOfDay);
-    this.#monitoring.observer.attach(node);
+    this.#monitoring.attach(node);
     node.onEvent((event) => this.#followEvents(node, event));
     if (node.ended.aborted) this.#ended(node);
     else node.ended.addEventListener('abort', () => this.#ended(node));
@@ -158,7 +162,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       isOpen: () => this.#node !== undefined,
       monitoring: this.#monitoring,
     };
-    this.#server = await ClientServer.open(node, options, connectionsMax);
+    this.#server = new ClientServer(node, options, connectionsMax);
+    await this.#server.open(options);
   }
 
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
@@ -198,7 +203,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       await this.#calls.drain();
       // For a backup from the directory. Later entries are not in the snapshot, so nobody may see their effects here.
       const saved = node.takeSnapshot();
-      this.#end(this.#failure ?? new ClosedError(`node ${this.id}`));
+      this.#end(new ClosedError(`node ${this.id}`));
       await saved;
     };
     await node.close({ drain, ...limit }).catch((error: unknown) => {
@@ -211,7 +216,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   /** Closes the node without transferring the leadership, as in a crash. */
   async stop(): Promise<void> {
-    await Promise.all([this.#opened().stop(), this.#server?.close()]).finally(() => this.#monitoring.close());
+    const stopped = this.#opened().stop();
+    this.#server?.close();
+    await stopped.finally(() => this.#monitoring.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -219,8 +226,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async #openNode(signal: AbortSignal | undefined): Promise<ClusterNode<unknown>> {
-    const { node: options, monitoring = {} } = this.#parts;
-    const hooks = await this.#monitoring.start(monitoring, options);
+    const { node: options } = this.#parts;
+    const hooks = await this.#monitoring.hooks(options.platform, options.onEvent).catch(async (error) => {
+      await closePlatform(options.platform);
+      throw error;
+    });
     const evaluate = this.#evaluate.bind(this);
     return await openNode({ ...options, ...hooks, machine: this.#machine, evaluate }, { signal });
   }
@@ -229,7 +239,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #call(name: string, given: unknown, options: CallOptions | undefined): Promise<unknown> {
     try {
       const { timeoutMs, signal, key } = parseCallOptions(options);
-      const input = validateInput(this.#parts.machine, name, given);
+      const input = validateInput(this.#parts.machine.schemas, name, given);
       const command = { name, input, key };
       if (!this.#parts.monitoring?.traces) return this.#calls.call(command, timeoutMs, signal);
       let index: LogIndex | undefined;
@@ -243,8 +253,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     }
   }
 
-  #observe<Value>(what: string, options: Limits | undefined, ask: (of: NodeObserver) => Promise<Value>) {
-    return limitCall(this.#opened(), what, options, () => ask(this.#monitoring.observer));
+  #observe<Value>(what: string, options: Limits | undefined, ask: (of: Monitoring) => Promise<Value>) {
+    return limitCall(this.#opened(), what, options, () => ask(this.#monitoring));
   }
 
   #opened(): ClusterNode<unknown> {
@@ -253,7 +263,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #running(): ClusterNode<unknown> {
-    if (this.#isClosed) throw this.#failure ?? new ClosedError(`node ${this.id}`);
+    this.#ending.signal.throwIfAborted();
     return this.#opened();
   }
 
@@ -263,7 +273,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
-    if (this.#isClosed) return;
+    if (this.#ending.signal.aborted) return;
     const { versions, committed } = this.#state;
     const jobFailed = (message: string) => {
       this.#monitoring.count('JOB_FAILED', message);
@@ -289,9 +299,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     else if (event.type === 'leaderChanged') platform.defer(() => this.#calls.leaderChanged(this.leader));
   }
 
-  #changed(): void {
+  #changed(isRestored: boolean): void {
+    if (isRestored) this.#calls.restored(this.#machine.root);
     if (this.#node?.hasCaughtUp) this.#checkVersion(this.#node);
-    this.#reads.changed();
+    this.#reads.queries.applied(isRestored);
     this.#tasks?.changed();
   }
 
@@ -318,19 +329,18 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   /** Stops answering. Clients connect to another node. */
   #fail(error: SynodError): void {
-    if (this.#isClosed) return;
-    this.#failure = error;
+    if (this.#ending.signal.aborted) return;
     this.#end(error);
     this.#failed.reject(error);
-    this.#server?.close().catch(() => undefined);
+    this.#server?.close();
   }
 
   #end(error: SynodError): void {
-    this.#isClosed = true;
+    if (this.#ending.signal.aborted) return;
+    this.#ending.abort(error);
     this.#closing.abort();
     this.#calls.end(error);
     this.#tasks?.stop();
     this.#tasks = undefined;
-    this.#reads.end(this.#failure);
   }
 }

@@ -45,7 +45,7 @@ export class Migrations {
   async run(leading: () => LeaderTasks | undefined): Promise<void> {
     const { id, ended, members, platform } = this.#node;
     const { committed, versions } = this.#state;
-    while (!ended.aborted && committed.root.version < versions.newest.number) {
+    while (!ended.aborted && committed.root.version < versions.newest.version) {
       const tasks = leading();
       if (tasks !== undefined) await this.#migrate(tasks).catch(() => undefined);
       else if (committed.root.migration?.token === this.#token && this.#node.state === 'running')
@@ -115,7 +115,7 @@ export class Migrations {
   #nextVersion(): number | undefined {
     const { committed, versions } = this.#state;
     const version = Math.min(
-      versions.newest.number,
+      versions.newest.version,
       ...this.#members().map((id) => committed.root.nodes.get(id)?.version ?? 0),
     );
     return version > this.#state.version && this.#node.platform.clock.now() >= this.#againMs
@@ -131,7 +131,7 @@ export class Migrations {
     const { version, versions } = this.#state;
     if (problem !== this.#problem)
       warn(
-        `the state cannot be migrated to version ${versions.newest.number}, so version ${version} stays active: ${problem}`,
+        `the state cannot be migrated to version ${versions.newest.version}, so version ${version} stays active: ${problem}`,
       );
     this.#problem = problem;
   }

@@ -1,11 +1,9 @@
-/** Connects a node to its observer, and tells that what the callers of the machine experience. */
+/** Observes a node, including what the callers of its machine experience. */
 import { createHash } from 'node:crypto';
 import { isSynodError, type LogIndex } from '@synod/core';
-import { invariant } from '@synod/core/toolkit';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import type { NodeOptions } from '@synod/node';
-import { closePlatform } from '@synod/node/internal';
-import { NodeObserver, type ObserverOptions } from '@synod/telemetry';
+import { NodeObserver } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import { isBug } from '../machine/outcome.js';
 import type { ReplicatedMachine } from '../machine/replicated-machine.js';
@@ -15,16 +13,14 @@ const patienceMs = 80;
 const unmeasured = { requestBytes: 0, responseBytes: 0 };
 
 /** The observer of one node. */
-export class Monitoring {
-  readonly #options: ObserverOptions;
-  #observer: NodeObserver | undefined;
-
+export class Monitoring extends NodeObserver {
   constructor(
     { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
     machine: ReplicatedMachine,
     { version, commands }: { readonly version: number; readonly commands: unknown },
+    { record, traces }: MonitoringOptions = {},
   ) {
-    this.#options = {
+    super({
       id,
       cluster: platform.transport.clusterId ?? '',
       version: String(version),
@@ -34,32 +30,14 @@ export class Monitoring {
         .slice(0, 8),
       stateHash: () => machine.digest().toString(16),
       describeCommand: describeEntry,
-    };
-  }
-
-  /** Creates the observer before the node is opened, and returns the options that connect the two. */
-  async start(
-    { record, traces }: MonitoringOptions,
-    { platform, onEvent }: Pick<NodeOptions<unknown>, 'platform' | 'onEvent'>,
-  ): Promise<Pick<NodeOptions<unknown>, 'wrapEngine' | 'onEvent'>> {
-    try {
-      this.#observer = new NodeObserver({ ...this.#options, record, traces });
-      return await this.#observer.hooks(platform, onEvent);
-    } catch (error) {
-      await closePlatform(platform);
-      throw error;
-    }
-  }
-
-  /** The observer, once {@link Monitoring.start} has created it. */
-  get observer(): NodeObserver {
-    invariant(this.#observer !== undefined, 'the monitoring must have started');
-    return this.#observer;
+      record,
+      traces,
+    });
   }
 
   /** Measures a call or read that has succeeded. */
   answered(what: string, waitedMs: number): void {
-    this.#observer?.traffic.response(what, unmeasured, waitedMs);
+    this.traffic.response(what, unmeasured, waitedMs);
   }
 
   /** Counts an error that a caller gets. What a handler throws is an answer, unless it is a sign of a bug. */
@@ -75,7 +53,7 @@ export class Monitoring {
 
   /** Counts a failure for the diagnosis. */
   count(code: string, message: string, address?: string): void {
-    this.#observer?.traffic.refusal(code, address, () => message);
+    this.traffic.refusal(code, address, () => message);
   }
 
   /** @param indexOf - Returns the log index of the call once it is applied. */
@@ -86,11 +64,6 @@ export class Monitoring {
     );
     // The caller gets the error from `result`.
     outcome.catch(() => undefined);
-    this.#observer?.traceWrite(outcome);
-  }
-
-  /** Stops measuring and completes the recording. */
-  async close(): Promise<void> {
-    await this.#observer?.close();
+    this.traceWrite(outcome);
   }
 }

@@ -209,7 +209,7 @@ export class OpenCalls {
 
   /** Ends all calls, because the node is closed or has failed. */
   end(error: SynodError): void {
-    if (!this.#hasEnded) this.#refusal = error;
+    this.#refusal = error;
     this.#hasEnded = true;
     this.#stopTimer?.();
     for (const [number, { attempts }] of [...this.#calls]) {

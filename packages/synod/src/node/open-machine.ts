@@ -41,15 +41,16 @@ export async function openMachine<State, Commands, Views>(
   const settings = parseSettings(options, 'node', { program: 'library', others });
   if (settings.skipCommands.length > 0)
     throw new InvalidArgumentError('skipCommands would lose all later changes of a machine: remove it');
-  const { machine, serve, id, monitoring = {} } = options;
+  const { machine, serve, id, monitoring } = options;
   const given = { connectionsMax: options.connectionsMax };
   const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });
   const { backupDirectory, backupIntervalMs, backupsKept } = options;
   checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
   copyPlain(parseMachine(machine).initial, 'initial');
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' }, signal);
-  const node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
+  let node: MachineNode<State, Commands>;
   try {
+    node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
     // First, because a node that joins changes its cluster.
     if (serve !== undefined) await node.serve(serve, connectionsMax);
   } catch (error) {

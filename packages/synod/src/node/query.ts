@@ -66,13 +66,10 @@ export class Queries {
   readonly #untracked = new Set<Query>();
   /** Containers that any query has ever read. Changes of other containers need no look at the queries. */
   readonly #watched = new WeakSet<Container>();
-  /** The root, to notice when a snapshot has replaced the tree. */
-  #root: object;
 
   constructor(state: MachineState, clock: Clock) {
     this.#state = state;
     this.#clock = clock;
-    this.#root = state.committed.root;
     state.committed.tree.onChange = (container, key) => this.#changed(container, key);
   }
 
@@ -106,10 +103,8 @@ export class Queries {
     this.#untracked.add(query);
   }
 
-  /** Must be called when an entry was applied or a snapshot restored. */
-  applied(): void {
-    const isRestored = this.#root !== this.#state.committed.root;
-    this.#root = this.#state.committed.root;
+  /** Must be called when an entry was applied, or a snapshot has replaced the tree. */
+  applied(isRestored: boolean): void {
     for (const query of isRestored ? this.#current : this.#untracked) this.outdate(query);
   }
 

@@ -1,7 +1,7 @@
 /** Reads, watches and event streams of one node. */
 import { type Clock, type Defer, isSynodError, SynodError } from '@synod/core';
 import { deferred, onAbort, parseFunction, parseKnown, parseNumber } from '@synod/core/toolkit';
-import type { ClusterNode, Platform } from '@synod/node';
+import { ClosedError, type ClusterNode, type Platform } from '@synod/node';
 import { StaleError } from '../errors.js';
 import { type EventCursor, type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -26,32 +26,32 @@ const quickMs = 5;
 
 /** Implements `Node.read`, `Node.watch` and `Node.events`. */
 export class Reads {
+  readonly queries: Queries;
   readonly #monitoring: Monitoring;
   readonly #state: MachineState;
   readonly #running: () => ClusterNode<unknown>;
   readonly #clock: Clock;
   readonly #defer: Defer;
-  readonly #queries: Queries;
   /** The queries of the views that clients watch. Clients with the same view and input share one. */
   readonly #views = new Map<string, Query>();
-  /** Functions that wake the waiting watches. */
-  readonly #sleepers = new Set<() => void>();
-  #failure: SynodError | undefined;
-  #isClosed = false;
+  /** Ends all watches. They throw its reason, unless the node was only closed. */
+  readonly #ended: AbortSignal;
 
   /** @param running - Returns the node. Throws if it is closed or has failed. */
   constructor(
     state: MachineState,
     running: () => ClusterNode<unknown>,
-    { clock, defer }: Platform,
+    ended: AbortSignal,
     monitoring: Monitoring,
+    { clock, defer }: Platform,
   ) {
+    this.#ended = ended;
     this.#monitoring = monitoring;
     this.#state = state;
     this.#running = running;
     this.#clock = clock;
     this.#defer = defer;
-    this.#queries = new Queries(state, clock);
+    this.queries = new Queries(state, clock);
   }
 
   /** The epoch of the local state. */
@@ -64,8 +64,7 @@ export class Reads {
     const { timeoutMs, signal } = parseCallOptions(limits);
     parseFunction(select, 'the query');
     if (staleMs !== Number.POSITIVE_INFINITY) parseNumber(staleMs, 'staleMs', 0);
-    const query = () => this.#state.read(select);
-    return (await this.#read(query, staleMs, timeoutMs, signal))();
+    return (await this.#read(() => this.#state.read(select), staleMs, timeoutMs, signal))();
   }
 
   watch<Value>(
@@ -74,7 +73,7 @@ export class Reads {
   ): AsyncGenerator<Value, undefined> {
     const query = new Query(parseFunction(select, 'the query'));
     // The body of the consumer's loop may change a variable that its query uses.
-    const yielding = () => this.#queries.outdateSoon(query);
+    const yielding = () => this.queries.outdateSoon(query);
     const values = this.#watch(query, parseWatchOptions(options), ownProgress(), yielding);
     return values as AsyncGenerator<Value, undefined>;
   }
@@ -116,18 +115,6 @@ export class Reads {
     return behindMs === undefined ? 0 : this.#clock.now() - behindMs;
   }
 
-  /** Must be called when a command was applied or a snapshot restored. */
-  changed(): void {
-    this.#queries.applied();
-  }
-
-  /** Ends all watches, because the node is closed. If it has failed, they throw its error. */
-  end(failure: SynodError | undefined): void {
-    this.#isClosed = true;
-    this.#failure = failure;
-    for (const wake of this.#sleepers) wake();
-  }
-
   async *#events(
     select: (state: never) => unknown,
     first: EventCursor,
@@ -140,7 +127,7 @@ export class Reads {
       for (const logged of page as readonly LoggedEvent<unknown>[]) {
         if (settings.signal?.aborted === true) return;
         cursor = { from: logged.position + 1, epoch: logged.epoch };
-        this.#queries.outdate(query);
+        this.queries.outdate(query);
         yield logged;
       }
       // Each event is read only once, so a pause would save nothing.
@@ -155,7 +142,7 @@ export class Reads {
     yielding?: () => void,
   ): AsyncGenerator<unknown, undefined> {
     const paceOf = () => progress.paces[query.costMs <= quickMs ? 'quick' : 'slow'];
-    const run = () => this.#queries.run(query, paceOf());
+    const run = () => this.queries.run(query, paceOf());
     let last: Uint8Array | undefined;
     query.watches++;
     try {
@@ -178,9 +165,9 @@ export class Reads {
         do await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
         while (Math.min(checkMs, pace.readyMs) >= this.#clock.now() + 1 && !this.#isOver(signal));
       }
-      if (this.#failure !== undefined) throw this.#failure;
+      if (!(this.#ended.reason instanceof ClosedError)) this.#ended.throwIfAborted();
     } finally {
-      if (--query.watches === 0) this.#queries.outdate(query);
+      if (--query.watches === 0) this.queries.outdate(query);
     }
   }
 
@@ -207,7 +194,7 @@ export class Reads {
   }
 
   #isOver(signal: AbortSignal | undefined): boolean {
-    return this.#isClosed || signal?.aborted === true;
+    return this.#ended.aborted || signal?.aborted === true;
   }
 
   /** Waits until a time, or until a query is outdated. Closing the node and aborting the signal also end the wait. */
@@ -221,12 +208,12 @@ export class Reads {
       ? this.#clock.after(Math.max(1, Math.floor(delayMs)), wake)
       : undefined;
     const ignoreSignal = onAbort(signal, wake);
-    this.#sleepers.add(wake);
+    const ignoreEnd = onAbort(this.#ended, wake);
     query?.waiters.add(wake);
     await promise;
     stop?.();
     ignoreSignal();
-    this.#sleepers.delete(wake);
+    ignoreEnd();
     query?.waiters.delete(wake);
   }
 

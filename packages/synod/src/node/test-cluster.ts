@@ -95,26 +95,18 @@ export async function openCluster<State, Commands>(
     'node',
     { others: ['size'] },
   );
-  return await startCluster(machine, parseInteger(size, 'size', 1, 9), settings);
-}
-
-async function startCluster<State, Commands>(
-  first: Machine<State, Commands>,
-  size: number,
-  settings: NodeSettings,
-): Promise<TestCluster<State, Commands>> {
-  const founders = Array.from({ length: size }, (_, position) => `n${position + 1}`);
+  const founders = Array.from({ length: parseInteger(size, 'size', 1, 9) }, (_, at) => `n${at + 1}`);
   const network = new MemoryNetwork();
   const storages = new Map<NodeId, MemoryNodeStorage>();
   const nodes = new Map<NodeId, MachineNode<State, Commands>>();
   let disks = 0;
   const newDisk = () => new MemoryNodeStorage(String(++disks).padStart(32, '0'));
 
-  const start = async (id: NodeId, storage: MemoryNodeStorage, given = first) => {
+  const start = async (id: NodeId, storage: MemoryNodeStorage, given = machine) => {
     storages.set(id, storage);
-    const machine = parseMachine(given);
+    parseMachine(given);
     const options = { id, platform: memoryPlatform(id, network, storage), founders, ...settings };
-    const node = new MachineNode({ machine, timeOfDay: Date.now, node: options });
+    const node = new MachineNode({ machine: given, timeOfDay: Date.now, node: options });
     const opened = await node.open();
     nodes.set(id, node);
     return { node, opened };

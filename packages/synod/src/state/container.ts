@@ -3,7 +3,7 @@
  * key through the functions below, so that the other modules need not distinguish them.
  */
 
-/** A key of an object or map, or an element of a set. */
+/** A key of a map, or an element of a set. The key of an object is always a string. */
 export type Key = string | number | bigint | boolean | null | undefined;
 
 /** A container with keys. A set maps each element to itself. */

@@ -72,7 +72,7 @@ export function digestOf(value: unknown): number {
 export function beforeSet(container: Keyed, key: Key, value: unknown): void {
   const summary = Summarized.of(container);
   if (summary === undefined) return;
-  const hash = hashScalar(nameOf(container, key));
+  const hash = hashScalar(key);
   const old = valueAt(container, key);
   let change: number;
   if (old !== undefined || hasKey(container, key)) change = -term(hash, adopt(undefined, 0, old));
@@ -87,11 +87,11 @@ export function beforeSet(container: Keyed, key: Key, value: unknown): void {
 export function beforeDelete(container: Keyed, key: Key): void {
   const summary = Summarized.of(container);
   if (summary === undefined) return;
-  const hash = hashScalar(nameOf(container, key));
+  const hash = hashScalar(key);
   let change = -term(hash, adopt(undefined, 0, valueAt(container, key)));
   if (isOrdered(container, key)) {
     summary.order ??= new KeyOrder(container);
-    const { previous, next } = summary.order.delete(nameOf(container, key));
+    const { previous, next } = summary.order.delete(key);
     change -= orderTerm(previous.hash, hash);
     if (next === summary.order.end) summary.last = previous.hash;
     else change += orderTerm(previous.hash, next.hash) - orderTerm(hash, next.hash);
@@ -179,7 +179,7 @@ function appendKey(summary: Summary, container: Keyed, key: Key, hash: number): 
   const previous = summary.last;
   summary.last = hash;
   summary.added++;
-  summary.order?.add(nameOf(container, key), hash);
+  summary.order?.add(key, hash);
   return orderTerm(previous, hash);
 }
 
@@ -194,15 +194,10 @@ function update(summary: Summary, sum: number): void {
 }
 
 /** Returns `false` for an integer key of an object: such keys are always listed in ascending order. */
-function isOrdered(container: Keyed, key: Key): boolean {
-  const name = nameOf(container, key);
+function isOrdered(container: Keyed, name: Key): boolean {
   // Most keys do not begin with a digit, and are decided at once.
   if (typeof name !== 'string' || !(name.charCodeAt(0) >= 48 && name.charCodeAt(0) <= 57)) return true;
   return !isRecord(container) || String(Number(name) >>> 0) !== name || name === '4294967295';
-}
-
-function nameOf(container: Keyed, key: Key): Key {
-  return typeof key === 'string' || !isRecord(container) ? key : String(key);
 }
 
 /** A key in a circular list. */

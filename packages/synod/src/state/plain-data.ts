@@ -5,7 +5,7 @@
  */
 /// <reference lib="es2024.string" />
 import { compareBytes, SynodError } from '@synod/core';
-import { isBytes } from '@synod/core/toolkit';
+import { describeValue, isBytes } from '@synod/core/toolkit';
 import { type Key, startOf } from './container.js';
 
 /** A value is not plain data. Nothing was changed. Code `NOT_PLAIN_DATA`. */
@@ -172,8 +172,7 @@ function copyPart(key: Key, value: unknown, depth: number, listener?: CopyListen
 }
 
 function describe(value: unknown): string {
-  if (typeof value === 'function') return 'a function';
-  if (typeof value === 'symbol') return 'a symbol';
+  if (typeof value !== 'object') return describeValue(value);
   if (value instanceof Promise) return 'a promise';
   const name: unknown = (value as object).constructor?.name;
   return typeof name === 'string' ? `an instance of ${name}` : 'an object of another type';
