@@ -183,7 +183,7 @@ const attacks = [
   'name.at.call.apply',
 ];
 
-it.each(['input', 'JSON', 'value', 'key'] as const)(
+it.each(['input', 'JSON', 'value', 'key', 'keyOfInput'] as const)(
   'a path from the %s changes no built-in object',
   (source) => {
     const types = [Object, Function, String, Date, ArrayBuffer, Object.getPrototypeOf(Uint8Array)];
@@ -206,6 +206,7 @@ it.each(['input', 'JSON', 'value', 'key'] as const)(
         const text = {
           input: () => input.path,
           JSON: () => JSON.parse(input.path),
+          keyOfInput: () => Object.keys(input)[0],
           value: () => state.paths[0],
           key: () => Object.keys(state.keys)[0],
         }[source]();
@@ -220,9 +221,17 @@ it.each(['input', 'JSON', 'value', 'key'] as const)(
         keys.reduce((place, key) => place[key] as Tree, start)[last] = {};
       };
       const escaped = JSON.stringify(path).replaceAll('o', '\\u006f');
-      const input = { path: { input: path, JSON: escaped, value: '', key: '' }[source] };
-      const outcome = replicas(machine({ initial, commands: { set } })).execute('set', input);
-      expect([path, outcome.type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
+      const input = {
+        input: { path },
+        JSON: { path: escaped },
+        value: {},
+        key: {},
+        keyOfInput: { [path]: 1 },
+      }[source];
+      const { execute } = replicas(machine({ initial, commands: { set } }));
+      // Twice, because the check remembers keys.
+      for (const { type } of [execute('set', input), execute('set', input)])
+        expect([path, type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
     }
     expect(methods.filter(Object.isFrozen)).toEqual([]);
   },

@@ -30,6 +30,7 @@ export function limitWait<Value>(
   { timeoutMs = Number.POSITIVE_INFINITY, signal }: CallOptions,
   { what, effect, advice }: { readonly what: string; readonly effect: Effect; readonly advice: string },
 ): Promise<Value> {
+  if (signal === undefined && !Number.isFinite(timeoutMs)) return work;
   const cancels: (() => void)[] = [];
   return new Promise<Value>((resolve, reject) => {
     const endAfter = (delayMs: number, code: string, message: string) =>

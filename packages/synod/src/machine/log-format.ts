@@ -1,5 +1,5 @@
 /** Format of the entries in the log. Their body has the changes that the leader has computed, and notices for the callers. */
-import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { ByteReader, ByteWriter, DecodeError, decodeUtf8 } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 import type { Notice } from './sessions.js';
 
@@ -33,11 +33,11 @@ export function encodeEntry({ previous, id, label, isFirst, isLast, part }: Entr
   return writer.view();
 }
 
-/** Decodes an entry, without copying its part. Throws a DecodeError if it has another format. */
-export function decodeEntry(bytes: Uint8Array): Entry {
+/** Decodes an entry, without copying its part or decoding its label. Throws a DecodeError if it has another format. */
+export function decodeEntry(bytes: Uint8Array): Omit<Entry, 'label'> & { readonly label: Uint8Array } {
   const reader = new ByteReader(bytes);
   if (reader.u8() !== format) throw otherFormat('the log');
-  const [previous, id, label] = [reader.varint(), reader.varint(), reader.string()];
+  const [previous, id, label] = [reader.varint(), reader.varint(), reader.bytes()];
   const [isFirst, isLast] = [reader.boolean(), reader.boolean()];
   return { previous, id, label, isFirst, isLast, part: bytes.subarray(reader.position) };
 }
@@ -55,7 +55,7 @@ export function decodeBody(body: Uint8Array): Parameters<typeof encodeBody> {
 /** Describes an entry in a few words, without its data. */
 export function describeEntry(entry: Uint8Array): string {
   try {
-    return decodeEntry(entry).label || 'advance the time';
+    return decodeUtf8(decodeEntry(entry).label) || 'advance the time';
   } catch {
     return `an invalid entry of ${entry.length} bytes`;
   }

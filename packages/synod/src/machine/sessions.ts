@@ -159,7 +159,7 @@ export class Sessions {
       session.requests.set(last, [bytes, answers]);
       notices.push(['stored', id, last]);
     }
-    session.bytes = heldBytes + bytes;
+    if (session.bytes !== heldBytes + bytes) session.bytes = heldBytes + bytes;
     session.last = last;
     return last >= (calls.at(-1)?.number ?? 0);
   }

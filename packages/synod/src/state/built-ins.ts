@@ -15,6 +15,8 @@ const dangerous = /constructor|__proto__|\\u00[4-7]/i;
 const searchedLengthMax = 100_000;
 /** For the same reason, all methods count as named once a handler has got this many characters. */
 const namedLengthMax = 4000;
+/** Limits of {@link harmlessKeys}. */
+const harmlessMax = { keys: 1024, length: 64 };
 
 /** A built-in object as it was before a handler could change it. */
 interface Saved {
@@ -34,6 +36,8 @@ interface Guard {
 /** Listed when the first handler runs. */
 let builtIns: ReturnType<typeof listBuiltIns> | undefined;
 let guard: Guard | undefined;
+/** Short keys of objects that name no built-in object. Most inputs of a command have the same keys. */
+const harmlessKeys = new Set<string>();
 
 /**
  * Runs a handler, query or migration, and undoes its changes of built-in objects.
@@ -77,8 +81,15 @@ export function noticeData<Value>(data: Value): Value {
   if (typeof data !== 'object' || data === null) return noticeText(data);
   if (Array.isArray(data) || data instanceof Map || data instanceof Set)
     for (const part of data) noticeData(part);
-  else if (!(data instanceof Uint8Array)) for (const name in data) noticeData(data[noticeText(name)]);
+  else if (!(data instanceof Uint8Array)) for (const name in data) noticeData(data[noticeKey(name)]);
   return data;
+}
+
+function noticeKey<Name extends string>(key: Name): Name {
+  if (!builtIns || harmlessKeys.has(key)) return key;
+  const fits = harmlessKeys.size < harmlessMax.keys && key.length <= harmlessMax.length;
+  if (fits && !dangerous.test(key) && key.match(builtIns.names) === null) harmlessKeys.add(key);
+  return noticeText(key);
 }
 
 /** Lists the types that data can have, their prototypes, and their methods by name. */
