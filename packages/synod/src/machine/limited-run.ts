@@ -48,14 +48,19 @@ export function runLimited<Value>(
   const timeoutMs = Math.ceil(ms ?? Math.min(limitMs, roomBytes / bytesPerMs));
   // An interrupted `AsyncLocalStorage.run` leaves its store in the current scope.
   const run = () => new AsyncResource('synod').runInAsyncScope(() => runFor(timeoutMs, work));
+  const cpuBefore = process.cpuUsage();
   const value = withoutExit(nameOf, () => catchingRejections(nameOf, run));
   if (value !== undefined) return { value };
+  const { user, system } = process.cpuUsage(cpuBefore);
   const share = (freeBytes - freeMemory()) / roomBytes;
   // The next attempt must not count this garbage.
   if (Math.abs(share) > 1 / 8) node.platform.memory?.collect();
   if (share > 1 / 3) return { excess: `more than ${Math.floor(roomBytes / 3 / 2 ** 20)} MiB of memory` };
   if (ms === limitMs) return { excess: `more than ${limitMs} ms` };
-  return { nextMs: Math.min(limitMs, timeoutMs * (Math.abs(share) > 1 / 32 ? 1.5 : 3)) };
+  if (Math.abs(share) <= 1 / 32) return { nextMs: Math.min(limitMs, 3 * timeoutMs) };
+  // On a busy machine, the next attempt can run much faster. At full speed, it would fill half of the room in this time.
+  const safeMs = (user + system) / 1000 / Math.abs(2 * share);
+  return { nextMs: Math.min(limitMs, 1.5 * timeoutMs, Math.max(1.125 * timeoutMs, safeMs)) };
 }
 
 /** An asynchronous function that a handler calls can end the process by an unhandled rejection. Bun has no such hook. */
