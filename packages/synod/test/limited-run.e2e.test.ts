@@ -30,14 +30,19 @@ it('an attempt that takes much of the free memory is the last', () => {
 it.for([
   [40, 60],
   [10, 45],
-] as const)('an attempt of 40 ms that allocates in %i ms of CPU time is followed by one of %i ms', ([cpuMs, nextMs]) => {
-  const usage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
-  onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(process, 'constrainedMemory').mockReturnValue(80 * 2 ** 20);
-  vi.spyOn(process, 'cpuUsage').mockReturnValue({ user: 1000 * cpuMs, system: 0 });
-  vi.spyOn(process, 'memoryUsage').mockReturnValueOnce(usage).mockReturnValue({ ...usage, external: 20 * 2 ** 20 });
-  expect(runLimited(node, hang, 40)).toEqual({ nextMs });
-});
+] as const)(
+  'an attempt of 40 ms that allocates in %i ms of CPU time is followed by one of %i ms',
+  ([cpuMs, nextMs]) => {
+    const usage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(process, 'constrainedMemory').mockReturnValue(80 * 2 ** 20);
+    vi.spyOn(process, 'cpuUsage').mockReturnValue({ user: 1000 * cpuMs, system: 0 });
+    vi.spyOn(process, 'memoryUsage')
+      .mockReturnValueOnce(usage)
+      .mockReturnValue({ ...usage, external: 20 * 2 ** 20 });
+    expect(runLimited(node, hang, 40)).toEqual({ nextMs });
+  },
+);
 
 it('an interruption inside of the encoder does not damage the next entry', () => {
   const value = [{ seat: 1 }, { row: { id: 2 } }];

@@ -45,10 +45,16 @@ interface NodeSession {
    * and its result, or its negated number and its answer. An object for each call would cost more than most handlers.
    */
   readonly requests: Map<number, Sized<unknown[]>>;
-  /** Size of all these answers. */
-  bytes: number;
   /** Calls up to this number have been executed or given up, and are never executed again. */
   last: number;
+}
+
+/** What a view knows about the session of a node. Reading it through drafts would cost more than most handlers. */
+interface SessionIndex {
+  readonly node: NodeId;
+  /** The sizes of the session's `requests`, and their sum. */
+  readonly requests: Map<number, Sized<unknown>>;
+  bytes: number;
 }
 
 interface ClientSession extends Pick<NodeSession, 'last'> {
@@ -98,13 +104,15 @@ export class Sessions {
   readonly #committed: SessionData;
   readonly #answerShares = new ClientShares<string>(clientAnswerBytesMax, clientShareBytesMin);
   readonly #keyShares = new ClientShares<string>(keptBytesMax, clientShareBytesMin);
-  /** The node of each session. A search through the drafts would cost more than most handlers. */
-  readonly #nodeOf = new Map<number, NodeId>();
+  readonly #indexes = new Map<number, SessionIndex>();
   #nodeKeyBytes = 0;
 
   constructor(committed: SessionData) {
     this.#committed = committed;
-    for (const [node, { id }] of committed.nodes) this.#nodeOf.set(id, node);
+    for (const [node, { id, requests }] of committed.nodes) {
+      const bytes = [...requests.values()].reduce((sum, [each]) => sum + each, 0);
+      this.#indexes.set(id, { node, requests: new Map(requests), bytes });
+    }
     for (const kept of committed.keys.values()) this.#countKey(kept, 1);
     for (const [token, { answers }] of committed.clients)
       for (const [bytes] of answers.values()) this.#answerShares.add(token, bytes);
@@ -115,8 +123,9 @@ export class Sessions {
     const current = nodes.get(node);
     if (current?.token === token) return current.id;
     const id = 1 + Math.max(0, ...Array.from(nodes.values(), (session) => session.id));
-    nodes.set(node, { id, token, version, requests: new Map(), bytes: 0, last: 0 });
-    this.#nodeOf.set(id, node);
+    nodes.set(node, { id, token, version, requests: new Map(), last: 0 });
+    if (current) this.#indexes.delete(current.id);
+    this.#indexes.set(id, { node, requests: new Map(), bytes: 0 });
     return id;
   }
 
@@ -132,12 +141,14 @@ export class Sessions {
     execute: (command: Command) => Outcome,
     mustPause: (command: NumberedCommand) => boolean,
   ): boolean {
-    const session = data.nodes.get(this.#nodeOf.get(id) ?? '');
-    if (session?.id !== id || after > session.last) {
-      notices.push([session?.id === id ? 'early' : 'replaced', id]);
+    const index = this.#indexes.get(id);
+    const session = index && data.nodes.get(index.node);
+    if (!index || !session || after > session.last) {
+      notices.push([session ? 'early' : 'replaced', id]);
       return true;
     }
-    const heldBytes = session.bytes - release(session.requests, lowest);
+    const { requests } = session;
+    index.bytes -= release(index.requests, lowest, requests);
     let bytes = 0;
     let last = Math.max(session.last, lowest - 1);
     const answers: unknown[] = [];
@@ -147,7 +158,7 @@ export class Sessions {
       last = command.number;
       const isOwn = command.client === undefined;
       const answer =
-        isOwn && heldBytes + bytes >= answerBytesMax
+        isOwn && index.bytes + bytes >= answerBytesMax
           ? overloaded('the open calls of this node')
           : this.executeOnce(data, command, execute);
       if (!isOwn) notices.push(['answered', id, last, answer]);
@@ -156,10 +167,11 @@ export class Sessions {
       bytes += answerBytes + plainSize(answers[answers.length - 1]);
     }
     if (answers.length > 0) {
-      session.requests.set(last, [bytes, answers]);
+      requests.set(last, [bytes, answers]);
+      index.requests.set(last, [bytes, undefined]);
       notices.push(['stored', id, last]);
     }
-    if (session.bytes !== heldBytes + bytes) session.bytes = heldBytes + bytes;
+    index.bytes += bytes;
     session.last = last;
     return last >= (calls.at(-1)?.number ?? 0);
   }
@@ -290,12 +302,13 @@ export function outcomeOf(data: SessionData, answer: Answer | undefined): Outcom
 }
 
 /** Deletes the answers of the calls below `lowest`, which the caller has received. Returns their size in bytes. */
-function release(answers: Map<number, Sized<unknown>>, lowest: number): number {
+function release(answers: Map<number, Sized<unknown>>, lowest: number, copy?: Map<number, unknown>): number {
   let bytes = 0;
   for (const number of answers.keys()) {
     if (number >= lowest) break;
     bytes += answers.get(number)?.[0] ?? 0;
     answers.delete(number);
+    copy?.delete(number);
   }
   return bytes;
 }

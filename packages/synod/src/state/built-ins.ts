@@ -81,15 +81,18 @@ export function noticeData<Value>(data: Value): Value {
   if (typeof data !== 'object' || data === null) return noticeText(data);
   if (Array.isArray(data) || data instanceof Map || data instanceof Set)
     for (const part of data) noticeData(part);
-  else if (!(data instanceof Uint8Array)) for (const name in data) noticeData(data[noticeKey(name)]);
+  else if (!(data instanceof Uint8Array))
+    for (const name in data) {
+      if (!harmlessKeys.has(name)) noticeKey(name);
+      noticeData(data[name]);
+    }
   return data;
 }
 
-function noticeKey<Name extends string>(key: Name): Name {
-  if (!builtIns || harmlessKeys.has(key)) return key;
+function noticeKey(key: string): void {
   const fits = harmlessKeys.size < harmlessMax.keys && key.length <= harmlessMax.length;
-  if (fits && !dangerous.test(key) && key.match(builtIns.names) === null) harmlessKeys.add(key);
-  return noticeText(key);
+  if (fits && builtIns && !dangerous.test(key) && key.match(builtIns.names) === null) harmlessKeys.add(key);
+  noticeText(key);
 }
 
 /** Lists the types that data can have, their prototypes, and their methods by name. */

@@ -84,15 +84,15 @@ export class ChangeWriter {
     if (recipes)
       for (const recipe of recipes.values()) this.#readTokens = this.tokens.push(operations.build, recipe);
     for (const { draft, changes } of drafts) {
-      if (draft.isCleared) this.tokens.push(operations.clear, this.#numberOf(draft));
-      for (const change of changes) this.#add(change, recipes?.has(change), draft.isCleared);
+      const opened = this.#opened.get(draft.container) as Opened;
+      if (draft.isCleared) this.tokens.push(operations.clear, opened.number);
+      for (const change of changes) this.#add(opened, change, recipes?.has(change), draft.isCleared);
     }
     return undefined;
   }
 
-  #add(change: Change, isBuilt = false, isCleared = false): void {
+  #add(opened: Opened, change: Change, isBuilt = false, isCleared = false): void {
     const { tokens } = this;
-    const opened = this.#opened.get(change.container) as Opened;
     const { number, last, end } = opened;
     // A counter that several commands change is written once.
     if (setsNumber(change) && setsNumber(last) && last.key === change.key && end > this.#readTokens) {

@@ -25,10 +25,14 @@ export function isContainer(value: unknown): value is Container {
 /** The types of containers. Snapshots contain their positions in this object, and the log their names. */
 export const containerTypes = { object: Object, map: Map, set: Set, list: Array };
 
-/** Returns whether a container is a plain object. An overlay has the tag of a map, and is read like one. */
+/** Base class of the objects that are read like a map. */
+export abstract class MapLike {
+  [name: string]: unknown;
+}
+
+/** Returns whether a container is a plain object. */
 export function isRecord(container: Keyed): container is Record<string, unknown> {
-  const tag = (container as Set<Key>)[Symbol.toStringTag];
-  return tag === undefined || (tag !== 'Map' && tag !== 'Set');
+  return !(container instanceof Map || container instanceof MapLike || container instanceof Set);
 }
 
 /** Returns the keys in their order. For a map or set, the iterator also returns keys that are added meanwhile. */

@@ -9,6 +9,7 @@ import {
   type Key,
   type Keyed,
   keysOf,
+  MapLike,
   spliceList,
   startOf,
   valueAt,
@@ -50,11 +51,13 @@ export class WorkingTree {
   /** Moves the oldest changes to the committed tree. Their values keep their identity, because later changes refer to them. */
   commit(changes: readonly Change[], tree: StateTree): void {
     // Much faster than removing the overlays one by one.
-    if (changes.at(-1) === this.#newest) this.#overlays = new Map();
+    const isLast = changes.at(-1) === this.#newest;
+    if (isLast) this.#overlays = new Map();
     for (const change of changes) {
       tree.apply(change);
       if (change.type !== 'splice') {
-        if (this.#overlays.get(change.container)?.retire(change)) this.#overlays.delete(change.container);
+        if (!isLast && this.#overlays.get(change.container)?.retire(change))
+          this.#overlays.delete(change.container);
       } else if (
         change.container.length < keptLengthMin &&
         this.#lists.get(change.container)?.last === change
@@ -73,8 +76,7 @@ interface Pending {
 }
 
 /** An object, map or set with changes that are not applied yet, without a copy. A draft has one on top of the view's. */
-export class Overlay {
-  [name: string]: unknown;
+export class Overlay extends MapLike {
   /** Number of keys of a map or set. */
   size: number;
   readonly #base: Keyed;
@@ -83,12 +85,9 @@ export class Overlay {
   #all: Map<Key, Pending> | undefined;
 
   constructor(base: Keyed) {
+    super();
     this.#base = base;
     this.size = isRecord(base) ? 0 : base.size;
-  }
-
-  get [Symbol.toStringTag](): string {
-    return 'Map';
   }
 
   add(change: KeyChange): this {
@@ -141,9 +140,10 @@ export class Overlay {
   }
 
   pending(key: Key): Pending | undefined {
+    if (this.#newest === undefined) return undefined;
     if (this.#all !== undefined) return this.#all.get(key);
     // As in a Map, NaN equals itself, and -0 equals 0.
-    const own = this.#newest?.last.key;
+    const own = this.#newest.last.key;
     return own === key || Object.is(own, key) ? this.#newest : undefined;
   }
 
