@@ -174,7 +174,7 @@ function ask(
   const giveUp = settle(false, reject);
   const effect = (): Effect => (request.isCall && request.sent > 0 ? 'unknown' : 'none');
   const aborted = { code: 'ABORTED', message: `${subject} was aborted by its caller` };
-  const abort = () => giveUp(new SynodError({ effect: effect(), ...aborted }));
+  const abort = () => giveUp(new SynodError({ effect: effect(), cause: signal?.reason, ...aborted }));
   const timer = setTimeout(() => {
     const text = `${subject} was not answered within ${timeoutMs} ms: ${connection.problem}`;
     giveUp(new CallTimeoutError(text, effect()));

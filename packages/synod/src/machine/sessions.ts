@@ -9,7 +9,7 @@ import type { NodeId } from '@synod/core';
 import { plainSize } from '../state/plain-data.js';
 import { ClientShares } from './client-shares.js';
 import type { Failure, Outcome } from './outcome.js';
-import type { ClientCall, Command, NumberedCommand, Request } from './requests.js';
+import type { Command, NumberedCommand, Request } from './requests.js';
 
 /** The sessions in the replicated data. The leader changes them through a draft. */
 export interface SessionData {
@@ -179,7 +179,28 @@ export class Sessions {
   /** Executes a command, unless its client or its idempotency key shows that it was executed before. */
   executeOnce(data: SessionData, command: Command, execute: (command: Command) => Outcome): Answer {
     if (command.client === undefined) return this.#executeWithKey(data, command, execute);
-    return this.#executeForClient(data, command.client, () => this.#executeWithKey(data, command, execute));
+    const { clients, uptimeMs: atMs } = data;
+    const { token, number, lowest } = command.client;
+    if (!clients.has(token) && clients.size < clientsMax)
+      clients.set(token, { answers: new Map(), last: 0, atMs });
+    const session = clients.get(token);
+    if (session === undefined) {
+      const message = `${clientsMax} clients have made calls in the last ten minutes, which is the maximum`;
+      return { code: 'OVERLOADED', message };
+    }
+    this.#answerShares.add(token, -release(session.answers, lowest));
+    session.atMs = atMs;
+    // A node submits the calls of a connection in their order, and a client that reconnects repeats all its open calls
+    // in their order. So it is enough to refuse calls that have been overtaken.
+    if (number <= session.last) return { client: token, call: number };
+    session.last = number;
+    const answer = this.#executeWithKey(data, command, execute);
+    const bytes = answerBytes + plainSize(answer);
+    // The answer is only needed if the connection is lost. Without it, the call is still not executed twice.
+    if (!this.#answerShares.fits(token, bytes)) return answer;
+    session.answers.set(number, [bytes, answer]);
+    this.#answerShares.add(token, bytes);
+    return { client: token, call: number };
   }
 
   /** Deletes expired results and the sessions of idle clients. Called when the uptime advances. */
@@ -200,35 +221,6 @@ export class Sessions {
       for (const [bytes] of session.answers.values()) this.#answerShares.add(token, -bytes);
       data.clients.delete(token);
     }
-  }
-
-  /**
-   * A node submits the calls of a connection in their order, and a client that reconnects repeats all its open calls in
-   * their order. So it is enough to refuse calls that have been overtaken.
-   */
-  #executeForClient(
-    { clients, uptimeMs: atMs }: SessionData,
-    { token, number, lowest }: ClientCall,
-    execute: () => Answer,
-  ): Answer {
-    if (!clients.has(token) && clients.size < clientsMax)
-      clients.set(token, { answers: new Map(), last: 0, atMs });
-    const session = clients.get(token);
-    if (session === undefined) {
-      const message = `${clientsMax} clients have made calls in the last ten minutes, which is the maximum`;
-      return { code: 'OVERLOADED', message };
-    }
-    this.#answerShares.add(token, -release(session.answers, lowest));
-    session.atMs = atMs;
-    if (number <= session.last) return { client: token, call: number };
-    session.last = number;
-    const answer = execute();
-    const bytes = answerBytes + plainSize(answer);
-    // The answer is only needed if the connection is lost. Without it, the call is still not executed twice.
-    if (!this.#answerShares.fits(token, bytes)) return answer;
-    session.answers.set(number, [bytes, answer]);
-    this.#answerShares.add(token, bytes);
-    return { client: token, call: number };
   }
 
   #executeWithKey(data: SessionData, command: Command, execute: (command: Command) => Outcome): Answer {
@@ -301,7 +293,7 @@ export function outcomeOf(data: SessionData, answer: Answer | undefined): Outcom
     : answer;
 }
 
-/** Deletes the answers of the calls below `lowest`, which the caller has received. Returns their size in bytes. */
+/** Deletes the answers below `lowest`, which the caller has received, from one or both maps. Returns their size in bytes. */
 function release(answers: Map<number, Sized<unknown>>, lowest: number, copy?: Map<number, unknown>): number {
   let bytes = 0;
   for (const number of answers.keys()) {

@@ -1,4 +1,11 @@
-/** What the leader does besides consensus: it keeps the time, evaluates requests, fires timers, and runs the application's tasks. */
+/**
+ * What the leader does besides consensus: it keeps the time, evaluates requests, fires timers, and runs the application's tasks.
+ *
+ * The leader attaches two timestamps to each command: the time of day and the uptime. The uptime is
+ * the total time during which the cluster has had a leader. Both follow the leader's monotonic clock, so a change of
+ * the system time has no effect. Timers run on the uptime, so they pause while there is no leader. They stay paused
+ * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
+ */
 import { describeThrown, onAbort, sleep } from '@synod/core/toolkit';
 import type { ClusterNode, Platform } from '@synod/node';
 import type { EvaluatorParts } from '../machine/evaluator.js';
@@ -28,13 +35,18 @@ const timerReserveMin = 3 / 8;
 /** Delay before a task that failed runs again, in milliseconds. It doubles with each failure. */
 const retryMs = 100;
 const retryMsMax = 10_000;
+/** Time for which timers wait after an election, in milliseconds. */
+const graceMs = 1000;
 
 /** The tasks of a node, from its election until it no longer leads. */
 export class LeaderTasks {
   readonly #platform: Platform;
   readonly proposer: Proposer;
   readonly #parts: LeaderParts;
-  #time: LeaderTime;
+  /** The replicated time from which this leader counts, the monotonic time of that moment, and the pause of the uptime. */
+  #start = { nowMs: 0, uptimeMs: 0, atMs: 0, pauseMs: 0 };
+  /** Highest uptime that this leader has used: its starting value, or the uptime in its latest timestamp. */
+  #lastUptimeMs = 0;
   /** The next scheduled `tick` request, with the due time of the machine timer that it is meant to fire. */
   #timer: { readonly atMs: number; readonly stop: () => void } | undefined;
   #isTicking = true;
@@ -44,17 +56,20 @@ export class LeaderTasks {
   constructor(parts: LeaderParts, node: ClusterNode<unknown>) {
     this.#platform = node.platform;
     this.#parts = parts;
-    this.#time = new LeaderTime(parts, node.platform);
+    this.#startTime();
     this.proposer = new Proposer(node, {
       ...parts,
-      stamp: () => this.#time.stamp(),
+      stamp: () => this.stamp(),
       evaluated: () => this.changed(),
     });
   }
 
-  /** The replicated time of day. */
-  get nowMs(): number {
-    return this.#time.stamp().nowMs;
+  /** Returns the replicated time. */
+  stamp(): Stamp {
+    const { nowMs, uptimeMs, atMs, pauseMs } = this.#start;
+    const elapsedMs = this.#platform.clock.now() - atMs;
+    this.#lastUptimeMs = Math.floor(uptimeMs + Math.max(0, elapsedMs - pauseMs));
+    return { nowMs: Math.floor(nowMs + elapsedMs), uptimeMs: this.#lastUptimeMs };
   }
 
   /** Must be called when an entry was applied or a snapshot restored. */
@@ -62,9 +77,9 @@ export class LeaderTasks {
     this.proposer.check();
     // A node can be elected before it has applied its log, in which an earlier leader has advanced the time.
     // The time before its first view does not count either, because nobody can renew a lock then.
-    const isBehind = !this.#hasView || this.#parts.committed.root.uptimeMs > this.#time.lastUptimeMs;
+    const isBehind = !this.#hasView || this.#parts.committed.root.uptimeMs > this.#lastUptimeMs;
     this.#hasView ||= this.#parts.committed.view !== undefined;
-    if (isBehind) this.#time = new LeaderTime(this.#parts, this.#platform);
+    if (isBehind) this.#startTime();
     if (isBehind || this.proposer.nextTimerMs !== this.#timer?.atMs) this.#planTick();
   }
 
@@ -118,60 +133,36 @@ export class LeaderTasks {
     return this.#token;
   }
 
+  /** Continues the time from the committed state. */
+  #startTime(): void {
+    const { nowMs, uptimeMs } = this.#parts.committed.root;
+    const atMs = this.#platform.clock.now();
+    // A new cluster has no timers to extend.
+    const pauseMs = uptimeMs === 0 ? 0 : graceMs;
+    this.#start = { nowMs: Math.max(nowMs, this.#parts.timeOfDay()), uptimeMs, atMs, pauseMs };
+    this.#lastUptimeMs = uptimeMs;
+  }
+
+  /** Returns the number of milliseconds until {@link LeaderTasks.stamp} reaches the given uptime. */
+  #msUntil(uptimeMs: number): number {
+    const elapsedMs = this.#platform.clock.now() - this.#start.atMs;
+    // Timers of the platform can fire up to a millisecond early.
+    return Math.max(0, Math.ceil(uptimeMs - this.#start.uptimeMs + this.#start.pauseMs - elapsedMs) + 1);
+  }
+
   #planTick(isRepeated = false): void {
     this.#timer?.stop();
     this.#timer = undefined;
     const atMs = this.proposer.nextTimerMs;
     if (atMs === undefined || !this.#isTicking) return;
-    const delayMs = isRepeated ? tickEveryMs : Math.min(this.#time.until(atMs), tickEveryMs);
+    const delayMs = isRepeated ? tickEveryMs : Math.min(this.#msUntil(atMs), tickEveryMs);
     const stop = this.#platform.clock.after(delayMs, () => {
       // If the machine's timer is due, this tick fires it, and the next tick is only a retry in case this one is lost.
-      const isDue = this.#time.stamp().uptimeMs >= atMs;
+      const isDue = this.stamp().uptimeMs >= atMs;
       this.#planTick(isDue);
       const mayUseReserve = isDue && (this.#platform.storage.space?.reserveLeft ?? 1) > timerReserveMin;
       this.proposer.submit({ type: 'tick' }, mayUseReserve).catch(() => undefined);
     });
     this.#timer = { atMs, stop };
-  }
-}
-
-/** Time for which timers wait after an election, in milliseconds. */
-const graceMs = 1000;
-
-/**
- * Replicated time. The leader attaches two timestamps to each command: the time of day and the uptime. The uptime is
- * the total time during which the cluster has had a leader. Both follow the leader's monotonic clock, so a change of
- * the system time has no effect. Timers run on the uptime, so they pause while there is no leader. They stay paused
- * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
- */
-class LeaderTime {
-  /** Highest uptime that this leader has used: its starting value, or the uptime in its latest timestamp. */
-  lastUptimeMs: number;
-  readonly #clock: Platform['clock'];
-  readonly #startMs: number;
-  readonly #start: Stamp;
-  readonly #graceMs: number;
-
-  constructor({ committed: { root }, timeOfDay }: LeaderParts, { clock }: Platform) {
-    this.#clock = clock;
-    this.#startMs = clock.now();
-    this.#start = { nowMs: Math.max(root.nowMs, timeOfDay()), uptimeMs: root.uptimeMs };
-    this.lastUptimeMs = root.uptimeMs;
-    // A new cluster has no timers to extend.
-    this.#graceMs = root.uptimeMs === 0 ? 0 : graceMs;
-  }
-
-  /** Returns the time for a command. */
-  stamp(): Stamp {
-    const elapsedMs = this.#clock.now() - this.#startMs;
-    this.lastUptimeMs = Math.floor(this.#start.uptimeMs + Math.max(0, elapsedMs - this.#graceMs));
-    return { nowMs: Math.floor(this.#start.nowMs + elapsedMs), uptimeMs: this.lastUptimeMs };
-  }
-
-  /** Returns the number of milliseconds until {@link LeaderTime.stamp} reaches the given uptime. */
-  until(uptimeMs: number): number {
-    const elapsedMs = this.#clock.now() - this.#startMs;
-    // Timers of the platform can fire up to a millisecond early.
-    return Math.max(0, Math.ceil(uptimeMs - this.#start.uptimeMs + this.#graceMs - elapsedMs) + 1);
   }
 }

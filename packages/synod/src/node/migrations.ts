@@ -59,9 +59,9 @@ export class Migrations {
     const isOwn = () => committed.root.migration?.token === this.#token;
     if (!isOwn() && this.#nextVersion() === undefined) return;
     await this.#node.barrier();
-    if (!isOwn() && !this.#mayBegin(tasks.nowMs)) return;
+    if (!isOwn() && !this.#mayBegin(tasks.stamp().nowMs)) return;
     const crashes = (committed.root.migration?.crashes ?? -1) + (isOwn() ? 0 : 1);
-    const untilMs = tasks.nowMs + frozenMs + 2 * this.#durationMs;
+    const untilMs = tasks.stamp().nowMs + frozenMs + 2 * this.#durationMs;
     await tasks.proposer.submit({
       type: 'migration',
       attempt: { node: this.#node.id, token: this.#token, untilMs, crashes },

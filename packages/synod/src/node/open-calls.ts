@@ -117,7 +117,7 @@ export class OpenCalls {
     const { name, input, key, client } = command;
     if (input instanceof Promise)
       input
-        .then((valid) => this.#validated(number, valid))
+        .then((valid) => this.#admit(number, valid))
         .catch((error: SynodError) => this.#take(number)?.reject(error));
     if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     const { clock, monitoring } = this.#parts;
@@ -129,7 +129,7 @@ export class OpenCalls {
         input,
         key,
         client,
-        bytes: this.#admit(name, input),
+        bytes: 0,
         timeoutMs,
         endMs: startMs + timeoutMs,
         resolve,
@@ -144,7 +144,7 @@ export class OpenCalls {
       });
       // A signal that is already aborted does not emit the `abort` event again.
       if (signal?.aborted === true) this.#abort(number, signal);
-      this.#planSend();
+      this.#admit(number, input);
       this.#startTimer();
     });
   }
@@ -218,31 +218,23 @@ export class OpenCalls {
     }
   }
 
-  #validated(number: number, input: unknown): void {
+  /** Reserves the memory for a call, or rejects it. Called again when an asynchronous schema returns the input. */
+  #admit(number: number, input: unknown): void {
     const call = this.#calls.get(number);
     if (call === undefined) return;
-    call.bytes += this.#reserve(checkInputSize(call.name, input));
-    call.input = input;
-    this.#planSend();
-  }
-
-  /** Reserves the memory of a new call, and returns its size. */
-  #admit(name: string, input: unknown): number {
     try {
-      return this.#reserve(callBytes + checkInputSize(name, input));
+      const addedBytes = callBytes + checkInputSize(call.name, input) - call.bytes;
+      if (this.#bytes + addedBytes > openBytesMax)
+        throw new OverloadedError(
+          `${this.#calls.size - 1} calls of ${this.#bytes} bytes are open: at most ${openBytesMax} bytes are allowed`,
+        );
+      this.#bytes += addedBytes;
+      call.bytes += addedBytes;
+      call.input = input;
+      this.#planSend();
     } catch (error) {
-      this.#parts.monitoring?.failed(name, error);
-      throw error;
+      this.#take(number)?.reject(error as SynodError);
     }
-  }
-
-  #reserve(bytes: number): number {
-    if (this.#bytes + bytes > openBytesMax)
-      throw new OverloadedError(
-        `${this.#calls.size} calls of ${this.#bytes} bytes are open: at most ${openBytesMax} bytes are allowed`,
-      );
-    this.#bytes += bytes;
-    return bytes;
   }
 
   /** Sends all open calls again, from the oldest. */

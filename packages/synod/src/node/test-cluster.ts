@@ -104,9 +104,8 @@ export async function openCluster<State, Commands>(
 
   const start = async (id: NodeId, storage: MemoryNodeStorage, given = machine) => {
     storages.set(id, storage);
-    parseMachine(given);
     const options = { id, platform: memoryPlatform(id, network, storage), founders, ...settings };
-    const node = new MachineNode({ machine: given, timeOfDay: Date.now, node: options });
+    const node = new MachineNode({ machine: parseMachine(given), timeOfDay: Date.now, node: options });
     const opened = await node.open();
     nodes.set(id, node);
     return { node, opened };
