@@ -2,13 +2,16 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EngineKind } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { invariant } from '@synod/core/toolkit';
+import { deferred, invariant } from '@synod/core/toolkit';
+import { Connection } from '@synod/etcd-client/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { OpenStore } from '../src/etcd-server.js';
+import { directChannel } from '../src/host/direct-channel.js';
 import { StoreHost } from '../src/host/store-host.js';
 import { encodeControl, encodeTransaction } from '../src/kv/index.js';
+import { LeaseHandover } from '../src/replication/lease-handover.js';
 
 const founders = ['n1', 'n2', 'n3'];
 const key = Uint8Array.of(1);
@@ -29,9 +32,9 @@ async function cluster(engine: EngineKind) {
       return store;
     }),
   );
-  const pass = async (ms: number) => {
-    for (let passed = 0; passed < ms; passed++) {
-      clock.advance(1);
+  const pass = async (ms: number, stepMs = 1) => {
+    for (let passed = 0; passed < ms; passed += stepMs) {
+      clock.advance(stepMs);
       await setImmediate();
     }
   };
@@ -39,6 +42,14 @@ async function cluster(engine: EngineKind) {
   const [leader, follower] = [true, false].map((leads) => stores.find(({ node }) => node.isLeader === leads));
   invariant(leader !== undefined && follower !== undefined, 'there is a leader');
   return { clock, network, leader, follower, pass };
+}
+
+const grant = ({ server }: OpenStore) =>
+  server.backend.kv.control(() => ({ type: 'grantLease', lease: { id: 1n, ttlSeconds: 10 } }));
+
+function renew(store: OpenStore) {
+  const connection = new Connection([directChannel('store', () => store)], { timeoutMs: 600_000 });
+  return connection.call('LeaseKeepAlive', { ID: 1n }).finally(() => connection.close());
 }
 
 describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
@@ -74,6 +85,45 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     await pass(3900);
     expect(follower.node.leader).not.toBe(leader.node.id);
   });
+
+  it.each([500, 3000])('a lease keeps its time although the leader changes every %i ms', async (everyMs) => {
+    const { leader, follower, pass } = await cluster(engine);
+    const transfers: Promise<unknown>[] = [];
+    void grant(leader);
+    for (let ms = 500; ms <= 12_500; ms += 500) {
+      await pass(500, 2);
+      if (ms === 10_000) expect(leader.machine.leaseTtl(1n)).toBe(10);
+      const [from, to] = leader.node.isLeader ? [leader, follower] : [follower, leader];
+      if (ms % everyMs === 0) transfers.push(from.node.members.transferLeadership(to.node.id));
+    }
+    expect(leader.machine.leaseTtl(1n)).toBeUndefined();
+    await Promise.all([...transfers, pass(500, 2)]);
+  });
+
+  it.each(['renewed', 'granted again'])(
+    'a late handover does not shorten a lease that was %s',
+    async (way) => {
+      const { leader, follower, pass } = await cluster(engine);
+      await Promise.all([grant(leader), pass(4000, 10)]);
+      const arrival = deferred();
+      const { fetch } = LeaseHandover.prototype;
+      const spy = vi.spyOn(LeaseHandover.prototype, 'fetch');
+      onTestFinished(() => spy.mockRestore());
+      spy.mockImplementation(function (this: LeaseHandover, token) {
+        return fetch.call(this, token).finally(() => arrival.promise);
+      });
+      await Promise.all([leader.node.members.transferLeadership(follower.node.id), pass(500)]);
+      const revoke = () => follower.server.backend.kv.control(() => ({ type: 'revokeLease', id: 1n }));
+      await Promise.all([
+        way === 'renewed' ? renew(follower) : revoke().then(() => grant(follower)),
+        pass(100),
+      ]);
+      arrival.resolve();
+      await pass(9900, 10);
+      expect(spy).toHaveResolvedWith([expect.objectContaining({ id: 1n })]);
+      expect(follower.machine.leaseTtl(1n)).toBe(10);
+    },
+  );
 
   it.each(['request', 'answer'])(
     'a forwarded write whose %s is lost with its link is applied once, and soon',

@@ -15,25 +15,30 @@
  * extension ends once renewals have been answered for three election timeouts, because the queues are then empty.
  *
  * With checkpoints, the leader stores how much of its TTL a lease has used, and the next leader grants only the rest.
- * A renewal is then confirmed only after the checkpoint has been cleared.
+ * A renewal is then confirmed only after the checkpoint has been cleared. The time since the last checkpoint counts too
+ * if the previous leader can still report it; see `lease-handover.ts`.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
 import { sleep } from '@synod/core/toolkit';
 import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
+import type { LeaseCheckpoint } from '../kv/commands/control-command.js';
 import { encodeControl } from '../kv/index.js';
 import { LargeMap } from '../kv/store/large-map.js';
+import { LeaseHandover } from './lease-handover.js';
 import { checkNotFrozen, isFrozen, type ReplicatedKv } from './replicated-kv.js';
 
 interface Timer {
   readonly id: bigint;
-  readonly deadlineMs: number;
+  /** Log index at which the lease was granted. */
+  readonly index: number;
+  deadlineMs: number;
   /** Total time for which renewals had been held up when the timer started. */
   readonly heldMs: number;
   isRevoking: boolean;
   readonly wasRenewed: boolean;
   /** Time at which the lease had its full TTL. */
-  readonly renewedMs: number;
+  renewedMs: number;
   /** Time of the next checkpoint. */
   checkpointMs: number;
 }
@@ -81,12 +86,16 @@ export class LeaseExpiry {
   /** Leases that have a checkpoint or may get one from a command in flight, each with a number that is new for every attempt. */
   #checkpointed = new LargeMap<number>();
   #lastCheckpoint = 0;
+  readonly #handover: LeaseHandover;
+  /** Number of unanswered requests to previous leaders. An answer can move deadlines forward. */
+  #handovers = 0;
 
   constructor(kv: ReplicatedKv, { failoverMs, checkpointsLeases }: StoreSettings) {
     this.#checkpoints = checkpointsLeases;
     this.#kv = kv;
     this.#graceMs = failoverMs;
     this.#clock = kv.node.platform.clock;
+    this.#handover = new LeaseHandover(kv.node, failoverMs);
     this.#stopAnswering = kv.node.peers.handle(method, async (request) => {
       const bytes = Buffer.from(request);
       const answer = new ByteWriter(16);
@@ -123,6 +132,7 @@ export class LeaseExpiry {
 
   /** Discards all deadlines. Must be called when the leader changes. */
   reset(): void {
+    if (this.#checkpoints && this.#token !== undefined) this.#handover.offer(this.#token, this.#usedTimes());
     this.#token = undefined;
     this.#timers = new LargeMap();
     this.#checkpointed = new LargeMap();
@@ -144,6 +154,7 @@ export class LeaseExpiry {
   close(): void {
     this.#unsubscribe();
     this.#stopAnswering();
+    this.#handover.close();
     this.reset();
   }
 
@@ -209,8 +220,11 @@ export class LeaseExpiry {
     const token = [node.id, random.uint32(), random.uint32(), random.uint32()].join(' ');
     this.reset();
     this.#isTakingOver = true;
+    let previous: string | undefined;
     const create = () => {
       if (!node.isLeader) throw new ConflictError('this node is no longer the leader');
+      // The write is applied only if the metadata is still the same.
+      previous = machine.metadata.get(tokenName);
       return encodeControl({ type: 'setMetadata', entries: [[tokenName, token], this.#kv.fence(undefined)] });
     };
     try {
@@ -223,10 +237,39 @@ export class LeaseExpiry {
         if (timers !== this.#timers) throw new ConflictError('the deadlines were discarded');
       }
       this.#token = token;
+      if (this.#checkpoints && previous !== undefined && timers.size > 0) void this.#continueFrom(previous);
     } catch {
       // The next tick tries again.
     }
     this.#isTakingOver = false;
+  }
+
+  /** Deducts the time that leases have used under the previous token. Renewals do not wait for this. */
+  async #continueFrom(previous: string): Promise<void> {
+    const [timers, startMs] = [this.#timers, this.#takeoverMs];
+    this.#handovers++;
+    for (const { id, index, usedMs } of await this.#handover.fetch(previous)) {
+      const timer = timers.get(id);
+      if (timer?.index !== index || timer.wasRenewed) continue;
+      const uncountedMs = Math.max(0, timer.renewedMs - (startMs - usedMs));
+      timer.renewedMs -= uncountedMs;
+      timer.deadlineMs -= uncountedMs;
+      this.#earliestMs = Math.min(this.#earliestMs, timer.deadlineMs);
+    }
+    this.#handovers--;
+  }
+
+  /** Yields the time that each lease has used, unless a renewal of it is waiting. */
+  *#usedTimes(): Iterable<LeaseCheckpoint> {
+    const nowMs = this.#now();
+    for (const timer of this.#timers) {
+      const { id, index } = timer;
+      yield { id, index, usedMs: this.#renewals.has(id) ? 0 : this.#usedMs(timer, nowMs) };
+    }
+  }
+
+  #usedMs({ renewedMs, heldMs }: Timer, nowMs: number): number {
+    return Math.max(0, Math.floor(nowMs - renewedMs - (this.#held.totalMs - heldMs)));
   }
 
   /** Starts the timer of a lease that was granted or renewed, or that this leader has inherited. */
@@ -239,6 +282,7 @@ export class LeaseExpiry {
     const checkpointMs = this.#checkpoints ? checkpointTime(nowMs, waitMs) : Number.POSITIVE_INFINITY;
     this.#timers.set(id, {
       id,
+      index: this.#kv.machine.leaseIndex(id) ?? 0,
       deadlineMs,
       heldMs: this.#held.totalMs,
       isRevoking: false,
@@ -253,7 +297,8 @@ export class LeaseExpiry {
   async #answer(id: bigint, renew: boolean): Promise<number> {
     const isInTime = renew && this.#leftMs(id) > 0;
     const answer = this.#kv.node.read(() => {
-      if (!this.#isActive) throw new NotReadyError('the leader has not started the lease timers yet');
+      if (!this.#isActive || (!renew && this.#handovers > 0))
+        throw new NotReadyError('the leader has not started the lease timers yet');
       if (renew) checkNotFrozen(this.#kv.machine);
       const remainingMs = this.#leftMs(id);
       if (!this.#timers.has(id) || (remainingMs <= 0 && !isInTime)) return { ms: 0 };
@@ -296,9 +341,8 @@ export class LeaseExpiry {
     }
     const usedMsOf = (id: bigint): number => {
       this.#checkpointed.set(id, ++this.#lastCheckpoint);
-      const { renewedMs = Number.POSITIVE_INFINITY, heldMs = 0 } = this.#timers.get(id) ?? {};
-      const usedMs = Math.floor(this.#now() - renewedMs - (this.#held.totalMs - heldMs));
-      return Math.max(0, Math.min(usedMs, this.#ttlMs(id)));
+      const timer = this.#timers.get(id);
+      return timer === undefined ? 0 : Math.min(this.#usedMs(timer, this.#now()), this.#ttlMs(id));
     };
     // A lost checkpoint only delays the expiry.
     this.#store(this.#token, ids, usedMsOf).catch(() => {});
