@@ -118,3 +118,29 @@ it('a lock that close() has left is revoked only when the process of its work ha
   await (await leave('later')).stop('SIGKILL');
   expect(await isFree('running')).toBe(false);
 });
+
+it('a shared node revokes the locks of killed processes, but neither those of a paused one nor keys with a TTL', async () => {
+  const port = await reservePorts();
+  const options = { id: 'n1', directory: await temporaryDirectory('embed'), serve: { port } };
+  const hold = async (name: string) => {
+    const source = `
+      const { openSharedStore } = await import('${new URL('../dist/host/embedded-store.js', import.meta.url)}');
+      const { client } = await openSharedStore(${JSON.stringify({ ...options, client: { timeoutMs: 60_000 } })});
+      await client.lock('${name}', { ttlMs: 600_000 });
+      await client.keys('cache/').put('${name}', 1, { ttlMs: 600_000 });
+      console.log('holds');`;
+    const child = new Subprocess([process.execPath, '--input-type=module', '--eval', source]);
+    await waitFor(`the lock ${name}`, () => child.stdout.includes('holds'));
+    return child;
+  };
+  const [host, worker] = [await hold('host'), await hold('worker')];
+  worker.child.kill('SIGSTOP');
+  await host.stop('SIGKILL');
+  await hold('host');
+  await using client = connect(`127.0.0.1:${port}`, { timeoutMs: 60_000 });
+  expect(await client.tryLock('worker')).toBeUndefined();
+  await worker.stop('SIGKILL');
+  expect(await client.withLock('worker', () => client.keys('cache/').get('worker'))).toMatchObject({
+    value: 1,
+  });
+});

@@ -48,7 +48,7 @@ export interface Platform {
   /** Absent if the node must not depend on the memory of the real process, as in a simulation. */
   readonly memory?: MemoryGauge;
   /** Tells whether a process that had this storage before has ended. Absent if that cannot be known. */
-  readonly processes?: typeof processTable;
+  readonly processes?: Pick<typeof processTable, 'own' | 'hasEnded'>;
   /** The data directory. Absent if the node has no files. */
   readonly directory?: string;
   /** Reloads certificates, and warns before they expire. Absent if the node has no sockets. */

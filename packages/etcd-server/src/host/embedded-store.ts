@@ -29,6 +29,7 @@ import type { ClientPort, ClientPortOptions } from './client-port.js';
 import { ClosingTogether } from './closing-together.js';
 import { type DirectStore, directChannel } from './direct-channel.js';
 import { ProcessLeases } from './process-leases.js';
+import { revokeOfEnded } from './shared-leases.js';
 import { shareStore } from './shared-store.js';
 import { StoreHost } from './store-host.js';
 import { StoreObserver } from './store-observer.js';
@@ -59,7 +60,7 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
       /^(TIMED_OUT|ABORTED)$/.test(error.code) ? openEmbeddedStore(options, signal) : earlier,
     );
   const forget = () => void (stores.get(key) === opening && stores.delete(key));
-  const opening: Promise<EmbeddedStore> = openStore(options, signal, forget);
+  const opening: Promise<EmbeddedStore> = openStore(options, signal, { onClosing: forget });
   void opening.then(({ failed }) => failed.catch(forget), forget);
   stores.set(key, opening);
   return await opening;
@@ -68,7 +69,7 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
 /** See `embedShared`. */
 export async function openSharedStore(options: EmbedOptions, signal?: AbortSignal): Promise<SharedStore> {
   settingsOf(options);
-  return await shareStore(options, openStore, signal);
+  return await shareStore(options, (given, limit) => openStore(given, limit, { isShared: true }), signal);
 }
 
 /** Refuses unknown options, and wrong values of settings. */
@@ -97,7 +98,7 @@ function keyOf(options: EmbedOptions): string | undefined {
 async function openStore(
   options: EmbedOptions,
   signal?: AbortSignal,
-  onClosing?: () => void,
+  { onClosing, isShared }: { readonly onClosing?: () => void; readonly isShared?: boolean } = {},
 ): Promise<EmbeddedStore> {
   const Port = options?.serve === undefined ? undefined : await loadClientPort();
   const settings = settingsOf(options);
@@ -129,7 +130,9 @@ async function openStore(
     throw withAdvice(error, options);
   }
   const { node, server } = host.opened();
-  direct = { ...host.opened(), leases: new ProcessLeases(server.backend.kv) };
+  const leases = new ProcessLeases(server.backend.kv);
+  direct = { ...host.opened(), leases };
+  if (isShared) void revokeOfEnded(options.directory, leases, node.ended);
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
   const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));

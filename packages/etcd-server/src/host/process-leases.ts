@@ -62,6 +62,17 @@ export class ProcessLeases {
     });
   }
 
+  /** Revokes the leases of another process that has ended. Rejects if some may be left. */
+  async revokeAll(matches: (id: bigint) => boolean): Promise<void> {
+    const { machine } = this.#kv;
+    await this.#kv.barrier();
+    const leases = machine.leases().filter(({ id }) => matches(id));
+    for (let at = 0; at < leases.length; at += revocationsMax) {
+      const batch = leases.slice(at, at + revocationsMax);
+      await Promise.all(batch.map(({ id }) => this.#revokeOnce(id, machine.leaseIndex(id) ?? 0)));
+    }
+  }
+
   async #revokeEarlier(): Promise<void> {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
@@ -88,12 +99,16 @@ export class ProcessLeases {
   async #revoke(id: bigint, ifIndex: number): Promise<void> {
     const { node, machine } = this.#kv;
     if (node.ended.aborted || machine.leaseIndex(id) !== ifIndex) return;
-    const create = () => {
-      checkNotFrozen(machine);
-      return encodeControl({ type: 'revokeLease', id, ifIndex });
-    };
-    await this.#kv.write(create, { freesSpace: true }).catch(() => {
+    await this.#revokeOnce(id, ifIndex).catch(() => {
       void sleep(node.platform.clock, retryMs).then(() => this.#revoke(id, ifIndex));
     });
+  }
+
+  #revokeOnce(id: bigint, ifIndex: number): Promise<unknown> {
+    const create = () => {
+      checkNotFrozen(this.#kv.machine);
+      return encodeControl({ type: 'revokeLease', id, ifIndex });
+    };
+    return this.#kv.write(create, { freesSpace: true });
   }
 }

@@ -8,10 +8,12 @@ import { connect as connectTcp } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseObject } from '@synod/core/toolkit';
-import { type CloseOptions, connect } from '@synod/etcd-client';
+import type { CloseOptions } from '@synod/etcd-client';
+import { createClient, openChannels } from '@synod/etcd-client/wire';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import { ListenError } from '../http/listeners.js';
+import { SharedLeases } from './shared-leases.js';
 
 /** Pauses before a process looks for the node again, in milliseconds. */
 const pauseMs = { usual: 250, afterFailure: 5000 };
@@ -26,7 +28,12 @@ export async function shareStore(
 ): Promise<SharedStore> {
   const { host, port } = localAddressOf(parseObject(options, 'options').serve);
   const [token] = [options.serve?.token].flat();
-  const client = connect(`${host.includes(':') ? `[${host}]` : host}:${port}`, { token, ...options.client });
+  const leases = new SharedLeases();
+  const channels = openChannels(`${host.includes(':') ? `[${host}]` : host}:${port}`);
+  const client = createClient(
+    channels.map((channel) => leases.wrap(channel)),
+    { token, ...options.client },
+  );
   const ending = new AbortController();
   const { signal } = ending;
   const pause = (ms: number) => sleep(ms, undefined, { signal }).catch(() => {});
@@ -46,6 +53,7 @@ export async function shareStore(
     await pause(pauseMs.usual);
     if (!(await isListening(host, port))) store = await tryOpen(starting);
   }
+  await leases.register(options.directory);
   const takeTurns = async () => {
     while (!signal.aborted) {
       try {

@@ -98,9 +98,11 @@ export const processTable = {
   /** Returns a text that identifies this process. */
   own: (): string => JSON.stringify(describeProcess(0, false)),
   /** Returns whether the process of such a text is known to have ended. It is not if it ran in another container or kernel. */
-  hasEnded(identity: string): boolean {
+  hasEnded: (identity: string): boolean => processTable.isRunning(identity) === false,
+  /** Returns whether the process of such a text runs; `undefined` if this process cannot see it. */
+  isRunning(identity: string): boolean | undefined {
     const other = ownerOf(identity);
-    return other !== undefined && isRunning(other, describeProcess(0, false)) === false;
+    return other && isRunning(other, describeProcess(0, false));
   },
 };
 

@@ -1,0 +1,77 @@
+/**
+ * The leases of the processes that share a node. The ids of each client begin with a random number, and a file with that name
+ * identifies its process. The node revokes the leases of a process that the kernel reports as ended. Without the file, or if
+ * the process cannot be seen, they expire as any others.
+ */
+import { randomBytes } from 'node:crypto';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ownerOnly } from '@synod/core/toolkit';
+import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/wire';
+import { processTable } from '@synod/node/internal';
+import type { ProcessLeases } from './process-leases.js';
+
+/** An id has a fixed bit, the number of the client, and a counter. It is less than those of `process-leases.ts`. */
+const bits = { client: 32n, counter: 26n };
+const folderName = 'clients';
+const checkMs = 500;
+
+/** Chooses the lease ids of one client. */
+export class SharedLeases {
+  readonly #name = randomBytes(4).toString('hex');
+  #nextId = prefixOf(this.#name) << bits.counter;
+
+  /** Returns a channel that gives an id to each new lease that has none. Once they are used up, the store chooses. */
+  wrap(channel: Channel): Channel {
+    return {
+      name: channel.name,
+      start: (request, receiver) => {
+        const { method, frame } = request;
+        const grant =
+          method.method === 'LeaseGrant' ? decode('LeaseGrantRequest', frame, prefixBytes) : undefined;
+        if (grant?.ID !== 0n || this.#nextId >> bits.counter !== prefixOf(this.#name))
+          return channel.start(request, receiver);
+        const withId = encodeFrame(method.request, { TTL: grant.TTL, ID: this.#nextId++ });
+        return channel.start({ ...request, frame: withId }, receiver);
+      },
+      replace: () => this.wrap(channel.replace?.() ?? channel),
+      close: (hasHolders) => channel.close(hasHolders),
+    };
+  }
+
+  /** Writes the file into the node's directory. Never rejects, because a full disk must not prevent the start. */
+  async register(directory: string): Promise<void> {
+    const folder = join(directory, folderName);
+    await mkdir(folder, { recursive: true, mode: ownerOnly.directory })
+      .then(() => writeFile(join(folder, this.#name), processTable.own(), { mode: ownerOnly.file }))
+      .catch(() => {});
+  }
+}
+
+/** Revokes the leases of processes that have ended, until the signal is aborted. What fails is tried again. */
+export async function revokeOfEnded(
+  directory: string,
+  leases: ProcessLeases,
+  signal: AbortSignal,
+): Promise<void> {
+  const folder = resolve(directory, folderName);
+  const check = async (name: string) => {
+    const identity = await readFile(join(folder, name), 'utf8');
+    // An empty file is still being written.
+    const isRunning = identity === '' || processTable.isRunning(identity);
+    if (isRunning) return;
+    const prefix = prefixOf(name);
+    if (isRunning === false) await leases.revokeAll((id) => id >> bits.counter === prefix);
+    await rm(join(folder, name));
+  };
+  while (!signal.aborted) {
+    // One at a time, so that a disk that hangs occupies only one thread of the pool.
+    for (const name of await readdir(folder).catch(() => [])) await check(name).catch(() => {});
+    await sleep(checkMs, undefined, { signal, ref: false }).catch(() => {});
+  }
+}
+
+function prefixOf(name: string): bigint {
+  return (1n << bits.client) | BigInt(`0x${name}`);
+}
