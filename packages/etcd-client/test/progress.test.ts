@@ -82,6 +82,21 @@ test.each<[string, (one: ReturnType<typeof member>) => void]>([
   expect(warnings).toContainEqual(expect.stringMatching(/the lock "job" .* is lost/));
 });
 
+test('a proxy that answers renewals with the remaining time does not keep a lock beyond it', async () => {
+  const one = member('one');
+  const endMs = performance.now() + 10_000;
+  const start: Channel['start'] = (request, receiver) => {
+    if (request.method.method !== 'LeaseKeepAlive') return one.channel.start(request, receiver);
+    const TTL = Math.floor((endMs - performance.now()) / 1000);
+    const onFrame = () => receiver.onFrame(encodeFrame(request.method.response, { TTL }));
+    if (TTL <= 1) return { resume() {}, cancel() {} };
+    return one.channel.start(request, { onFrame, onEnd: () => receiver.onEnd() });
+  };
+  const lock = await clientOf({ ...one.channel, start }).client.lock('job');
+  await pass(9100);
+  expect(lock.signal.reason).toMatchObject({ code: 'SESSION_LOST' });
+});
+
 test.each(['listed', 'behind one address'])(
   'a lock and a mirror move from a stuck member to one that is %s',
   async (way) => {

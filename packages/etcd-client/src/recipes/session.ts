@@ -226,10 +226,12 @@ export class Lease implements Session {
     };
     const { TTL, header } = await this.#connection.call('LeaseKeepAlive', { ID: this.id }, policy);
     if (TTL <= 0 || attempts[0] === undefined) return false;
+    // When `etcd grpc-proxy` cannot renew a lease, it answers with the remaining time instead of an error.
+    const usedMs = Math.max(0, this.#ttlMs - TTL * 1000);
     const { route, sentAtMs } = attempts[0];
     // A proof that arrives after the wait below still counts.
     const confirming = route.prove().then(({ raftTerm: term }) => {
-      if (term === 0 || term === (header?.raftTerm || term)) this.#confirm(sentAtMs);
+      if (term === 0 || term === (header?.raftTerm || term)) this.#confirm(sentAtMs - usedMs);
       return true;
     });
     const patienceMs = Math.min(Math.max(proofMs.retry, this.#ttlMs / 10, route.patienceMs), proofMs.limit);
