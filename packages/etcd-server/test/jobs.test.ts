@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Client, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
 import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
 import { openSharedStore } from '../src/host/embedded-store.js';
 import { deferInTests } from '../src/host/fake-timers.js';
+import { VersionedKeys } from '../src/kv/versions/versioned-keys.js';
 import { type Etcd, type EtcdNode, startEtcd, storeOf } from '../src/start-etcd.js';
 
 const startMs = Date.parse('2027-01-01T00:00:00Z');
@@ -365,6 +366,34 @@ it('a refused update with ttlMs leaves no lease', async () => {
   await expect(keys.update('a', () => 2, options)).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
   await pass(1);
   expect((await new Connection([channelOf({})]).call('LeaseLeases', {})).leases).toEqual([]);
+});
+
+it.each([1, 2])('a lock for %i holders does not scan the data under its name', async (limit) => {
+  const client = open();
+  const [data, session] = [client.keys('job/'), await client.session()];
+  for (const batch of 'abc')
+    await client.txn({ write: Array.from({ length: 100 }, (_, at) => data.putting(`${batch}${at}`, 1)) });
+  await data.put(session.id.toString(16), 1);
+  await data.put('leased', 1, { session });
+  const scan = vi.spyOn(VersionedKeys.prototype, 'scan');
+  onTestFinished(() => scan.mockRestore());
+  const first = await client.tryLock('job', { limit });
+  const order: number[] = [];
+  for (const at of [0, 1, 2]) {
+    void open().withLock('job', () => sleep(10 * order.push(at)), { limit });
+    await pass(1);
+  }
+  expect([first?.isHeld, order.length, await client.tryLock('job', { limit })]).toEqual([
+    true,
+    limit - 1,
+    undefined,
+  ]);
+  await first?.release();
+  await pass(1);
+  expect(order.length).toBe(limit);
+  await pass(61);
+  expect(order).toEqual([0, 1, 2]);
+  expect(scan.mock.calls.filter(([interval]) => interval.first === 'job/')).toEqual([]);
 });
 
 it('embedShared refuses a port that another program has', async () => {

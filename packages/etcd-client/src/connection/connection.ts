@@ -40,6 +40,8 @@ export interface CallPolicy extends CallOptions {
   readonly isUrgent?: boolean;
   /** Asks only this server, and only once. */
   readonly route?: Route;
+  /** Additional gRPC metadata. */
+  readonly metadata?: ChannelRequest['metadata'];
   /** Called before each attempt is sent. */
   readonly onAttempt?: (route: Route) => void;
 }
@@ -293,7 +295,7 @@ export class Connection {
       const startMs = performance.now();
       const answer = await this.#attempt(
         route,
-        { method, frame, metadata },
+        { method, frame, metadata: policy.metadata ? { ...policy.metadata, ...metadata } : metadata },
         { limitMs, remainingMs },
         signal,
       );

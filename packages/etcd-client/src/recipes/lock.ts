@@ -12,7 +12,7 @@ import { abortError, EtcdError, hasCode, isTransient } from '../errors.js';
 import { Prefix, revisionOf, type Stored } from '../keys/ranges.js';
 import { type Condition, revisionIs } from '../keys/transaction.js';
 import { watchRange } from '../keys/watch.js';
-import { lockLimitName } from '../wire/rpc.js';
+import { lockKeysName, lockLimitName } from '../wire/rpc.js';
 import { LocalQueues, type Waiting } from './local-queues.js';
 import { keyDeleted, type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
 
@@ -68,6 +68,7 @@ export interface Ticket {
 }
 
 const newestFirst = { sortTarget: 2, sortOrder: 2, keysOnly: true };
+const forContenders = { isRepeatable: true, metadata: { [lockKeysName]: 'true' } };
 /** How long a failed attempt waits for the removal of its key before it reports its error. */
 const withdrawMsMax = 1000;
 /** A caller with a shorter time limit only tries whether the lock is free. */
@@ -309,13 +310,13 @@ async function readAhead(
   for (let keys = limit; ; keys = 0) {
     const range = { maxCreateRevision, limit: keys, ...newestFirst, ...prefix.range };
     const request = { compare, success: [{ requestRange: range }] };
-    const response = await connection.call('Txn', request, { isRepeatable: true, ...options });
+    const response = await connection.call('Txn', request, { ...forContenders, ...options });
     if (ticket !== undefined && !response.succeeded) ticket.lease.lose(keyDeleted);
-    // The response's `count` cannot be used, because it ignores the filter on revisions.
-    const kvs = response.responses[0]?.responseRange?.kvs ?? [];
+    // The response's `count` is that of all keys under the name, whatever the filters.
+    const { kvs = [], count = 0 } = response.responses[0]?.responseRange ?? {};
     const ahead = kvs.filter((kv) => isContender(prefix, kv)).slice(0, limit);
     if (ahead.length === limit || kvs.length < keys || keys === 0)
-      return { ahead, isEmpty: kvs.length === 0, revision: revisionOf(response) };
+      return { ahead, isEmpty: count === 0, revision: revisionOf(response) };
   }
 }
 

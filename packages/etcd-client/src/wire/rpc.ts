@@ -96,3 +96,6 @@ export function rpcErrorOf(thrown: unknown, code: number = status.unknown): RpcE
  * diagnosis of Synod tells waiters from the candidates of an election. etcd ignores it.
  */
 export const lockLimitName = 'synod-lock-limit';
+
+/** Name of the metadata with which a read under the name of a lock lets Synod leave out all but its holders and waiters. etcd ignores it. */
+export const lockKeysName = 'synod-lock-keys';

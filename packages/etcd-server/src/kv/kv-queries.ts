@@ -9,6 +9,7 @@ import type { RangeRequest, Transaction } from './commands/transaction.js';
 import { bytesOf, isOneKey, type KeyText, keyOf, keyOfText, textOf } from './key-range.js';
 import { type ByteSource, type KeyValue, type RevisionChanges, readKeyValue } from './key-value.js';
 import type { KeyValueStore } from './store/key-value-store.js';
+import { queryLockKeys } from './store/lock-keys.js';
 import { executeRange, readOneKey } from './store/range-query.js';
 import { hasOperation } from './store/transaction-plan.js';
 import { versionsOf } from './versions/segment.js';
@@ -88,6 +89,14 @@ export abstract class KvQueries {
     const result = yield* this.store.keys.log.pinned(this.store.execute(query));
     if (typeof result === 'string') throw new CommandRefusedError(result);
     return result;
+  }
+
+  /** Like {@link queryInSteps} for the keys under the name of a lock. May leave out all but its holders and waiters. */
+  *lockQueryInSteps(transaction: Transaction<Uint8Array>): Steps<TransactionResult> {
+    const { store } = this;
+    return yield* store.keys.log.pinned(
+      queryLockKeys(store, transaction, (query) => this.queryInSteps(query)),
+    );
   }
 
   /**

@@ -1,6 +1,13 @@
 /** The service `KV`: ranges, puts, deletions, transactions and compaction. */
 
-import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import {
+  type Call,
+  type EtcdServices,
+  lockKeysName,
+  RpcError,
+  status,
+  type Wire,
+} from '@synod/etcd-client/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
@@ -58,10 +65,14 @@ export function kvService(backend: Backend): EtcdServices['KV'] {
       // did not ask for that.
       const isSerializable =
         operations.length > 0 && operations.every(({ requestRange }) => requestRange?.serializable);
+      const query = () =>
+        call.metadata(lockKeysName) === 'true'
+          ? machine.lockQueryInSteps(transaction)
+          : machine.queryInSteps(transaction);
       const { revision, succeeded, responses } =
         hasOperation(transaction, 'put') || hasOperation(transaction, 'deleteRange')
           ? readTransaction(await transact(backend, call, transaction))
-          : await read(backend, call, transaction, isSerializable, () => machine.queryInSteps(transaction));
+          : await read(backend, call, transaction, isSerializable, query);
       return { header: backend.header(revision), succeeded, responses: responses.map(responseOf) };
     },
     async Compact({ revision }, call) {

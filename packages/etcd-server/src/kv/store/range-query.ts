@@ -129,7 +129,8 @@ function isFiltered(request: RangeRequest<Uint8Array>): boolean {
   return minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
 }
 
-function matchesFilter(kv: KeyValue, request: RangeRequest<Uint8Array>): boolean {
+/** Returns whether a key is within the limits that a request sets on revisions. */
+export function matchesFilter(kv: KeyValue, request: RangeRequest<Uint8Array>): boolean {
   const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = request;
   return (
     kv.modRevision >= minModRevision &&
@@ -145,7 +146,8 @@ function compareRanks(left: Ranked['rank'], right: Ranked['rank']): number {
     : Number(left) - Number(right);
 }
 
-function withoutValue(position: Position): KeyValue {
+/** Decodes a version, and leaves its value out. */
+export function withoutValue(position: Position): KeyValue {
   const { key, createRevision, modRevision, version, lease } = versionAt(position);
   return { key, value: emptyValue, createRevision, modRevision, version, lease };
 }
