@@ -396,6 +396,20 @@ it.each([1, 2])('a lock for %i holders does not scan the data under its name', a
   expect(scan.mock.calls.filter(([interval]) => interval.first === 'job/')).toEqual([]);
 });
 
+it('the waiters of a queue that moves fast do not watch their keys', async () => {
+  const channel = channelOf({});
+  const start = vi.spyOn(channel, 'start');
+  const client = createClient([channel]);
+  clients.push(client);
+  await Promise.all([
+    ...Array.from({ length: 30 }, () => client.withLock('job', () => sleep(0.02))),
+    pass(1),
+  ]);
+  const watches = start.mock.calls.filter(([{ method }]) => method.method === 'Watch');
+  // The first waiter watches the holder.
+  expect(watches.length).toBeLessThanOrEqual(1);
+});
+
 it('embedShared refuses a port that another program has', async () => {
   const other = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(other, 'listening');

@@ -274,8 +274,10 @@ async function enqueue(
   const [own, all] = response.responses.map(({ responseRange }) => responseRange);
   const token = response.succeeded ? revisionOf(response) : own?.kvs[0]?.createRevision;
   if (token === undefined) return undefined;
-  void lease.followKey(key, revisionOf(response), kind === 'lock' ? { [lockLimitName]: `${limit}` } : {});
-  return { lease, key, token, keys: all?.count || Number.POSITIVE_INFINITY };
+  const keys = all?.count || Number.POSITIVE_INFINITY;
+  const metadata = kind === 'lock' ? { [lockLimitName]: `${limit}` } : {};
+  void lease.followKey(key, revisionOf(response), { metadata, isWaiter: keys > limit });
+  return { lease, key, token, keys };
 }
 
 /** Waits until a ticket is among the holders. Its place in the queue is kept as long as its lease lives. */

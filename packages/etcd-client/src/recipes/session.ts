@@ -37,6 +37,8 @@ const renewAt = 0.25;
 const giveUpAt = 0.9;
 /** Most locks are released within this many milliseconds, and need no watch. */
 const watchAfterMs = 50;
+/** Nor do the waiters of a queue that moves fast. Each checks its key before it takes the lock. */
+const shortWaitMs = 250;
 /** Why a lease with a key is lost. */
 export const keyDeleted = 'its key was deleted, or its lease was revoked';
 
@@ -98,6 +100,7 @@ export class Lease implements Session {
   /** Why the first renewal since the last confirmed one has failed. */
   #problem: unknown;
   #isLost = false;
+  readonly #held = deferred();
   #closed: Promise<void> | undefined;
 
   constructor(connection: Connection, subject: string, id: bigint, ttlMs: number, sentAtMs: number) {
@@ -139,8 +142,13 @@ export class Lease implements Session {
    * Loses the lease when a key that existed at a revision is deleted. Renewals can succeed although the key or even the lease
    * is gone (etcd#15247).
    */
-  async followKey(key: Uint8Array, revision: number, metadata?: WatchPlan['metadata']): Promise<void> {
+  async followKey(
+    key: Uint8Array,
+    revision: number,
+    { metadata, isWaiter }: Pick<WatchPlan, 'metadata'> & { readonly isWaiter?: boolean } = {},
+  ): Promise<void> {
     const { signal } = this.#renewal;
+    if (isWaiter) await waitAtMost(shortWaitMs, signal, this.#held.promise);
     await waitAtMost(watchAfterMs, signal);
     if (signal.aborted) return;
     await untilDeleted(this.#connection, key, revision, signal, metadata).then(
@@ -161,6 +169,7 @@ export class Lease implements Session {
   /** Leaves the revocation to the owner of a lock, which `subject` names from now on. Closing the client then waits for it. */
   hold(subject: string): void {
     this.#subject = subject;
+    this.#held.resolve();
     this.#detach();
     this.#detach = this.#connection.shutdown.waitFor(this.#subject, { isRunning: false });
   }
