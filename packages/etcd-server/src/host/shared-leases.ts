@@ -56,14 +56,18 @@ export async function revokeOfEnded(
   signal: AbortSignal,
 ): Promise<void> {
   const folder = resolve(directory, folderName);
+  // Each file is read once, because a read wakes the application's thread several times.
+  const identities = new Map<string, string>();
   const check = async (name: string) => {
-    const identity = await readFile(join(folder, name), 'utf8');
+    const identity = identities.get(name) || (await readFile(join(folder, name), 'utf8'));
+    identities.set(name, identity);
     // An empty file is still being written.
     const isRunning = identity === '' || processTable.isRunning(identity);
     if (isRunning) return;
     const prefix = prefixOf(name);
     if (isRunning === false) await leases.revokeAll((id) => id >> bits.counter === prefix);
     await rm(join(folder, name));
+    identities.delete(name);
   };
   while (!signal.aborted) {
     // One at a time, so that a disk that hangs occupies only one thread of the pool.
