@@ -29,6 +29,7 @@ function member(name: string) {
     terms: { renewal: 1, other: 1 },
     answered: [] as string[],
     /** The answer to every read. */
+    whenFull: 'etcdserver: mvcc: database space exceeded',
     kvs: [] as { createRevision: number }[],
   };
   const start: Channel['start'] = ({ method }, receiver) => {
@@ -36,9 +37,7 @@ function member(name: string) {
     queueMicrotask(() => {
       if (state.mode === 'down') return receiver.onEnd(new RpcError(status.unavailable, 'down'), true);
       if (state.mode === 'full' && call === 'LeaseGrant')
-        return receiver.onEnd(
-          new RpcError(status.resourceExhausted, 'etcdserver: mvcc: database space exceeded'),
-        );
+        return receiver.onEnd(new RpcError(status.resourceExhausted, state.whenFull));
       if (state.mode === 'stuck' && call !== 'LeaseKeepAlive' && call !== 'Watch') return;
       state.answered.push(call);
       const header = { revision: 5, raftTerm: state.terms[call === 'LeaseKeepAlive' ? 'renewal' : 'other'] };
@@ -287,6 +286,15 @@ test('a client leaves a member whose disk is full', async () => {
   const { client } = clientOf(Object.assign(member('one'), { mode: 'full' }).channel, member('two').channel);
   await expect(client.session()).rejects.toMatchObject({ code: 'NO_SPACE' });
   expect((await client.session()).isAlive).toBe(true);
+});
+
+test('a write that a full disk has refused goes to the other members, and fails without effect if all are full', async () => {
+  const whenFull = 'etcdserver: disk full: mvcc: database space exceeded';
+  const full = (name: string) => Object.assign(member(name), { mode: 'full', whenFull }).channel;
+  const { client } = clientOf(full('one'), full('two'), member('three').channel);
+  expect((await client.session()).isAlive).toBe(true);
+  const refused = clientOf(full('one'), full('two')).client.session();
+  await expect(refused).rejects.toMatchObject({ code: 'NO_SPACE', effect: 'none' });
 });
 
 test('all waiters of a long queue give up together when the store is unreachable', async () => {

@@ -13,6 +13,8 @@ const errors = {
   compacted: [status.outOfRange, 'mvcc: required revision has been compacted'],
   futureRev: [status.outOfRange, 'mvcc: required revision is a future revision'],
   noSpace: [status.resourceExhausted, 'mvcc: database space exceeded'],
+  // etcd has no such error, because a full disk ends it. The text tells a client that it may ask another member.
+  diskFull: [status.resourceExhausted, 'disk full: mvcc: database space exceeded'],
   leaseNotFound: [status.notFound, 'requested lease not found'],
   leaseExist: [status.failedPrecondition, 'lease already exists'],
   leaseTTLTooLarge: [status.outOfRange, 'too large lease TTL'],
@@ -76,7 +78,7 @@ const equivalents: Readonly<Record<string, EtcdErrorName>> = {
   LEASE_NOT_FOUND: 'leaseNotFound',
   LEASE_EXISTS: 'leaseExist',
   NO_SPACE: 'noSpace',
-  STORAGE_FULL: 'noSpace',
+  STORAGE_FULL: 'diskFull',
   CORRUPT: 'corrupt',
   STATE_DIVERGED: 'corrupt',
   REQUEST_TOO_LARGE: 'requestTooLarge',

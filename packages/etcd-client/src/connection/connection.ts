@@ -277,7 +277,7 @@ export class Connection {
     let problem =
       this.#metadata === undefined ? 'the login has not completed' : 'earlier calls took too long';
     let cause: RpcError | undefined;
-    for (let failures = 0; ; ) {
+    for (let failures = 0, fullDisks = 0; ; ) {
       this.#throwIfEnded(signal, 'none');
       const remainingMs = deadlineMs - performance.now();
       const route = policy.route ?? this.#route;
@@ -311,7 +311,9 @@ export class Connection {
       // A short time limit says nothing about the server.
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
       if (!isCutShort || failures === 0) [problem, cause] = [`${channel.name}: ${error.message}`, error];
-      const canRetry = isCutShort || this.#recover(verdict, route, metadata);
+      const othersMayHaveSpace =
+        verdict.code === 'NO_SPACE' && verdict.isDefinite && ++fullDisks < this.#servers.length;
+      const canRetry = isCutShort || this.#recover(verdict, route, metadata) || othersMayHaveSpace;
       if (!canRetry || effect === 'unknown' || (policy.route !== undefined && verdict.remedy !== 'logIn')) {
         const message = `${name} failed (${problem})`;
         throw isTimeout

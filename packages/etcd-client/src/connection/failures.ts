@@ -41,9 +41,9 @@ export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
   if (staleToken.test(message)) return { remedy: 'logIn', isDefinite: true, code: 'UNAUTHENTICATED' };
   if (refusals.includes(code) || refused.test(message))
     return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
-  // etcd can apply the write that fills its database, and still report this error.
+  // etcd can apply the write that fills its database, and still report this error. Synod refuses first if a disk is full.
   if (message.endsWith('database space exceeded'))
-    return { remedy: 'none', isDefinite: false, code: 'NO_SPACE' };
+    return { remedy: 'none', isDefinite: message.startsWith('etcdserver: disk full'), code: 'NO_SPACE' };
   return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE', keepsConnection };
 }
 

@@ -81,6 +81,13 @@ it('revokes the leases of a process that could not save its mark on a full disk'
   expect(result.rule, explanation).toBeUndefined();
 });
 
+it('no write of a client fails when the disk of its member is full', async () => {
+  const fault = { kind: 'fullDisk', atMs: 2533, durationMs: 26000, target: 43, seed: 815185542 } as const;
+  const json = JSON.stringify(scriptOf('store', [fault], { seed: 1998, clients: 2 }));
+  const { result, explanation } = await applicationSimulation({ engine: 'raft' }).parse(json).run();
+  expect(result.rule, explanation).toBeUndefined();
+});
+
 it('hides the real process id, which would make runs differ', async () => {
   const [real, seen] = [process.pid, new Set<number>()];
   const application = ({ stopping }: { stopping: Promise<unknown> }) =>
