@@ -1,8 +1,10 @@
-// Build steps that make the published libraries work with bundlers and with Jest.
+// Build steps that make the published libraries start quickly, and work with bundlers and with Jest.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import type { Plugin as EsbuildPlugin } from 'esbuild';
 import type { Options } from 'tsup';
-import type { BindingName, Expression } from 'typescript';
+import type { BindingName, Expression, Node } from 'typescript';
 
 type Plugin = NonNullable<Options['plugins']>[number];
 
@@ -37,7 +39,8 @@ export const pureInitializers: Plugin = {
       const value = ts.isClassExpression(initializer)
         ? `({ ${name.getText()}: ${initializer.getText()} }).${name.getText()}`
         : `(${initializer.getText()})`;
-      marked += `${code.slice(copied, initializer.getStart())}/* @__PURE__ */ (() => ${value})()`;
+      // V8 compiles a `function` in parentheses at once, but would parse an arrow function twice.
+      marked += `${code.slice(copied, initializer.getStart())}/* @__PURE__ */ (function () { return ${value}; })()`;
       copied = initializer.end;
     }
     return { code: marked + code.slice(copied) };
@@ -58,6 +61,62 @@ export const wsAsCommonJs: Plugin = {
     return { code: code.replaceAll(' from "ws";', ' from "#ws";') };
   },
 };
+
+/** Avoids `import` of `node:http`. That reads all its exports, for which Node.js 22 and newer load undici in 40 ms. */
+export const httpWithoutImport: Plugin = {
+  name: 'http-without-import',
+  renderChunk: (code) => ({
+    code: code.replace(
+      /^import (?:\* as )?(\w+|\{[^}]*\}) from "node:http";/gm,
+      (_, names: string) => `var ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule("node:http");`,
+    ),
+  }),
+};
+
+/**
+ * Removes the docstrings, which editors take from the declarations. V8 keeps the text of each file in memory, with two
+ * bytes for every character if one of them is not Latin-1.
+ */
+export const withoutDocstrings: Plugin = {
+  name: 'without-docstrings',
+  renderChunk(code, { path }) {
+    let kept = '';
+    let copied = 0;
+    const visit = (node: Node): void => {
+      for (const { pos, end } of ts.getLeadingCommentRanges(code, node.pos) ?? []) {
+        if (pos < copied || !code.startsWith('/**', pos)) continue;
+        kept += code.slice(copied, pos).trimEnd();
+        copied = end;
+      }
+      node.forEachChild(visit);
+    };
+    visit(ts.createSourceFile(path, code, ts.ScriptTarget.ES2022));
+    return { code: kept + code.slice(copied) };
+  },
+};
+
+/**
+ * Puts modules that are always loaded, and all that they import, into one output file. By itself, esbuild writes a file
+ * for each combination of entry points that share code, and Node.js needs most of a millisecond for each. So every entry
+ * point and every target of `import()` is made to import these modules.
+ */
+export function inOneFile(...modules: readonly string[]): EsbuildPlugin {
+  const imports = modules.map((path) => `import ${JSON.stringify(resolve(path))};`).join('');
+  return {
+    name: 'in-one-file',
+    setup(build) {
+      build.onResolve({ filter: /./ }, async ({ path, kind, resolveDir }) => {
+        if (kind !== 'entry-point' && kind !== 'dynamic-import') return undefined;
+        const found = await build.resolve(path, { kind: 'import-statement', resolveDir });
+        return found.namespace === 'file' ? { path: found.path, suffix: '?entry' } : undefined;
+      });
+      build.onLoad({ filter: /./ }, ({ path, suffix }) => {
+        if (suffix !== '?entry') return undefined;
+        return { contents: `${imports} export * from ${JSON.stringify(path)};` };
+      });
+    },
+  };
+}
 
 /**
  * Writes a CommonJS copy of each file, for loaders that cannot `require` an ES module, such as Jest's. Node.js itself

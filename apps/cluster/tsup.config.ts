@@ -1,10 +1,12 @@
-// The program is one file that contains all packages of this repository, because finding and linking a hundred modules
-// takes longer than starting a node. Packages of other projects stay dependencies, so that users can audit and update them.
+// A node starts from one bundle, and the other commands from another, because finding and linking a hundred modules takes
+// longer than starting a node. Both contain the packages of this repository that they need.
+// Packages of other projects stay dependencies, so that users can audit and update them.
 import { readFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
 import { library } from '../../.config/tsup.preset.ts';
+import { httpWithoutImport, inOneFile, withoutDocstrings } from '../../.config/tsup-plugins.ts';
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const { dependencies, peerDependencies } = JSON.parse(readFileSync(here('package.json'), 'utf8'));
@@ -26,20 +28,46 @@ const lazyDependencies: Plugin = {
   },
 };
 
-export default library({
-  entry: {
-    main: 'src/main.ts',
-    'fault-agent': 'src/local/fault-agent.ts',
-    'demo-worker': 'src/local/demo-worker.ts',
+/** Keeps what `main.ts` imports in files of their own. */
+const separateBundles: Plugin = {
+  name: 'separate-bundles',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/(server|tools)\.js$/ }, ({ path, importer }) =>
+      importer === here('src/main.ts') ? { path, external: true } : undefined,
+    );
   },
-  splitting: false,
+};
+
+const bundle = library({
   noExternal: [/./],
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-  plugins: [],
-  esbuildPlugins: [lazyDependencies],
+  plugins: [withoutDocstrings, httpWithoutImport],
   esbuildOptions(options) {
     options.conditions = ['@synod/source'];
   },
-  // The gateway serves the dashboard from this package, so that one installed package is all a user needs.
-  onSuccess: () => cp(here('../dashboard/dist'), here('dist/dashboard'), { recursive: true }),
 });
+const singleFiles = {
+  main: 'src/main.ts',
+  tools: 'src/tools.ts',
+  'fault-agent': 'src/local/fault-agent.ts',
+  'demo-worker': 'src/local/demo-worker.ts',
+};
+
+export default [
+  {
+    ...bundle,
+    entry: ['src/server.ts'],
+    // The two builds run at the same time.
+    clean: ['!**/*.d.ts', ...Object.keys(singleFiles).map((name) => `!${name}.js`)],
+    esbuildPlugins: [lazyDependencies, inOneFile('src/server.ts')],
+    // The gateway serves the dashboard from this package, so that one installed package is all a user needs.
+    onSuccess: () => cp(here('../dashboard/dist'), here('dist/dashboard'), { recursive: true }),
+  },
+  {
+    ...bundle,
+    entry: singleFiles,
+    clean: false,
+    splitting: false,
+    esbuildPlugins: [lazyDependencies, separateBundles],
+  },
+];

@@ -1,4 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
+import { inOneFile } from '../../.config/tsup-plugins.ts';
 
 export default library({
   entry: {
@@ -8,4 +9,5 @@ export default library({
     'memory/index': 'src/memory/index.ts',
     'recording/index': 'src/recording/index.ts',
   },
+  esbuildPlugins: [inOneFile('src/index.ts', 'src/toolkit.ts')],
 });

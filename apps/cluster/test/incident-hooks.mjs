@@ -30,11 +30,11 @@ globalThis.patchStore = (Store) => {
   };
 };
 
-/** A module hook. The program is one bundle, so its classes cannot be imported. */
+/** A module hook. A node runs from one bundle, so its classes cannot be imported. */
 async function load(url, context, next) {
   const loaded = await next(url, context);
-  if (!url.endsWith('/cluster/dist/main.js')) return loaded;
   const [source, start] = [String(loaded.source), /\bKvStateMachine = class[^{]*\{/];
+  if (!source.includes('/kv-state-machine.ts')) return loaded;
   if (!start.test(source)) throw new Error(`${url} does not match ${start}`);
   return { ...loaded, source: source.replace(start, '$& static { patchStore(this); }') };
 }

@@ -1,0 +1,12 @@
+/** The bundle of `synod node` and `synod etcd`. They have their own flag syntax, and need no code of the other commands. */
+import { runNodeCommand } from './commands/node.js';
+import { runAndExit } from './commands/run-and-exit.js';
+import type { NodeCommand } from './config/flags.js';
+import { exitOk } from './exit-codes.js';
+
+export { isFlagOfEtcd } from './config/flags.js';
+
+/** Runs a node, and ends the process with it. */
+export function runServer(command: NodeCommand, flags: readonly string[]): Promise<never> {
+  return runAndExit(command, () => runNodeCommand(command, flags).then(() => exitOk));
+}
