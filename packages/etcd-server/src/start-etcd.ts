@@ -16,9 +16,10 @@ import {
 } from '@synod/node';
 import { checkEffects, parseSettings } from '@synod/node/internal';
 import type { OpenStore } from './etcd-server.js';
-import { ClientPort } from './host/client-port.js';
+import type { ClientPort } from './host/client-port.js';
 import { directChannel } from './host/direct-channel.js';
 import { deferInTests, realClock, timeInTests } from './host/fake-timers.js';
+import { loadClientPort } from './host/load-client-port.js';
 import { StoreHost } from './host/store-host.js';
 import type { NamedMember } from './members/cluster-members.js';
 import { nodeIdOf } from './members/member-addresses.js';
@@ -104,7 +105,9 @@ async function start(options: StartEtcdOptions, signal: AbortSignal): Promise<Et
   const { nodes = 1, port = 0 } = options;
   parseInteger(nodes, 'nodes', 1, 9);
   parseInteger(port, 'port', 0, 65_536 - nodes);
-  const cluster = new Cluster(nodes, port, settings);
+  const Port = await loadClientPort();
+  signal.throwIfAborted();
+  const cluster = new Cluster(nodes, port, settings, Port);
   try {
     await Promise.race([cluster.open(), once(signal, 'abort')]);
     signal.throwIfAborted();
@@ -124,6 +127,7 @@ class Cluster implements Etcd {
   readonly client: Client;
   readonly nodes: Node[];
   readonly settings: StoreSettings;
+  readonly Port: typeof ClientPort;
   readonly founders: readonly NamedMember[];
   readonly network = new MemoryNetwork({
     clusterId: randomBytes(8).toString('hex'),
@@ -135,7 +139,8 @@ class Cluster implements Etcd {
   newest: { readonly index: number; readonly membership: Membership } | undefined;
   readonly #port: number;
 
-  constructor(length: number, port: number, settings: StoreSettings) {
+  constructor(length: number, port: number, settings: StoreSettings, Port: typeof ClientPort) {
+    this.Port = Port;
     this.settings = settings;
     this.#port = port;
     this.founders = Array.from({ length }, (_, at) => ({
@@ -230,7 +235,7 @@ class Node implements EtcdNode {
       id,
       settings,
       names,
-      port: new ClientPort(id, settings, { addresses, security: { refusesWebPages: true } }),
+      port: new cluster.Port(id, settings, { addresses, security: { refusesWebPages: true } }),
     });
   }
 

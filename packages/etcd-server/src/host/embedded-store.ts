@@ -6,7 +6,6 @@ import { describeThrown, loadCode, parseInteger, parseKnown, parseString } from 
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
 import { type ClusterNode, parseUrls } from '@synod/node';
-import { saveBackup } from '@synod/node/backup';
 import {
   applicationOptionNames,
   checkEffects,
@@ -25,9 +24,10 @@ import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../
 import type { PortTls } from '../http/client-access.js';
 import { createRequestHandler, parseTokens } from '../http/request-handler.js';
 import { countCalls } from './call-traffic.js';
-import type { ClientPort, ClientPortOptions } from './client-port.js';
+import type { ClientPortOptions } from './client-port.js';
 import { ClosingTogether } from './closing-together.js';
 import { type DirectStore, directChannel } from './direct-channel.js';
+import { loadClientPort } from './load-client-port.js';
 import { ProcessLeases } from './process-leases.js';
 import { revokeOfEnded } from './shared-leases.js';
 import { shareStore } from './shared-store.js';
@@ -35,6 +35,7 @@ import { StoreHost } from './store-host.js';
 import { StoreObserver } from './store-observer.js';
 
 export { KvStateMachine } from '../kv/index.js';
+export { loadClientPort };
 
 const serveNames: readonly (keyof ServeOptions)[] = [
   'port',
@@ -184,16 +185,12 @@ function operatorCalls(node: ClusterNode<unknown>, observer: StoreObserver) {
     recording: (range, limits) => limitCall(node, 'recording', limits, () => observer.recording(range)),
     requestHandler: (given, limits) =>
       limitCall(node, 'requestHandler', limits, async () => createRequestHandler(observer, given)),
-    backup: async (file, limits) => void (await saveBackup(node, file, limits)),
+    async backup(file, limits) {
+      const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+      const { saveBackup } = await limitCall(node, 'the backup', limits, load);
+      await saveBackup(node, file, limits);
+    },
   } satisfies Partial<EmbeddedStore>;
-}
-
-let portClass: typeof ClientPort | undefined;
-
-/** Loads the code for the option `serve`. Later calls wait for no I/O, as a simulation needs it. */
-export async function loadClientPort(): Promise<typeof ClientPort> {
-  portClass ??= (await loadCode('the client port', () => import('./client-port.js'))).ClientPort;
-  return portClass;
 }
 
 function parseServe(serve: ServeOptions, id: string): ClientPortOptions {

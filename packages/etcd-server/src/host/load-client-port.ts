@@ -1,0 +1,11 @@
+/** Loads the code of the client port on demand, because most embedded nodes have none. */
+import { loadCode } from '@synod/core/toolkit';
+import type { ClientPort } from './client-port.js';
+
+let portClass: typeof ClientPort | undefined;
+
+/** Returns the class of the port. Later calls wait for no I/O, as a simulation needs it. */
+export async function loadClientPort(): Promise<typeof ClientPort> {
+  portClass ??= (await loadCode('the client port', () => import('./client-port.js'))).ClientPort;
+  return portClass;
+}
