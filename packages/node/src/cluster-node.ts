@@ -139,7 +139,10 @@ export class ClusterNode<Result> {
     peers.handle(methods.submitFreeing, (command) => this.#proposeForwarded(command, true));
     loop.events.subscribe(({ event }) => this.#follow(event));
     this.admitted.then(
-      () => this.#elections.plan(),
+      () => {
+        this.#elections.plan();
+        this.#retries.wake();
+      },
       () => undefined,
     );
     const report = waitingReport(loop, () => this.status().reason);

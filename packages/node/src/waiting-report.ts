@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '@synod/core';
 import { recoveriesOf } from './identity/epoch.js';
-import type { LoopCore } from './loop/loop-core.js';
+import type { NodeLoop } from './loop/node-loop.js';
 import type { LoopStatus } from './node-status.js';
 import type { PlatformEvent } from './platform.js';
 
@@ -121,13 +121,16 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
  * Reports why the node is waiting: first after a few seconds, again whenever the reason changes, and once more when it
  * is resolved.
  */
-export function waitingReport(
-  { clock, events }: LoopCore,
-  currentReason: () => string | undefined,
-): () => void {
+export function waitingReport(loop: NodeLoop, currentReason: () => string | undefined): () => void {
   let reported: string | undefined;
   let sinceMs: number | undefined;
+  const { clock, events, progress } = loop;
+  let hasChanged = true;
+  events.subscribe(() => (hasChanged = true));
   return () => {
+    // The reason is costly to find. Only a stall and a removal can begin without an event.
+    if (!hasChanged && (sinceMs ?? progress.describe() ?? loop.removal) === undefined) return;
+    hasChanged = false;
     const reason = currentReason();
     if (reason === undefined) {
       if (reported !== undefined)

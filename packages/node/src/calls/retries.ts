@@ -1,11 +1,19 @@
 /** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
-import { AbortedError, OverloadedError, StateDivergedError, TimedOutError } from '../errors.js';
+import {
+  AbortedError,
+  NotAdmittedError,
+  OverloadedError,
+  StateDivergedError,
+  TimedOutError,
+} from '../errors.js';
 import type { Platform } from '../platform.js';
 import { WorkQueue } from '../scheduler.js';
 
 const delayMsMax = 40;
+/** Pause while the node is not admitted, in milliseconds. Its admission and its first leader end the pause earlier. */
+const admissionPauseMs = 1000;
 /** Maximum number of requests that wait for their next attempt. */
 const waitingMax = 16_384;
 /** With more requests in progress, only some continue in each turn, because one event can settle all attempts. */
@@ -47,7 +55,8 @@ export class Retries {
         if (this.#waiting.size >= waitingMax)
           throw new OverloadedError(`${this.#waiting.size} requests wait for a leader`);
         failure = error;
-        await this.pause(delayMs, signal);
+        const longMs = Math.min(admissionPauseMs, endMs - this.#clock.now());
+        await this.pause(error instanceof NotAdmittedError ? Math.max(1, longMs) : delayMs, signal);
       } finally {
         if (this.#running > unpacedMax) await new Promise<void>((resume) => this.#settled.run(resume));
         this.#running--;

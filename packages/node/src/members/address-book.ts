@@ -14,6 +14,11 @@ import {
   type SavedMembers,
 } from './addresses.js';
 
+interface KnownPeer {
+  readonly id: NodeId;
+  readonly address: string | undefined;
+}
+
 /** Time for which removed members stay connected, so that they learn of their removal, in milliseconds. */
 const removalDelayMs = 5000;
 /** Maximum number of nodes that are known only from their probes. */
@@ -35,6 +40,8 @@ export class AddressBook {
   /** Addresses that nodes have reported for themselves; see `probes.ts`. They are not saved. */
   readonly #introduced = new Map<NodeId, string>();
   #connected: readonly PeerAddress[] = [];
+  /** The results of `others` and `own` since the last change. The monitoring asks for them every second. */
+  #derived: { others?: readonly KnownPeer[]; own?: NodeUrls } = {};
   /** Cancels the disconnection of removed members. */
   #cancel: (() => void) | undefined;
   /** Set once saving is allowed. */
@@ -62,7 +69,8 @@ export class AddressBook {
   /** The addresses under which others reach this node. */
   get own(): NodeUrls {
     const { network } = this.#platform;
-    return { ...(network === undefined ? {} : { peer: network.address }), ...this.of(this.#id) };
+    this.#derived.own ??= this.of(this.#id);
+    return { ...(network === undefined ? {} : { peer: network.address }), ...this.#derived.own };
   }
 
   /**
@@ -105,7 +113,12 @@ export class AddressBook {
    * Returns the peers to connect to: the members in the log, including voters that are leaving. While the log is out of
    * date or does not list this node, also the nodes that are known from other sources.
    */
-  others(): readonly { readonly id: NodeId; readonly address: string | undefined }[] {
+  others(): readonly KnownPeer[] {
+    this.#derived.others ??= this.#findOthers();
+    return this.#derived.others;
+  }
+
+  #findOthers(): readonly KnownPeer[] {
     const { members = [], outgoingVoters = [] } = this.#membership ?? {};
     const ids = [...members.map(({ id }) => id), ...outgoingVoters];
     const isMember = ids.includes(this.#id);
@@ -130,6 +143,7 @@ export class AddressBook {
 
   /** Forgets the introductions of the nodes that are not needed. */
   keepIntroduced(isNeeded: (id: NodeId) => boolean): void {
+    if (this.#introduced.size === 0) return;
     const unneeded = [...this.#introduced.keys()].filter((id) => !isNeeded(id));
     for (const id of unneeded) this.#introduced.delete(id);
     if (unneeded.length > 0) this.#update();
@@ -174,6 +188,7 @@ export class AddressBook {
   }
 
   #update(): void {
+    this.#derived = {};
     const { network, clock } = this.#platform;
     if (network === undefined || this.#isClosed) return;
     const addresses = new Map([

@@ -59,9 +59,13 @@ export function memoryUsage(): { rss?: number; heapTotal: number; heapUsed: numb
     // Preferred, because Bun walks the whole heap for `getHeapStatistics`.
     return process.memoryUsage();
   } catch {
-    const heap = getHeapStatistics();
-    return { heapTotal: heap.total_heap_size, heapUsed: heap.used_heap_size, external: heap.external_memory };
+    return heapUsage();
   }
+}
+
+function heapUsage(): ReturnType<typeof memoryUsage> {
+  const heap = getHeapStatistics();
+  return { heapTotal: heap.total_heap_size, heapUsed: heap.used_heap_size, external: heap.external_memory };
 }
 
 /** Returns the bytes that this process can allocate before it reaches one of its limits. Garbage counts as used. */
@@ -76,7 +80,8 @@ export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;
   // V8 may end a process whose live data exceeds 80 % of the heap, and deleting keys needs memory too.
   const heap = meter('heap', heapLimit(), '--max-old-space-size', 0.6, 0.75);
-  const resident = meter('resident', memoryLimit(), 'the container or machine', 0.8, 0.9);
+  const limit = memoryLimit();
+  const resident = meter('resident', limit, 'the container or machine', 0.8, 0.9);
   let liveBytes = 0;
   new PerformanceObserver((list) => {
     const kinds = list.getEntries().map((entry) => Reflect.get(entry, 'detail')?.kind);
@@ -84,7 +89,7 @@ export function processMemory(): MemoryGauge {
   }).observe({ entryTypes: ['gc'] });
   shared = {
     shortage() {
-      const found = [heap(liveBytes), resident(residentBytes())];
+      const found = [heap(liveBytes), resident(residentBytes(limit / 2))];
       return found.find((each) => each?.isExhausted) ?? found.find(Boolean);
     },
     collect() {
@@ -123,14 +128,19 @@ function oldGenerationBytes(): number {
   return spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
 }
 
-/** Returns the resident memory without mapped files, such as LMDB's, which the kernel can drop. */
-function residentBytes(): number {
-  const { heapTotal, external } = memoryUsage();
+/**
+ * Returns the resident memory without mapped files, such as LMDB's, which the kernel can drop. If that cannot exceed
+ * `harmlessBytes`, returns an estimate instead of asking the kernel.
+ */
+function residentBytes(harmlessBytes: number): number {
+  const { heapTotal, external } = 'bun' in process.versions ? memoryUsage() : heapUsage();
   const allocated = heapTotal + external;
+  // The allocator often keeps freed memory, and uses it again. If all of it counted, deleting data would not help.
+  const bytesMax = 1.5 * allocated;
+  if (bytesMax <= harmlessBytes) return allocated;
   try {
     const [, kibibytes] = /^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];
-    // The allocator often keeps freed memory, and uses it again. If all of it counted, deleting data would not help.
-    return Math.min(Number(kibibytes) * 1024 || allocated, 1.5 * allocated);
+    return Math.min(Number(kibibytes) * 1024 || allocated, bytesMax);
   } catch {
     return allocated;
   }
