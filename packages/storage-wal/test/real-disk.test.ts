@@ -1,10 +1,22 @@
 import { utimesSync } from 'node:fs';
-import { cp, mkdtemp, readdir, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import {
+  appendFile,
+  cp,
+  mkdtemp,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  truncate,
+  writeFile,
+} from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
+import { WatchedDirectory } from '../src/disk/watched-directory.js';
 import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
 import { entryOf, indexesOf, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
@@ -190,6 +202,18 @@ describe('the lock of a directory', () => {
     await (await lockDirectory(directory)).release();
   });
 
+  it('is taken over from another thread only once that has closed the file, also without flock', async () => {
+    vi.stubEnv('PATH', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const lock = await lockDirectory(directory);
+    await expect(lockDirectory(directory)).rejects.toThrow(/another thread of this process/);
+    const content = await readFile(join(directory, 'lock'));
+    await lock.release();
+    // What a terminated worker leaves behind.
+    await writeFile(join(directory, 'lock'), content);
+    await (await lockDirectory(directory)).release();
+  });
+
   it('is taken over if the process id of the holder was reused', async () => {
     await writeFile(
       join(directory, 'lock'),
@@ -248,7 +272,7 @@ describe('the lock of a directory', () => {
       await writeFile(join(directory, 'lock'), `${ended}\n{"pid":`);
       const attempts = await Promise.allSettled([1, 2, 3].map(() => lockDirectory(directory)));
       const locks = attempts.flatMap((attempt) => (attempt.status === 'fulfilled' ? [attempt.value] : []));
-      expect(locks.map((lock) => lock.isHeld())).toEqual([true]);
+      expect(await Promise.all(locks.map((lock) => lock.isHeld()))).toEqual([true]);
       await locks[0]?.release();
       expect(await readdir(directory)).toEqual([]);
     },
@@ -270,6 +294,10 @@ describe('an open storage whose files are changed by another program', () => {
       writeFile(log(), await readFile(older('wal', '00000001.log'))),
     'the identity is deleted': () => rm(inside('identity')),
     'the lock is deleted': () => rm(inside('lock')),
+    'the lock is taken over': async () => {
+      const { size } = await stat(inside('lock'));
+      await appendFile(inside('lock'), `\n${JSON.stringify({ pid: 1, offset: size })}`);
+    },
   };
 
   async function openWithOlderCopy() {
@@ -294,6 +322,32 @@ describe('an open storage whose files are changed by another program', () => {
     await storage.close();
     const end = await readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
     expect(end?.isClosed).not.toBe(true);
+  });
+
+  it('does not take its own deletions and truncations during a check for a loss', async () => {
+    const lock = await lockDirectory(directory);
+    onTestFinished(() => lock.release());
+    const watched = new WatchedDirectory(directory, lock);
+    let isDone = false;
+    const checks = (async () => {
+      for (; !isDone; await watched.checking) watched.checkAll();
+    })();
+    try {
+      for (let round = 0; round < 100; round++) {
+        const file = await watched.open('1.log', 'create');
+        for (const byte of [1, 2, 3]) {
+          await file.write([new Uint8Array(40).fill(byte)], 0);
+          await file.dataSync();
+          await file.truncate(0);
+        }
+        await file.close();
+        await watched.remove('1.log');
+      }
+    } finally {
+      isDone = true;
+      await checks;
+    }
+    expect(watched.isLost).toBe(false);
   });
 
   it('stores another snapshot after all were deleted', async () => {

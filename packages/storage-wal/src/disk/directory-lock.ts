@@ -16,8 +16,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
-import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
+import { fstat, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -44,6 +44,8 @@ interface Owner {
   readonly kernel?: string | undefined;
   readonly namespace?: string | undefined;
   readonly hasKernelLock?: boolean;
+  /** The descriptor with which the owner keeps the file open. */
+  readonly descriptor?: number;
 }
 
 /** The lock of a directory. */
@@ -51,7 +53,7 @@ export interface DirectoryLock {
   /** Called once a second, when a renewal is due, so that other periodic work needs no timer. */
   onTick?: (() => void) | undefined;
   /** Returns whether the directory still contains the file of this lock, and no other process has taken it over. */
-  isHeld(): boolean;
+  isHeld(): Promise<boolean>;
   /** Releases the lock. */
   release(): Promise<void>;
 }
@@ -74,19 +76,21 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
       throw lockedBy(ownerOf(await readFile(path, 'latin1').catch(() => '')), directory);
     file = await open(path, 'a+', ownerOnly.file);
     const content = await file.readFile('latin1');
-    const own = describeProcess(content.length, kernelLock === 'taken');
+    const own = { descriptor: file.fd, ...describeProcess(content.length, kernelLock === 'taken') };
     const owner = ownerOf(content);
     // The path of a socket is limited to 107 bytes, so it is reached through the descriptor of the directory.
     const socket = folder && `/proc/self/fd/${folder.fd}/lock.socket`;
     const respondsOrRenews = async () => (await isListening(socket)) || (await isRenewed(path, silenceMs));
-    if (owner !== undefined && (isRunning(owner, own) ?? (await respondsOrRenews())))
-      throw lockedBy(owner, directory);
+    const mayBeHeld = owner !== undefined && !(await hasThreadEnded(owner, file));
+    if (mayBeHeld && (isRunning(owner, own) ?? (await respondsOrRenews()))) throw lockedBy(owner, directory);
     await file.write(`\n${JSON.stringify(own)}`);
-    const { ino } = await file.stat();
-    if (!isOwnedBy(path, ino, own)) throw lockedBy(undefined, directory);
+    const { ino, size } = await file.stat();
+    // A takeover appends a line, so an unchanged length saves reading the file.
+    const isOwned = (mustRead: boolean) => isOwnedBy(path, own, ino, mustRead ? undefined : size);
+    if (!(await isOwned(true))) throw lockedBy(undefined, directory);
     if (socket !== undefined) await rm(join(directory, 'lock.socket'), { force: true });
     const server = socket === undefined || kernelLock === 'taken' ? undefined : await listen(socket);
-    return hold(path, file, folder, server, () => isOwnedBy(path, ino, own));
+    return hold(path, file, folder, server, isOwned);
   } catch (error) {
     await Promise.all([file?.close(), folder?.close()]);
     throw error;
@@ -162,6 +166,21 @@ function isRunning(owner: Owner, own: Owner): boolean | undefined {
   return started === '' || startedNow === '' || started === startedNow;
 }
 
+/** Returns whether the owner was a worker thread of this process that was terminated, which has closed its files. */
+async function hasThreadEnded(owner: Owner, file: FileHandle): Promise<boolean> {
+  const { descriptor } = owner;
+  if (descriptor === undefined || !isThisProcess(owner)) return false;
+  if (descriptor === file.fd) return true;
+  const { ino } = await file.stat();
+  return await new Promise((resolve) =>
+    fstat(descriptor, (error, stats) => resolve(error ? error.code === 'EBADF' : stats.ino !== ino)),
+  );
+}
+
+function isThisProcess(owner: Owner | undefined): boolean {
+  return owner?.pid === process.pid && owner.origin === performance.timeOrigin;
+}
+
 /** Listens if the file system supports sockets. */
 async function listen(path: string): Promise<Server> {
   const server = createServer({ pauseOnConnect: true }, (each) => each.destroy()).on(
@@ -206,7 +225,7 @@ async function modifiedAt(path: string): Promise<number | undefined> {
 }
 
 function lockedBy(owner: Owner | undefined, directory: string): StorageLockedError {
-  if (owner?.pid === process.pid && owner.origin === performance.timeOrigin) {
+  if (isThisProcess(owner)) {
     return new StorageLockedError(
       `${directory} is already open in this process, or in another thread of this process: close that storage first`,
     );
@@ -217,9 +236,12 @@ function lockedBy(owner: Owner | undefined, directory: string): StorageLockedErr
   );
 }
 
-function isOwnedBy(path: string, inode: number, own: Owner): boolean {
+async function isOwnedBy(path: string, own: Owner, inode: number, knownBytes?: number): Promise<boolean> {
   try {
-    return statSync(path).ino === inode && ownerOf(readFileSync(path, 'latin1'))?.token === own.token;
+    const { ino, size } = await stat(path);
+    return (
+      ino === inode && (size === knownBytes || ownerOf(await readFile(path, 'latin1'))?.token === own.token)
+    );
   } catch (error) {
     // Other errors, such as a lack of file descriptors, say nothing about the lock.
     return !hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE');
@@ -231,14 +253,21 @@ function hold(
   file: FileHandle,
   folder: FileHandle | undefined,
   server: Server | undefined,
-  isHeld: () => boolean,
+  isOwned: (mustRead: boolean) => Promise<boolean>,
 ): DirectoryLock {
+  let renewedMs = Date.now();
+  // Without renewals, another machine may take over while a network file system still reports the old length.
+  const isHeld = () => isOwned(Math.abs(Date.now() - renewedMs) > 2 * renewEveryMs);
   let isRenewing = false;
   const renew = async () => {
     // On a disk that hangs, further calls would occupy all threads of the pool, which the application needs too.
     if (isRenewing) return;
     isRenewing = true;
-    await file.utimes(new Date(), new Date()).catch(() => undefined);
+    const now = new Date();
+    renewedMs = await file.utimes(now, now).then(
+      () => now.getTime(),
+      () => renewedMs,
+    );
     isRenewing = false;
   };
   const timer = setInterval(() => {
@@ -250,7 +279,7 @@ function hold(
     // Also deletes the socket.
     server?.close();
     try {
-      if (isHeld()) await rm(path, { force: true });
+      if (await isOwned(true)) await rm(path, { force: true });
     } finally {
       await Promise.all([file.close(), folder?.close()]);
     }

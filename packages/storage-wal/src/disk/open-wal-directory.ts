@@ -68,6 +68,8 @@ function locked(storage: WalStorage, directory: WatchedDirectory, lock: Director
     } catch (error) {
       if (!isReported) throw error;
     } finally {
+      // A check would take the release for a loss.
+      await directory.checking;
       await lock.release();
     }
   };

@@ -2,11 +2,14 @@
  * Detects that another program has deleted, moved, truncated or replaced the files of an open storage. The operating
  * system reports none of this: writes to a deleted file succeed, and the loss would show only at the next start.
  *
- * After each sync of a segment, its path must still lead to the synced file. So no write to a deleted or replaced log
+ * At each sync of a segment, its path must still lead to the written file. So no write to a deleted or replaced log
  * is acknowledged. The other checks run once a second. After a loss nothing more is written, because the path may now
  * lead to files that belong to another storage.
+ *
+ * All checks use the thread pool, because on a network file system even `stat` can wait for the server.
  */
-import { closeSync, openSync, readSync, type Stats, statSync } from 'node:fs';
+import type { Stats } from 'node:fs';
+import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileHandle, FileSystem } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
@@ -32,6 +35,10 @@ interface KnownFile {
   bytesMin: number;
   /** The last write before the previous check, and the latest write. An older copy of the file lacks them. */
   samples: Sample[];
+  /** Number of truncations by the storage itself. */
+  truncations: number;
+  /** The file's `ctimeMs` when the samples were last found in it. */
+  verifiedMs?: number;
 }
 
 /** The file system of a locked directory, which fails once a needed file is lost. */
@@ -44,6 +51,8 @@ export class WatchedDirectory implements FileSystem {
   readonly #lock: DirectoryLock;
   readonly #files = new Map<string, KnownFile>();
   #loss: StorageLostError | undefined;
+  /** The run of {@link WatchedDirectory.checkAll} that is in progress. It never rejects. */
+  checking: Promise<void> | undefined;
 
   /** @param directory - Absolute path of the directory. */
   constructor(directory: string, lock: DirectoryLock) {
@@ -58,12 +67,12 @@ export class WatchedDirectory implements FileSystem {
   }
 
   async open(path: string, mode: 'create' | 'existing'): Promise<FileHandle> {
-    this.#checkBeforeUse(path);
+    await this.#checkBeforeUse(path);
     const handle = await this.#disk.open(path, mode);
     try {
       // Recovery opens every needed file, so all of them are known once the storage is open.
-      const known = this.#files.get(path) ?? this.#remember(path);
-      return known === undefined ? handle : this.#watch(path, handle, known);
+      const known = this.#files.get(path) ?? (await this.#remember(path));
+      return known === undefined ? handle : await this.#watch(path, handle, known);
     } catch (error) {
       await handle.close();
       throw error;
@@ -75,20 +84,20 @@ export class WatchedDirectory implements FileSystem {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    this.#checkBeforeUse(path);
+    await this.#checkBeforeUse(path);
     await this.#disk.makeDirectory(path);
   }
 
   async rename(from: string, to: string): Promise<void> {
-    this.#checkBeforeUse(to);
+    await this.#checkBeforeUse(to);
     this.#files.delete(from);
     this.#files.delete(to);
     await this.#disk.rename(from, to);
-    this.#remember(to);
+    await this.#remember(to);
   }
 
   async remove(path: string): Promise<void> {
-    this.#checkBeforeUse(path);
+    await this.#checkBeforeUse(path);
     this.#files.delete(path);
     await this.#disk.remove(path);
   }
@@ -101,16 +110,17 @@ export class WatchedDirectory implements FileSystem {
     return (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
   }
 
-  #remember(path: string): KnownFile | undefined {
+  async #remember(path: string): Promise<KnownFile | undefined> {
     if (!neededPaths.test(path)) return undefined;
-    const known = { bytesMin: this.#stat(path)?.size ?? 0, samples: [] };
+    const known = { bytesMin: 0, samples: [], truncations: 0 };
     this.#files.set(path, known);
+    known.bytesMin = (await this.#stat(path))?.size ?? 0;
     return known;
   }
 
-  #watch(path: string, handle: FileHandle, known: KnownFile): FileHandle {
+  async #watch(path: string, handle: FileHandle, known: KnownFile): Promise<FileHandle> {
     // Some file systems keep the number of an inode only while the file is open.
-    const inode = this.#stat(path)?.ino;
+    const inode = (await this.#stat(path))?.ino;
     return {
       read: (position, length) => handle.read(position, length),
       size: () => handle.size(),
@@ -123,13 +133,13 @@ export class WatchedDirectory implements FileSystem {
       },
       truncate: async (length) => {
         if (this.#loss !== undefined) throw this.#loss;
+        known.truncations++;
         known.bytesMin = Math.min(known.bytesMin, length);
         known.samples = known.samples.filter(({ position, bytes }) => position + bytes.length <= length);
         await handle.truncate(length);
       },
       dataSync: async () => {
-        await handle.dataSync();
-        const stats = this.#checkLength(path, known);
+        const [, stats] = await Promise.all([handle.dataSync(), this.#checkLength(path, known)]);
         if (stats?.ino !== inode) this.#lose(`the file ${path} was replaced`);
         if (this.#loss !== undefined) throw this.#loss;
         known.bytesMin = stats?.size ?? 0;
@@ -137,58 +147,74 @@ export class WatchedDirectory implements FileSystem {
     };
   }
 
-  #checkBeforeUse(path: string): void {
-    this.#checkLock();
+  async #checkBeforeUse(path: string): Promise<void> {
+    await this.#checkLock();
     const known = this.#files.get(path);
-    if (known !== undefined) this.#checkLength(path, known);
+    if (known !== undefined) await this.#checkLength(path, known);
     if (this.#loss !== undefined) throw this.#loss;
   }
 
-  /** Checks the lock and the known files. It is synchronous, so that it never overlaps with the storage's own changes. */
+  /** Checks the lock and the known files, one at a time, so that a disk that hangs occupies one thread of the pool. */
   checkAll(): void {
+    this.checking ??= this.#checkAll();
+  }
+
+  async #checkAll(): Promise<void> {
     try {
-      this.#checkLock();
+      await this.#checkLock();
       for (const [path, known] of this.#files) {
-        if (this.#checkLength(path, known) !== undefined) this.#checkSamples(path, known);
+        const stats = await this.#checkLength(path, known);
+        if (stats === undefined || stats.ctimeMs === known.verifiedMs) continue;
+        await this.#checkSamples(path, known);
+        known.verifiedMs = stats.ctimeMs;
       }
     } catch {
       // Other errors, such as a lack of file descriptors, do not prove a loss. A failed disk fails the next write.
     }
+    this.checking = undefined;
   }
 
-  #checkLock(): void {
-    if (!this.#lock.isHeld())
+  async #checkLock(): Promise<void> {
+    if (!(await this.#lock.isHeld()))
       this.#lose(
         'the directory or its file lock was deleted, moved or replaced, or another process took it over',
       );
   }
 
-  #checkLength(path: string, { bytesMin }: KnownFile): Stats | undefined {
-    const stats = this.#stat(path);
+  async #checkLength(path: string, known: KnownFile): Promise<Stats | undefined> {
+    const { bytesMin, truncations } = known;
+    const stats = await this.#stat(path);
+    if (this.#hasChanged(path, known, truncations)) return stats;
     if (stats === undefined) this.#lose(`the file ${path} was deleted or moved`);
     else if (stats.size < bytesMin)
       this.#lose(`the file ${path} shrank from ${bytesMin} to ${stats.size} bytes`);
     return stats;
   }
 
-  #checkSamples(path: string, known: KnownFile): void {
+  async #checkSamples(path: string, known: KnownFile): Promise<void> {
     if (known.samples.length === 0) return;
-    const descriptor = openSync(join(this.#directory, path), 'r');
+    const file = await open(join(this.#directory, path), 'r');
+    const { samples, truncations } = known;
+    known.samples = samples.slice(-1);
     try {
-      for (const { position, bytes } of known.samples) {
-        const found = Buffer.alloc(bytes.length);
-        readSync(descriptor, found, 0, bytes.length, position);
-        if (!found.equals(bytes)) this.#lose(`the file ${path} was overwritten`);
+      for (const { position, bytes } of samples) {
+        const { buffer } = await file.read(Buffer.alloc(bytes.length), 0, bytes.length, position);
+        if (!buffer.equals(bytes) && !this.#hasChanged(path, known, truncations))
+          this.#lose(`the file ${path} was overwritten`);
       }
     } finally {
-      closeSync(descriptor);
+      await file.close();
     }
-    known.samples = known.samples.slice(-1);
   }
 
-  #stat(path: string): Stats | undefined {
+  /** Returns whether the storage itself has removed, replaced or truncated a file during a check, which then proves nothing. */
+  #hasChanged(path: string, known: KnownFile, truncationsBefore: number): boolean {
+    return this.#files.get(path) !== known || known.truncations !== truncationsBefore;
+  }
+
+  async #stat(path: string): Promise<Stats | undefined> {
     try {
-      return statSync(join(this.#directory, path));
+      return await stat(join(this.#directory, path));
     } catch (error) {
       if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE')) return undefined;
       throw error;

@@ -44,6 +44,15 @@ async function running() {
     nodes.push(await start(product, { snapshotEntries: 5, monitoring }));
   }
   await Promise.all(nodes.map((node) => write(node)));
+  const blocking = [];
+  for (const name of ['statSync', 'openSync', 'readFileSync', 'readdirSync'])
+    fs[name] = new Proxy(fs[name], {
+      apply(original, self, args) {
+        if (String(args[0]).startsWith(directory)) blocking.push(`${name} ${args[0]}`);
+        return Reflect.apply(original, self, args);
+      },
+    });
+  syncBuiltinESMExports();
   refuses = matches;
   // Long enough for all periodic work.
   for (let round = 0; round < 10; round++)
@@ -57,6 +66,7 @@ async function running() {
   refuses = matches;
   await Promise.allSettled(nodes.map((node) => node.close()));
   refuses = undefined;
+  assert.deepEqual(blocking, [], 'the main thread must not wait for the disk');
   console.log(outcomes.every(({ status }) => status === 'fulfilled') ? 'works' : 'stopped');
 }
 
