@@ -1,5 +1,5 @@
 import type { Clock } from '@synod/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startHeartbeat } from './connection.js';
 
 /** A clock with one timer at a time, which the test runs manually. */
@@ -69,6 +69,37 @@ describe('Heartbeat', () => {
     clock.pass();
     clock.pass();
     expect(seen.silences).toBe(0);
+  });
+
+  it('needs no timer while frames flow both ways, and notices silence although it still sends', () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const seen = { bytes: 0, timers: 0, silences: 0 };
+    const after = (delayMs: number, callback: () => void) => {
+      const timer = setTimeout(() => {
+        seen.timers++;
+        callback();
+      }, delayMs);
+      return () => clearTimeout(timer);
+    };
+    const heartbeat = startHeartbeat({ now: () => Date.now(), after }, 1000, 1000, {
+      bytesReceived: () => seen.bytes,
+      beat: () => {},
+      onSilence: () => seen.silences++,
+    });
+    const sendAfter = (delayMs: number) => {
+      vi.advanceTimersByTime(delayMs);
+      heartbeat.sent();
+    };
+    for (const delayMs of [900, 1002, 998, 250, 250]) {
+      seen.bytes++;
+      sendAfter(delayMs);
+    }
+    expect(seen.timers).toBe(0);
+    for (let frame = 0; frame < 12; frame++) sendAfter(250);
+    expect(seen.silences).toBe(0);
+    sendAfter(250);
+    expect(seen.silences).toBe(1);
   });
 
   it('does nothing once it is stopped', () => {

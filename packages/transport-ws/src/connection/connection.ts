@@ -341,6 +341,8 @@ export class Connection implements ExchangeLink {
 
 /** Number of silent periods after which a peer is considered dead. */
 const silentPeriodsMax = 3;
+/** Share of a period by which traffic that has the same period may be late, and still replace the heartbeat. */
+const jitterShare = 0.01;
 
 /** The interface between a heartbeat and its connection. */
 export interface HeartbeatCallbacks {
@@ -364,23 +366,36 @@ export function startHeartbeat(clock: Clock, ownMs: number, peerMs: number, call
   const periodMs = Math.max(1, Math.min(ownMs, peerMs));
   let bytesSeen = callbacks.bytesReceived();
   let silentPeriods = 0;
+  let isStopped = false;
   let sentMs = Number.NEGATIVE_INFINITY;
+  let startMs = clock.now();
   const endPeriod = (): void => {
     const bytes = callbacks.bytesReceived();
     silentPeriods = bytes === bytesSeen ? silentPeriods + 1 : 0;
     bytesSeen = bytes;
     if (silentPeriods * periodMs >= silentPeriodsMax * ownMs) return callbacks.onSilence();
     cancel = clock.after(periodMs, endPeriod);
-    if (clock.now() - sentMs > periodMs / 3) callbacks.beat();
+    startMs = clock.now();
+    if (startMs - sentMs > periodMs / 3) callbacks.beat();
   };
   let cancel = clock.after(periodMs, endPeriod);
   return {
-    /** Records that a frame was sent. Shortly before a heartbeat, it takes its place, which saves the peer a wake-up. */
+    /**
+     * Records that a frame was sent. Shortly before a heartbeat, it takes its place. If bytes have arrived too, it ends
+     * the period, so the timer of a connection with regular traffic never wakes the process.
+     */
     sent(): void {
       sentMs = clock.now();
+      if (isStopped || sentMs - startMs < periodMs / 2 || callbacks.bytesReceived() === bytesSeen) return;
+      [startMs, bytesSeen, silentPeriods] = [sentMs, callbacks.bytesReceived(), 0];
+      cancel();
+      cancel = clock.after(periodMs * (1 + jitterShare), endPeriod);
     },
     /** Stops the heartbeat. No callback is called afterwards. */
-    stop: () => cancel(),
+    stop(): void {
+      isStopped = true;
+      cancel();
+    },
   };
 }
 
