@@ -6,6 +6,12 @@ import { createAuthority, issueCertificate } from '@synod/transport-ws/certifica
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readTlsFiles } from './security-files.js';
 
+// So that a check ends before the next fake timer fires.
+vi.mock('node:fs/promises', async (original) => {
+  const { statSync } = await import('node:fs');
+  return { ...(await original()), stat: async (...args: Parameters<typeof statSync>) => statSync(...args) };
+});
+
 let folder: string;
 beforeEach(() => {
   folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-files-'));
@@ -17,7 +23,7 @@ afterEach(() => {
 });
 
 describe('files of a certificate', () => {
-  it('are taken when they changed; what cannot be used is told and tried again until it can', () => {
+  it('are taken when they changed; what cannot be used is told and tried again until it can', async () => {
     const authority = createAuthority({ name: 'test', days: 1 });
     const files = { cert: path.join(folder, 'a.pem'), key: path.join(folder, 'a.key') };
     const write = (pair: { cert: string; key: string }): void => {
@@ -39,32 +45,32 @@ describe('files of a certificate', () => {
       () => take(read()),
       (reason) => refused.push(reason),
     );
-    vi.advanceTimersByTime(3 * renewalMs);
+    await vi.advanceTimersByTimeAsync(3 * renewalMs);
     expect([taken, refused]).toEqual([[], []]);
     const next = issue();
     write({ ...next, cert: `${next.cert}\n` });
     fits = false;
-    vi.advanceTimersByTime(2 * renewalMs);
+    await vi.advanceTimersByTimeAsync(2 * renewalMs);
     expect([taken, refused]).toEqual([[], ['the key does not fit', 'the key does not fit']]);
     fits = true;
-    vi.advanceTimersByTime(2 * renewalMs);
+    await vi.advanceTimersByTimeAsync(2 * renewalMs);
     expect(taken).toEqual([`${next.cert}\n`]);
     fs.rmSync(files.key);
-    vi.advanceTimersByTime(renewalMs);
+    await vi.advanceTimersByTimeAsync(renewalMs);
     expect(refused.at(-1)).toContain('--key cannot be read');
     stop();
-    vi.advanceTimersByTime(5 * renewalMs);
+    await vi.advanceTimersByTimeAsync(5 * renewalMs);
     expect(refused).toHaveLength(3);
   });
 
-  it('are taken if they changed after they were read, but before they were followed', () => {
+  it('are taken if they changed after they were read, but before they were followed', async () => {
     const files = { cert: path.join(folder, 'a.pem'), key: path.join(folder, 'a.key') };
     for (const file of Object.values(files)) fs.writeFileSync(file, 'old');
     const source = readTlsFiles(files, ['--cert', '--key'])?.source ?? expect.unreachable();
     fs.writeFileSync(files.cert, 'renewed');
     const renew = vi.fn();
     const stop = followFiles(source, renew, () => {});
-    vi.advanceTimersByTime(2 * renewalMs);
+    await vi.advanceTimersByTimeAsync(2 * renewalMs);
     stop();
     expect(renew).toHaveBeenCalledOnce();
   });

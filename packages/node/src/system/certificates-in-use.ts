@@ -2,6 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
@@ -195,7 +196,7 @@ export function readFiles<Content extends object>(
   files: readonly string[],
   read: () => Content,
 ): Content & { readonly source: FileSource<Content> } {
-  const source = { files, versions: versionsOf(files), read };
+  const source = { files, versions: files.map(stateOf).join(' '), read };
   return { ...read(), source };
 }
 
@@ -239,9 +240,14 @@ export function followFiles(
   onFailed: (reason: string) => void,
 ): () => void {
   let known = versions;
-  const timer = setInterval(() => {
-    const state = versionsOf(files);
-    if (state === known) return;
+  let isFollowing = true;
+  let checking: Promise<unknown> | undefined;
+  const check = async () => {
+    const states = [];
+    for (const file of files)
+      states.push(versionOf(await stat(file, { bigint: true }).catch(() => undefined)));
+    const state = states.join(' ');
+    if (state === known || !isFollowing) return;
     known = state;
     try {
       renew();
@@ -251,21 +257,26 @@ export function followFiles(
       known = '';
       onFailed(describeThrown(error));
     }
+  };
+  const timer = setInterval(() => {
+    checking ??= Promise.allSettled([check()]).then(() => (checking = undefined));
   }, renewalMs).unref();
-  return () => clearInterval(timer);
-}
-
-function versionsOf(files: readonly string[]): string {
-  return files.map(stateOf).join(' ');
+  return () => {
+    isFollowing = false;
+    clearInterval(timer);
+  };
 }
 
 function stateOf(file: string): string {
   try {
     // Without `bigint`, Node.js keeps the result in a buffer that `realpathSync` also reads. If the file is a pipe, the
     // next import would then not resolve symbolic links.
-    const { mtimeNs, size, ino } = fs.statSync(file, { bigint: true });
-    return `${mtimeNs}/${size}/${ino}`;
+    return versionOf(fs.statSync(file, { bigint: true }));
   } catch {
-    return 'missing';
+    return versionOf(undefined);
   }
+}
+
+function versionOf(stats: fs.BigIntStats | undefined): string {
+  return stats === undefined ? 'missing' : `${stats.mtimeNs}/${stats.size}/${stats.ino}`;
 }
