@@ -8,7 +8,7 @@
  * - Nodes of different epochs both report it.
  */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { parseNodeId } from '@synod/core/toolkit';
+import { parseNodeId, sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { NotLeaderError } from '../errors.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
@@ -30,8 +30,8 @@ export class Probes {
   readonly #node: ClusterNode<unknown>;
   readonly #loop: NodeLoop;
   readonly #addresses: AddressBook;
-  /** Earliest time of the next probe to each member; infinite while one is on its way. */
-  readonly #nextMs = new Map<NodeId, number>();
+  /** Members to which a probe is on its way, or whose next probe is not due yet. */
+  readonly #probed = new Set<NodeId>();
 
   /** Sends probes until the node ends. */
   constructor(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook) {
@@ -105,15 +105,15 @@ export class Probes {
       this.#addresses.keepIntroduced((peer) => connected.includes(peer) && isNeeded(peer));
     }
     for (const { id, address } of others)
-      if (address !== undefined && !connected.includes(id) && (this.#nextMs.get(id) ?? 0) <= loop.clock.now())
-        void this.#send(id, address);
+      if (address !== undefined && !connected.includes(id) && !this.#probed.has(id))
+        this.#send(id, address).catch(() => undefined);
   }
 
   async #send(peer: NodeId, address: string): Promise<void> {
     const loop = this.#loop;
-    loop.stayAwake();
+    const dueMs = loop.clock.now() + intervalMs;
     let pauseMs = answeredMs;
-    this.#nextMs.set(peer, Number.POSITIVE_INFINITY);
+    this.#probed.add(peer);
     try {
       await loop.platform.network?.askToJoin(address, this.#probeFor(peer), loop.ended);
     } catch (error) {
@@ -129,7 +129,11 @@ export class Probes {
       else if (error.code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
         loop.removal = new NotLeaderError(error.message, undefined);
     }
-    this.#nextMs.set(peer, loop.clock.now() + pauseMs);
+    // A node without a leader ticks often enough. The ticks of an idle one are further apart than the probes.
+    if (pauseMs === 0 && loop.leader === undefined) return void this.#probed.delete(peer);
+    await sleep(loop.clock, Math.max(pauseMs, dueMs - loop.clock.now()), loop.ended);
+    this.#probed.delete(peer);
+    if (!loop.hasEnded) this.#probeAll();
   }
 
   #probeFor(peer: NodeId): Probe {
