@@ -135,8 +135,10 @@ export class ClusterNode<Result> {
     this.#elections = new EarlyElections(loop, timing);
     this.members = new MemberService(loop, addresses, this.#retries);
     addresses.setMembership(loop.members.membership, loop.members.index);
-    peers.handle(methods.submit, (command) => this.#proposeForwarded(command, false));
-    peers.handle(methods.submitFreeing, (command) => this.#proposeForwarded(command, true));
+    for (const method of [methods.submit, methods.submitFreeing])
+      peers.handle(method, (command, _, timeoutMs) =>
+        this.#proposeForwarded(command, { timeoutMs, freesSpace: method === methods.submitFreeing }),
+      );
     loop.events.subscribe(({ event }) => this.#follow(event));
     this.admitted.then(
       () => {
@@ -192,6 +194,13 @@ export class ClusterNode<Result> {
   /** Whether clients should leave this node: no barrier has completed for some seconds, or only its disk is too full for writes. */
   get isBehind(): boolean {
     return this.#loop.progress.isBehind;
+  }
+
+  /** The field `isRemoved` of {@link ClusterNode.status}, which a member finds without collecting its status. */
+  get isRemoved(): boolean {
+    const { removal, members } = this.#loop;
+    const isMember = removal === undefined && members.membership.members.some(({ id }) => id === this.id);
+    return !isMember && this.status().isRemoved;
   }
 
   /**
@@ -595,8 +604,8 @@ export class ClusterNode<Result> {
     );
   }
 
-  #proposeForwarded(command: Uint8Array, freesSpace: boolean): Promise<Uint8Array> {
-    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, { freesSpace })).then(writeIndex);
+  #proposeForwarded(command: Uint8Array, options: SubmitOptions): Promise<Uint8Array> {
+    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, options)).then(writeIndex);
   }
 
   async #proposeSubmitted(command: Uint8Array, options: SubmitOptions): Promise<LogIndex> {

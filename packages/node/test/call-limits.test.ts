@@ -51,7 +51,7 @@ describe.each(engineNames)('%s', (engine) => {
         await expect(node.submit('text' as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
         await expect(node.submit(new Uint8Array(2 ** 23))).rejects.toMatchObject({ code: 'TOO_LARGE' });
         for (const call of calls) {
-          for (const wrong of [{ timeoutMs: Number.NaN }, { signal: 1 }, { timeout: 1 }])
+          for (const wrong of [{ timeoutMs: Number.NaN }, { signal: 1 }, { timeout: 1 }, { freesSpace: 'x' }])
             await expect(call(node, wrong as never)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
           await expect(call(node, { signal: AbortSignal.abort() })).rejects.toMatchObject({
             code: 'ABORTED',
@@ -76,6 +76,30 @@ describe.each(engineNames)('%s', (engine) => {
       expect(errors).toMatchObject(Array(6).fill({ effect }));
     },
   );
+
+  it('takes an infinite time limit for members too', async () => {
+    const { world, nodes } = await cluster();
+    for (const node of nodes) await world.ended(node.members.list({ timeoutMs: Number.POSITIVE_INFINITY }));
+  });
+
+  it('lets a forwarded command wait as long as its caller allows', async () => {
+    const { world, nodes } = await cluster();
+    const [disk, outcomes] = [deferred(), [] as unknown[]];
+    const followers = nodes.filter(({ isLeader }) => !isLeader);
+    for (const {
+      platform: { storage },
+    } of followers) {
+      const save = storage.save.bind(storage);
+      storage.save = (write) => disk.promise.then(() => save(write));
+    }
+    const calls = nodes.map((node) =>
+      node.submit(command, { timeoutMs: 30_000 }).catch((error) => outcomes.push(error)),
+    );
+    await world.pass(6000);
+    disk.resolve();
+    await world.ended(Promise.all(calls));
+    expect(outcomes).toEqual([]);
+  });
 
   it('ends submit at its time limit and at its signal while the leader evaluates it', async () => {
     const world = new Nodes(engine);

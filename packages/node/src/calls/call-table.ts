@@ -171,6 +171,10 @@ export function endError(what: string, end: CallEnd): SynodError {
 export function parseCallOptions<Options extends CallOptions>(options: Options): Options {
   const { signal, timeoutMs = 1 } = parseKnown(options, 'options', callOptionNames);
   checkSignal(signal);
+  if ('freesSpace' in options && typeof (options.freesSpace ?? false) !== 'boolean')
+    throw new InvalidArgumentError(
+      `freesSpace is ${describeValue(options.freesSpace)}: it must be true or false`,
+    );
   if (typeof timeoutMs === 'number' && timeoutMs > 0) return options;
   throw new InvalidArgumentError(`timeoutMs is ${describeValue(timeoutMs)}: it must be a number above 0`);
 }

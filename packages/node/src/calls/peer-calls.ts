@@ -13,7 +13,14 @@ import {
   type NodeId,
   SynodError,
 } from '@synod/core';
-import { describeThrown, onAbort, parseBytes, parseFunction, parseString } from '@synod/core/toolkit';
+import {
+  describeThrown,
+  onAbort,
+  parseBytes,
+  parseFunction,
+  parseString,
+  timerDelayMsMax,
+} from '@synod/core/toolkit';
 import { OverloadedError } from '../errors.js';
 import { payloadKinds } from '../loop/payloads.js';
 import type { Platform } from '../platform.js';
@@ -21,11 +28,17 @@ import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 
 /**
- * Answers a call. If it throws a SynodError, the caller gets its code, message and effect.
+ * Answers a call. If it throws a SynodError, the caller gets its code, message and effect. So a handler that
+ * has changed something must not pass on a later error whose effect is `none`.
  *
  * @param request - A view that is valid only until the handler returns or first waits, so copy what you keep.
+ * @param timeoutMs - The caller's time limit in milliseconds.
  */
-export type PeerCallHandler = (request: Uint8Array, from: NodeId) => Uint8Array | Promise<Uint8Array>;
+export type PeerCallHandler = (
+  request: Uint8Array,
+  from: NodeId,
+  timeoutMs: number,
+) => Uint8Array | Promise<Uint8Array>;
 
 interface OpenCall {
   readonly to: NodeId;
@@ -121,7 +134,9 @@ export class PeerCalls {
       parseString(method, 'method');
       parseBytes(request, 'the request');
       if (to === transport.local) {
-        const answer = this.#execute(method, request, to).then((bytes) => decode(checkAnswer(bytes)));
+        const answer = this.#execute(method, timeoutMs, new Uint8Array(request), to).then((bytes) =>
+          decode(checkAnswer(bytes)),
+        );
         const error = {
           what: `the call of ${method}`,
           effect: 'unknown',
@@ -133,6 +148,7 @@ export class PeerCalls {
       const writer = this.#begin(types.call, this.#start, number);
       writer.u32(this.#cluster);
       writer.string(method);
+      writer.varint(Math.ceil(Math.min(timeoutMs, timerDelayMsMax)));
       writer.raw(request);
       this.#send(to, number, writer.view());
       const ignoreSignal = onAbort(signal, () => this.#abort(number, signal?.reason));
@@ -236,7 +252,7 @@ export class PeerCalls {
     const { transport } = this.#platform;
     const outcome =
       reader.u32() === this.#cluster
-        ? this.#execute(reader.string(), reader.raw(reader.remaining), from)
+        ? this.#execute(reader.string(), reader.varint(), reader.raw(reader.remaining), from)
         : Promise.reject(retryable('IDENTITY_MISMATCH', `${transport.local} has other founding members`));
     outcome
       .then((answer) => {
@@ -255,10 +271,10 @@ export class PeerCalls {
       });
   }
 
-  #execute(method: string, request: Uint8Array, from: NodeId): Promise<Uint8Array> {
+  #execute(method: string, timeoutMs: number, request: Uint8Array, from: NodeId): Promise<Uint8Array> {
     const handler = this.#handlers.get(method);
     try {
-      if (handler !== undefined) return Promise.resolve(handler(request, from));
+      if (handler !== undefined) return Promise.resolve(handler(request, from, timeoutMs));
     } catch (error) {
       return Promise.reject(error);
     }

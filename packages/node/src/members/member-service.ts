@@ -12,7 +12,7 @@ import {
   type PeerHello,
   SynodError,
 } from '@synod/core';
-import { parseArray, parseInteger, parseKnown, parseNodeId, timerDelayMsMax } from '@synod/core/toolkit';
+import { parseArray, parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import { checkCall } from '../calls/call-table.js';
 import { limitWait } from '../calls/limit-wait.js';
 import type { Retries } from '../calls/retries.js';
@@ -175,19 +175,19 @@ export class MemberService {
   async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
     const what = 'the membership request';
     const { timeoutMs = defaultTimeoutMs, signal } = parseKnown(options, 'options', ['timeoutMs', 'signal']);
-    const limit = checkCall(what, { signal });
+    checkCall(what, options);
     const error = {
       what,
       effect: request.type === 'list' ? 'none' : 'unknown',
       advice: 'repeat it',
     } as const;
-    return await limitWait(this.#loop.clock, this.#repeat(request, timeoutMs, signal), limit, error);
+    return await limitWait(this.#loop.clock, this.#repeat(request, timeoutMs, signal), { signal }, error);
   }
 
   /** Repeats a request until the change is complete. */
   async #repeat(request: MemberRequest, timeoutMs: number, signal?: AbortSignal): Promise<MemberList> {
     const { clock } = this.#loop;
-    const endMs = clock.now() + parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+    const endMs = clock.now() + timeoutMs;
     let reason = '';
     let mayHaveEffect = false;
     for (let next = request; clock.now() < endMs; await this.#retries.pause(pauseMs)) {
