@@ -48,7 +48,8 @@ function ignoreWriteErrors(output: Output): void {
 /**
  * Runs a dynamic import only while file descriptors are free, because Node.js never repeats an import that has failed.
  *
- * @param what - Names the code. Once it is loaded, later calls with this name need no descriptors.
+ * @param what - Names the code. Once it is loaded, later calls with this name need no descriptors. Two packages must
+ * not share a name, because each has to find the code by itself.
  * @param descriptors - How many files the import may open at once.
  * @throws SynodError `SYSTEM_REFUSED`, which is retryable unless the descriptors ran out during the import.
  */

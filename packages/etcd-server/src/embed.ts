@@ -11,7 +11,10 @@ import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
 export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
   return await limitTask({ what: 'embed', options }, limits, async (signal) => {
     // Loaded here, so that `startEtcd` does not pay for the telemetry.
-    const { openEmbeddedStore } = await loadCode('the store', () => import('./host/embedded-store.js'));
+    const { openEmbeddedStore } = await loadCode(
+      'the embedded store',
+      () => import('./host/embedded-store.js'),
+    );
     return await openEmbeddedStore(options, signal);
   });
 }

@@ -22,7 +22,7 @@ import {
 import { isLoopback } from '@synod/node/system';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';
-import { createRequestHandler, parseTokens } from '../http/request-handler.js';
+import { parseTokens } from '../http/token-option.js';
 import { countCalls } from './call-traffic.js';
 import type { ClientPortOptions } from './client-port.js';
 import { ClosingTogether } from './closing-together.js';
@@ -184,9 +184,12 @@ function operatorCalls(node: ClusterNode<unknown>, observer: StoreObserver) {
     metrics: (limits) => limitCall(node, 'metrics', limits, () => observer.metrics()),
     recording: (range, limits) => limitCall(node, 'recording', limits, () => observer.recording(range)),
     requestHandler: (given, limits) =>
-      limitCall(node, 'requestHandler', limits, async () => createRequestHandler(observer, given)),
+      limitCall(node, 'requestHandler', limits, async () => {
+        const code = await loadCode('the routes of the store', () => import('../http/request-handler.js'));
+        return code.createRequestHandler(observer, given);
+      }),
     async backup(file, limits) {
-      const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+      const load = () => loadCode('the backups of the store', () => import('@synod/node/backup'));
       const { saveBackup } = await limitCall(node, 'the backup', limits, load);
       await saveBackup(node, file, limits);
     },

@@ -125,7 +125,7 @@ export class StoreHost {
   /** Resolves when this node knows that its removal is committed. */
   async removed(): Promise<void> {
     const { node } = this.opened();
-    await new Promise<void>((resolve) => node.every(checkMs, () => node.status().isRemoved && resolve()));
+    await new Promise<void>((resolve) => node.every(checkMs, () => node.isRemoved && resolve()));
   }
 
   /** Stops the node and drops its connections, as a crash does. The port is kept, and the host can be opened again. */

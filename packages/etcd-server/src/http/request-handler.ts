@@ -9,6 +9,7 @@ import { HttpRequest } from './http-request.js';
 import { operatorRoutes } from './operator-routes.js';
 import { applicationErrorOf, RestError } from './rest-errors.js';
 import { findRoute, sendAnswer, sendError } from './routes.js';
+import { parseTokens } from './token-option.js';
 
 /** Options of a request handler. */
 export interface HandlerOptions {
@@ -30,7 +31,6 @@ export interface HandlerOptions {
  */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
 
-const tokenLengthMin = 16;
 /** The only bodies are descriptions of one member. */
 const bodyBytesMax = 16 * 1024;
 const bodiesBytesMax = 64 * bodyBytesMax;
@@ -80,18 +80,6 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
 function parsePath(path: unknown): string {
   if (typeof path === 'string' && /^(\/[\w.~-]+)*\/?$/.test(path)) return path.replace(/\/$/, '');
   throw new InvalidArgumentError(`path is ${describeValue(path)}: it must be a path such as /ops`);
-}
-
-/** Checks a token for HTTP requests, or a list of them. `name` is the name of the option. */
-export function parseTokens(token: unknown, name: string): readonly string[] {
-  const tokens: readonly unknown[] = Array.isArray(token) ? token : [token];
-  const isValid = (each: unknown): each is string =>
-    typeof each === 'string' && each.length >= tokenLengthMin && /^[!-~]+$/.test(each);
-  if (tokens.every(isValid)) return tokens;
-  // The value is left out, because it is a secret.
-  throw new InvalidArgumentError(
-    `${name} must be a string of at least ${tokenLengthMin} ASCII characters without spaces, or a list of them: create one with "openssl rand -hex 16"`,
-  );
 }
 
 function targetBelow(base: string, incoming: IncomingMessage): string {

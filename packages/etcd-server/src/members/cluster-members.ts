@@ -168,6 +168,7 @@ export class ClusterMembers {
   /** On the leader, promotes the connected learners that were added as voters. Called periodically. */
   tick(): void {
     if (!this.#node.isLeader || this.#isPromoting) return;
+    if (![this.#node, ...this.#node.knownPeers()].some(({ id }) => this.awaitsVote(id))) return;
     this.#isPromoting = true;
     // A promotion fails while the learner has not caught up. The next tick tries again.
     const end = () => {
