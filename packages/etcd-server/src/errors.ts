@@ -1,7 +1,7 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
 import { isSynodError, type SynodError } from '@synod/core';
-import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { diskFullMessage, RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
 const errors = {
   emptyKey: [status.invalidArgument, 'key is not provided'],
@@ -13,8 +13,7 @@ const errors = {
   compacted: [status.outOfRange, 'mvcc: required revision has been compacted'],
   futureRev: [status.outOfRange, 'mvcc: required revision is a future revision'],
   noSpace: [status.resourceExhausted, 'mvcc: database space exceeded'],
-  // etcd has no such error, because a full disk ends it. The text tells a client that it may ask another member.
-  diskFull: [status.resourceExhausted, 'disk full: mvcc: database space exceeded'],
+  diskFull: [status.resourceExhausted, diskFullMessage],
   leaseNotFound: [status.notFound, 'requested lease not found'],
   leaseExist: [status.failedPrecondition, 'lease already exists'],
   leaseTTLTooLarge: [status.outOfRange, 'too large lease TTL'],

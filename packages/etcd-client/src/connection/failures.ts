@@ -3,7 +3,7 @@
 import type { Effect } from '@synod/core';
 import { EtcdError, type EtcdErrorCode } from '../errors.js';
 import type { Channel } from '../wire/channel.js';
-import { frozenMessage, type RpcError, status } from '../wire/rpc.js';
+import { diskFullMessage, frozenMessage, type RpcError, status } from '../wire/rpc.js';
 
 /** The meaning of a failed attempt. */
 export interface Verdict {
@@ -43,7 +43,7 @@ export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
     return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
   // etcd can apply the write that fills its database, and still report this error. Synod refuses first if a disk is full.
   if (message.endsWith('database space exceeded'))
-    return { remedy: 'none', isDefinite: message.startsWith('etcdserver: disk full'), code: 'NO_SPACE' };
+    return { remedy: 'none', isDefinite: message.endsWith(diskFullMessage), code: 'NO_SPACE' };
   return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE', keepsConnection };
 }
 

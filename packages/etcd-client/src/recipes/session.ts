@@ -37,7 +37,10 @@ const renewAt = 0.25;
 const giveUpAt = 0.9;
 /** Most locks are released within this many milliseconds, and need no watch. */
 const watchAfterMs = 50;
-/** Nor do the waiters of a queue that moves fast. Each checks its key before it takes the lock. */
+/**
+ * How long a waiter for a lock delays the watch of its own key, in milliseconds, so that a short wait needs none. This is safe,
+ * because a waiter checks that its key exists before it takes the lock.
+ */
 const shortWaitMs = 250;
 /** Why a lease with a key is lost. */
 export const keyDeleted = 'its key was deleted, or its lease was revoked';

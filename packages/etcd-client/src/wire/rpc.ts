@@ -24,6 +24,9 @@ export const status = {
 /** Describes a frozen store. gRPC has no status code for that, so clients recognize this text. */
 export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
 
+/** Refuses a write before it is proposed, so a client may ask another member. etcd has no such error, because a full disk ends it. */
+export const diskFullMessage = 'disk full: mvcc: database space exceeded';
+
 /** A failed call. The client receives the code and the message. */
 export class RpcError extends Error {
   override readonly name = 'RpcError';

@@ -244,7 +244,12 @@ export class LeaseExpiry {
     this.#isTakingOver = false;
   }
 
-  /** Deducts the time that leases have used under the previous token. Renewals do not wait for this. */
+  /**
+   * Asks the previous leader how much of its TTL each lease has used, and moves the deadlines earlier to match. A lease that
+   * was renewed since the takeover keeps its deadline, so renewals need not wait for the answer.
+   *
+   * @param previous - The fencing token of the previous leader.
+   */
   async #continueFrom(previous: string): Promise<void> {
     const [timers, startMs] = [this.#timers, this.#takeoverMs];
     this.#handovers++;
