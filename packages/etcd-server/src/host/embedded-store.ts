@@ -69,8 +69,13 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
 
 /** See `embedShared`. */
 export async function openSharedStore(options: EmbedOptions, signal?: AbortSignal): Promise<SharedStore> {
-  settingsOf(options);
-  return await shareStore(options, (given, limit) => openStore(given, limit, { isShared: true }), signal);
+  const settings = settingsOf(options);
+  return await shareStore(
+    options,
+    settings,
+    (given, limit) => openStore(given, limit, { isShared: true }),
+    signal,
+  );
 }
 
 /** Refuses unknown options, and wrong values of settings. */
@@ -133,7 +138,7 @@ async function openStore(
   const { node, server } = host.opened();
   const leases = new ProcessLeases(server.backend.kv);
   direct = { ...host.opened(), leases };
-  if (isShared) void revokeOfEnded(options.directory, leases, node.ended);
+  if (isShared) revokeOfEnded(options.directory, leases, node);
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
   const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));

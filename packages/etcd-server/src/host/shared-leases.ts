@@ -1,23 +1,23 @@
 /**
- * The leases of the processes that share a node. The ids of each client begin with a random number, and a file with that name
- * identifies its process. The node revokes the leases of a process that the kernel reports as ended. Without the file, or if
+ * The leases of the processes that share a node. The ids of each process begin with a random number, and a file with that name
+ * identifies the process. The node revokes the leases of a process that the kernel reports as ended. Without the file, or if
  * the process cannot be seen, they expire as any others.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { join } from 'node:path';
 import { ownerOnly } from '@synod/core/toolkit';
 import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/wire';
+import type { ClusterNode } from '@synod/node';
 import { processTable } from '@synod/node/internal';
 import type { ProcessLeases } from './process-leases.js';
 
-/** An id has a fixed bit, the number of the client, and a counter. It is less than those of `process-leases.ts`. */
-const bits = { client: 32n, counter: 26n };
+/** An id has a fixed bit, the number of the process, and a counter. It is less than those of `process-leases.ts`. */
+const bits = { process: 32n, counter: 26n };
 const folderName = 'clients';
 const checkMs = 500;
 
-/** Chooses the lease ids of one client. */
+/** Chooses the lease ids of one process. */
 export class SharedLeases {
   readonly #name = randomBytes(4).toString('hex');
   #nextId = prefixOf(this.#name) << bits.counter;
@@ -40,22 +40,20 @@ export class SharedLeases {
     };
   }
 
-  /** Writes the file into the node's directory. Never rejects, because a full disk must not prevent the start. */
+  /** Writes the file into the node's directory, unless it exists. Never rejects, because a full disk must not prevent the start. */
   async register(directory: string): Promise<void> {
     const folder = join(directory, folderName);
     await mkdir(folder, { recursive: true, mode: ownerOnly.directory })
-      .then(() => writeFile(join(folder, this.#name), processTable.own(), { mode: ownerOnly.file }))
+      .then(() =>
+        writeFile(join(folder, this.#name), processTable.own(), { mode: ownerOnly.file, flag: 'wx' }),
+      )
       .catch(() => {});
   }
 }
 
-/** Revokes the leases of processes that have ended, until the signal is aborted. What fails is tried again. */
-export async function revokeOfEnded(
-  directory: string,
-  leases: ProcessLeases,
-  signal: AbortSignal,
-): Promise<void> {
-  const folder = resolve(directory, folderName);
+/** Revokes the leases of processes that have ended, while the node runs. What fails is tried again. */
+export function revokeOfEnded(directory: string, leases: ProcessLeases, node: ClusterNode<unknown>): void {
+  const folder = join(directory, folderName);
   // Each file is read once, because a read wakes the application's thread several times.
   const identities = new Map<string, string>();
   const check = async (name: string) => {
@@ -66,16 +64,26 @@ export async function revokeOfEnded(
     if (isRunning) return;
     const prefix = prefixOf(name);
     if (isRunning === false) await leases.revokeAll((id) => id >> bits.counter === prefix);
-    await rm(join(folder, name));
+    await rm(join(folder, name), { force: true });
     identities.delete(name);
   };
-  while (!signal.aborted) {
+  let listedAt: number | undefined;
+  const checkAll = async () => {
+    const { appliedIndex } = node;
+    // A process writes its file before it asks for a lease, so no new file matters until the log has grown.
+    const names = appliedIndex === listedAt ? undefined : await readdir(folder).catch(() => undefined);
+    if (names !== undefined) listedAt = appliedIndex;
     // One at a time, so that a disk that hangs occupies only one thread of the pool.
-    for (const name of await readdir(folder).catch(() => [])) await check(name).catch(() => {});
-    await sleep(checkMs, undefined, { signal, ref: false }).catch(() => {});
-  }
+    for (const name of names ?? [...identities.keys()]) await check(name).catch(() => (listedAt = undefined));
+  };
+  let checking: Promise<void> | undefined;
+  const start = () => {
+    checking ??= checkAll().finally(() => (checking = undefined));
+  };
+  start();
+  node.every(checkMs, start);
 }
 
 function prefixOf(name: string): bigint {
-  return (1n << bits.client) | BigInt(`0x${name}`);
+  return (1n << bits.process) | BigInt(`0x${name}`);
 }

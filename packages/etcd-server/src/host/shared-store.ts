@@ -4,31 +4,38 @@
  */
 import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
-import { connect as connectTcp } from 'node:net';
+import { connect as connectTcp, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { describeThrown, parseInteger, parseObject } from '@synod/core/toolkit';
+import { describeThrown, parseInteger } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, openChannels } from '@synod/etcd-client/wire';
+import type { NodeSettings } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import { ListenError } from '../http/listeners.js';
 import { SharedLeases } from './shared-leases.js';
+import { checkForTakeover, copyOptions } from './shared-options.js';
 
-/** Pauses before a process looks for the node again, in milliseconds. */
-const pauseMs = { usual: 250, afterFailure: 5000 };
+/** Pauses before a process looks for the node again, in milliseconds. They double from `first` to `usual`. */
+const pauseMs = { first: 10, usual: 250, afterFailure: 5000 };
 /** How long the process that has the port may take to create its first file, in milliseconds. */
 const firstFileMsMax = 30_000;
+/** One for all calls, so that a process leaves only one file, however often it opens and closes. */
+let ownLeases: SharedLeases | undefined;
 
 /** Connects to the machine's node, and runs it whenever no other process does. */
 export async function shareStore(
-  options: EmbedOptions,
+  given: EmbedOptions,
+  settings: NodeSettings,
   openStore: (options: EmbedOptions, signal?: AbortSignal) => Promise<EmbeddedStore>,
   starting?: AbortSignal,
 ): Promise<SharedStore> {
-  const { host, port } = localAddressOf(parseObject(options, 'options').serve);
+  const options = copyOptions(given);
+  const { host, port } = localAddressOf(options.serve);
   const [token] = [options.serve?.token].flat();
-  const leases = new SharedLeases();
+  ownLeases ??= new SharedLeases();
+  const leases = ownLeases;
   const channels = openChannels(`${host.includes(':') ? `[${host}]` : host}:${port}`);
   const client = createClient(
     channels.map((channel) => leases.wrap(channel)),
@@ -40,6 +47,7 @@ export async function shareStore(
   const tryOpen = (limit?: AbortSignal) =>
     openStore(options, limit).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
   let store = await tryOpen(starting);
+  if (store === undefined) await checkForTakeover(options, settings);
   const endMs = performance.now() + firstFileMsMax;
   // Otherwise the client would use the store of another application, until that one stops.
   while (store === undefined) {
@@ -51,15 +59,24 @@ export async function shareStore(
         `serve.port ${port} is in use, but not by a node with the directory ${options.directory}: give each application a port of its own`,
       );
     await pause(pauseMs.usual);
-    if (!(await isListening(host, port))) store = await tryOpen(starting);
+    const socket = await tryConnect(host, port);
+    socket?.destroy();
+    if (socket === undefined) store = await tryOpen(starting);
   }
   await leases.register(options.directory);
+  // The caller may have stopped waiting, and could then never close the node.
+  if (starting?.aborted) await store?.close();
+  starting?.throwIfAborted();
   const takeTurns = async () => {
-    while (!signal.aborted) {
+    for (let delayMs = pauseMs.first; !signal.aborted; delayMs = Math.min(2 * delayMs, pauseMs.usual)) {
       try {
         if (store !== undefined) await Promise.race([store.failed, once(signal, 'abort')]);
-        else if (!(await isListening(host, port)) && !signal.aborted) store = await tryOpen(signal);
-        await pause(pauseMs.usual);
+        else {
+          const connectedMs = await stayConnected(host, port, signal);
+          if (connectedMs === undefined) store = await tryOpen(signal);
+          else if (connectedMs > pauseMs.usual) delayMs = pauseMs.first;
+        }
+        await pause(delayMs);
       } catch (error) {
         if (signal.aborted) return;
         warn(`this process cannot run the node ${options.id}, and tries again: ${describeThrown(error)}`);
@@ -112,12 +129,24 @@ async function isUnused(directory: string): Promise<boolean> {
   );
 }
 
-async function isListening(host: string, port: number): Promise<boolean> {
+/** Holds a connection to the node until it ends. Returns how many milliseconds it lasted, or `undefined` if nothing listens. */
+async function stayConnected(host: string, port: number, signal: AbortSignal): Promise<number | undefined> {
+  const socket = await tryConnect(host, port);
+  if (socket === undefined) return undefined;
+  const startMs = performance.now();
+  // HTTP/2, because a node that shuts down ends such a connection at once, but waits for a silent one.
+  const { connect } = process.getBuiltinModule('node:http2');
+  const session = connect('http://localhost', { createConnection: () => socket }).on('error', () => {});
+  await once(socket, 'close', { signal }).catch(() => {});
+  session.destroy();
+  socket.destroy();
+  return performance.now() - startMs;
+}
+
+async function tryConnect(host: string, port: number): Promise<Socket | undefined> {
   const socket = connectTcp({ host, port }).on('error', () => {});
-  return await once(socket, 'connect', { signal: AbortSignal.timeout(pauseMs.afterFailure) })
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
+  return await once(socket, 'connect', { signal: AbortSignal.timeout(pauseMs.afterFailure) }).then(
+    () => socket,
+    () => void socket.destroy(),
+  );
 }

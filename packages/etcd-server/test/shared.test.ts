@@ -1,0 +1,76 @@
+/** Several calls of `embedShared` in this process. */
+import { existsSync, readdirSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { openSharedStore } from '../src/host/embedded-store.js';
+import { SharedLeases } from '../src/host/shared-leases.js';
+
+vi.mock('node:fs/promises', { spy: true });
+afterAll(cleanUp);
+afterEach(() => void vi.restoreAllMocks());
+const patience = { timeout: 10_000 };
+const newOptions = async () => ({
+  id: 'n1',
+  directory: await temporaryDirectory('shared'),
+  serve: { port: await reservePorts() },
+});
+
+it('takes the node over with the options and the working directory of the call', async () => {
+  const [{ directory, serve }, elsewhere] = [await newOptions(), await temporaryDirectory('shared')];
+  const options = {
+    id: 'n1',
+    directory: 'data',
+    serve,
+    backupDirectory: 'backups',
+    monitoring: { record: { directory: 'records' } },
+  };
+  const cwd = vi.spyOn(process, 'cwd').mockReturnValue(directory);
+  await using first = await openSharedStore(options);
+  await using second = await openSharedStore(options);
+  await first.client.keys('k/').put('a', 1);
+  cwd.mockReturnValue(elsewhere);
+  serve.port = 0;
+  await first.close();
+  expect(await second.client.keys('k/').get('a')).toMatchObject({ value: 1 });
+  expect(readdirSync(elsewhere)).toEqual([]);
+});
+
+it('closes its node if the start is aborted in its last step', async () => {
+  const [options, starting] = [await newOptions(), new AbortController()];
+  vi.spyOn(SharedLeases.prototype, 'register').mockImplementationOnce(async () => starting.abort());
+  await expect(openSharedStore(options, starting.signal)).rejects.toThrow('aborted');
+  await using next = await openSharedStore(options);
+  expect(next.store).toBeDefined();
+});
+
+it('refuses wrong options while another call runs the node', async () => {
+  const options = await newOptions();
+  await using _first = await openSharedStore(options);
+  await vi.waitUntil(() => existsSync(join(options.directory, 'members.json')), patience);
+  for (const [wrong, message] of [
+    [{ id: 'n2' }, 'is the directory of n1'],
+    [{ cluster: 'other' }, 'belongs to cluster synod'],
+    [{ engine: 'paxos' }, 'raft wrote the log'],
+    [{ peers: { n2: 'ws://127.0.0.1:2' } }, 'no address for n1'],
+    [{ peers: { n1: 'ws://127.0.0.1:1', n2: 'nonsense' } }, 'the address of n2'],
+  ] as const)
+    await expect(openSharedStore({ ...options, ...wrong })).rejects.toThrow(message);
+});
+
+it('has one file for a process, and polls neither the port nor the directory', async () => {
+  const options = await newOptions();
+  await using _first = await openSharedStore(options);
+  await using _second = await openSharedStore(options);
+  await (await openSharedStore(options)).close();
+  expect(readdirSync(join(options.directory, 'clients'))).toHaveLength(1);
+  const spies = [vi.spyOn(Socket.prototype, 'connect'), vi.mocked(readdir)];
+  await vi.waitFor(async () => {
+    for (const spy of spies) spy.mockClear();
+    await sleep(600);
+    for (const spy of spies) expect(spy).not.toHaveBeenCalled();
+  }, patience);
+});
