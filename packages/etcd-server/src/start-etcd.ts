@@ -43,19 +43,20 @@ export interface Etcd {
   /** The nodes, in the order of their first start. Removed nodes keep their position. */
   readonly nodes: readonly EtcdNode[];
   /**
-   * Returns the leader, waiting for an election if necessary. Rejects if no running node knows a leader within 10
-   * seconds.
+   * Returns the leader, waiting for an election if necessary. Rejects if no running node knows a leader within
+   * `limits.timeoutMs`, by default 10 seconds.
    */
-  leader(): Promise<EtcdNode>;
+  leader(limits?: CallOptions): Promise<EtcdNode>;
   /**
    * Starts one more node, and resolves when it serves clients. If a client has added a member with `MemberAdd` that has
    * not started yet, the node becomes that member. Otherwise it is added as a voter. To remove, update or promote a
    * member, use the client's API.
    *
    * @param name - As in etcd, a member gets its name when it starts, because `MemberAdd` has none. Default: `n` and a number.
+   * @param limits - Time limit and signal. An addition that has begun continues after `TIMED_OUT` or `ABORTED`.
    * @throws RpcError when the cluster refuses the addition, for example because a voter is stopped.
    */
-  addNode(name?: string): Promise<EtcdNode>;
+  addNode(name?: string, limits?: CallOptions): Promise<EtcdNode>;
   /** Stops all nodes and discards the data. */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
@@ -175,12 +176,22 @@ class Cluster implements Etcd {
     await Promise.all(this.nodes.map(({ running }) => running?.node.barrier()));
   }
 
-  async leader(): Promise<Node> {
-    for (
-      const endMs = realClock.now() + leaderTimeoutMs;
-      realClock.now() < endMs;
-      await sleep(realClock, 10)
-    ) {
+  leader(limits?: CallOptions): Promise<Node> {
+    const task = { what: 'the wait for a leader', effect: 'none', clock: realClock } as const;
+    return limitTask(task, limits, (signal) => this.#findLeader(signal, limits));
+  }
+
+  addNode(name?: string, limits?: CallOptions): Promise<EtcdNode> {
+    return limitTask({ what: 'addNode', clock: realClock }, limits, async (signal) => {
+      if (name !== undefined) parseString(name, 'name');
+      return await this.#add(await this.#findLeader(signal, limits), name);
+    });
+  }
+
+  async #findLeader(signal: AbortSignal, { timeoutMs }: CallOptions = {}): Promise<Node> {
+    const endMs = timeoutMs === undefined ? realClock.now() + leaderTimeoutMs : Infinity;
+    for (; realClock.now() < endMs; await sleep(realClock, 10)) {
+      signal.throwIfAborted();
       if (this.isClosed) throw new ClosedError('the cluster');
       const leader = this.nodes.find(({ running }) => running?.node.isLeader);
       if (leader !== undefined) return leader;
@@ -188,9 +199,8 @@ class Cluster implements Etcd {
     throw new NotReadyError(`no leader was elected in ${leaderTimeoutMs} ms: start a majority of the nodes`);
   }
 
-  async addNode(name?: string): Promise<EtcdNode> {
-    if (name !== undefined) parseString(name, 'name');
-    const members = (await this.leader()).running?.server.members;
+  async #add(leader: Node, name: string | undefined): Promise<EtcdNode> {
+    const members = leader.running?.server.members;
     if (members === undefined) throw new ClosedError('the leader');
     const waiting = members.list().find(({ ID }) => !this.nodes.some(({ id }) => id === nodeIdOf(ID)));
     const memberId = waiting?.ID ?? (await members.add([peerUrlOf(this.nodes.length)], false));
