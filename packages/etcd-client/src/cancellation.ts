@@ -1,6 +1,6 @@
 /** Signals and time limits: the options that carry them, and waits that obey them. */
 import { checkSignal, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/toolkit';
-import { EtcdError } from './errors.js';
+import { abortError, EtcdError } from './errors.js';
 
 /** Options of every operation that waits for the store. */
 export interface CallOptions {
@@ -66,6 +66,34 @@ export class Scope {
   end(reason: unknown = 'ended'): void {
     for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
     this.#controller.abort(reason);
+  }
+}
+
+/** The limits of a call that has several steps. Its time starts at the construction. */
+export class Deadline {
+  readonly #signal: AbortSignal | undefined;
+  readonly #timeoutMs: number;
+  readonly #endMs: number;
+
+  constructor({ signal, timeoutMs }: CallOptions, defaultMs: number) {
+    this.#signal = signal;
+    this.#timeoutMs = timeoutMs ?? defaultMs;
+    this.#endMs = performance.now() + this.#timeoutMs;
+  }
+
+  /** The options for the next call to the store. */
+  get remaining(): CallOptions {
+    return { signal: this.#signal, timeoutMs: Math.max(1, Math.ceil(this.#endMs - performance.now())) };
+  }
+
+  /** Waits for the application's schema, which cannot be interrupted. Rejects with `TIMED_OUT` or `ABORTED` at the limits. */
+  async validated<Value>(validation: Promise<Value>): Promise<Value> {
+    const wrapped = validation.then((value) => ({ value }));
+    const result = await waitAtMost(this.#endMs - performance.now(), this.#signal, wrapped);
+    if (this.#signal?.aborted) throw abortError(this.#signal);
+    // No timer fires while a schema blocks the thread.
+    if (result !== undefined && performance.now() <= this.#endMs) return result.value;
+    throw new EtcdError('TIMED_OUT', `a value was not validated within ${this.#timeoutMs} ms`);
   }
 }
 

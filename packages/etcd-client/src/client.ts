@@ -71,6 +71,7 @@ export interface Client extends AsyncDisposable {
    *
    * @param work - Must stop when the signal of its lock is aborted.
    * @returns What the work returns. Rejects with what it throws, and with `SESSION_LOST` if it returns after the lock was lost.
+   * An `EtcdError` from the work keeps its code, but has the effect `unknown`, because a part of the work has run.
    * @example
    * ```ts
    * await client.withLock('restock', ({ guard }) => stock.put('pears', 9, { when: [guard] }));
@@ -112,7 +113,7 @@ export interface Client extends AsyncDisposable {
    * @param expression - Minute, hour, day, month and weekday, or six fields that begin with the second. If processes give
    * different ones, all follow the process that has changed it last, while that lives.
    * @param work - Should stop when its signal is aborted. The run lasts until the promise that it returns settles.
-   * @returns Resolves when the store has the schedule, or after two seconds without an answer: it then starts when the store
+   * @returns Resolves when the store has the schedule, or after `options.timeoutMs` without an answer: it then starts when the store
    * is back. Rejects at once if the expression is wrong.
    * @example
    * ```ts
@@ -132,7 +133,7 @@ export interface Client extends AsyncDisposable {
    * @param parts - Up to 10,000 names, such as those of mailboxes, tenants or partitions.
    * @param work - Called for each part that this process gets, which it owns until the signal is aborted. The part moves only
    * after the returned promise has settled. Work that throws is called again after one to ten seconds.
-   * @returns Resolves when this process has joined, or after two seconds without an answer: it then joins when the store is back.
+   * @returns Resolves when this process has joined, or after `options.timeoutMs` without an answer: it then joins when the store is back.
    * @example
    * ```ts
    * await client.share('mailboxes', mailboxIds, (mailbox, { signal }) => pollUntilAborted(mailbox, signal));
@@ -157,7 +158,7 @@ export interface Client extends AsyncDisposable {
   /**
    * Ends all watches, mirrors and registrations, and aborts the signals of all locks, jobs and sessions. It then keeps renewing
    * them and waits for their holders, whose calls still work. Last, it revokes the sessions and disconnects, which takes at
-   * most three more seconds. `await using` calls it.
+   * most three more seconds, or half a second after the limit in `options`. `await using` calls it.
    *
    * @example
    * ```ts

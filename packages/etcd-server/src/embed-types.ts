@@ -59,7 +59,8 @@ export interface EmbeddedStore extends ApplicationNode {
    * most 30 seconds, for other nodes that are doing the same and need a majority. Then it transfers the leadership if
    * this node leads, completes the requests in flight, and closes the node.
    *
-   * @param options - Limits the wait for the holders.
+   * @param options - Limits the waits for the holders, for other nodes and for a majority. The transfer and the closing of the
+   * files are not cut short, so the directory is free when the call resolves.
    * @throws SynodError `TIMED_OUT` if the disk hangs for 15 seconds after that wait.
    */
   close(options?: CloseOptions): Promise<void>;

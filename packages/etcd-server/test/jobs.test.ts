@@ -440,3 +440,74 @@ it('wrong arguments are refused', async () => {
   await expect(client.share('parts', 'abc', () => {})).rejects.toThrow('a list of names');
   await expect(client.keys('a').put('b', 1, { ttlMs: 60 })).rejects.toThrow('ttlMs is 60');
 });
+
+it.each(['TIMED_OUT', 'ABORTED'])(
+  'calls with a slow schema end with %s, and write nothing later',
+  async (code) => {
+    const client = open();
+    const validate = (value: unknown) => sleep(2).then(() => ({ value }));
+    const [plain, slow] = [client.keys('k/'), client.keys('k/', { '~standard': { validate } })];
+    const revision = await plain.put('a', 1);
+    const controller = new AbortController();
+    setTimeout(() => controller.abort(), 150);
+    const limits = code === 'ABORTED' ? { signal: controller.signal } : { timeoutMs: 150 };
+    const errors: unknown[] = [];
+    const calls = [
+      slow.get('a', limits),
+      slow.put('b', 1, limits),
+      slow.update('a', () => 2, limits),
+      slow.update('c', () => 2, limits),
+      slow.list(limits)[Symbol.asyncIterator]().next(),
+      slow.mirror(limits),
+      client.txn({ write: [slow.putting('d', 1)] }, limits),
+    ];
+    for (const call of calls) call.catch((error: unknown) => errors.push(error));
+    await pass(0.4);
+    expect(errors).toMatchObject(calls.map(() => ({ code, effect: 'none' })));
+    await pass(5);
+    expect(await plain.revision()).toBe(revision);
+  },
+);
+
+it("withLock does not call failed work ineffective, and passes on the application's own errors", async () => {
+  const [client, own] = [open(), new Error('a bug')];
+  const work = () => client.keys('k/').get('a', { signal: AbortSignal.abort() });
+  await expect(client.withLock('job', work)).rejects.toMatchObject({
+    code: 'ABORTED',
+    effect: 'unknown',
+    cause: { effect: 'none' },
+  });
+  await expect(client.withLock('job', () => Promise.reject(own))).rejects.toBe(own);
+});
+
+it('releases, jobs and close stop waiting at their limits, and a release continues', async () => {
+  const [link, limits, ended] = [{ isCut: false }, { timeoutMs: 100 }, vi.fn()];
+  const [client, other] = [open(link), open(link)];
+  const lock = await client.lock('job', { ttlMs: 600_000 });
+  const closables = [
+    await client.session(),
+    await client.register('api', { address: 'a:1' }),
+    await client.share('parts', [], () => {}),
+    other,
+  ];
+  await other.session();
+  link.isCut = true;
+  const calls = [
+    lock.release({ signal: AbortSignal.abort() }),
+    ...closables.map((each) => each.close(limits)),
+    client.schedule('late', '@daily', note, limits),
+    client.share('late', [], () => {}, limits),
+  ];
+  for (const call of calls) void call.then(ended);
+  await pass(0.7);
+  expect(ended).toHaveBeenCalledTimes(calls.length);
+  link.isCut = false;
+  await pass(2);
+  expect(await client.tryLock('job')).toBeDefined();
+});
+
+it('leader and addNode take limits', async () => {
+  await etcd.nodes[0]?.stop();
+  await expect(etcd.leader({ timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+  await expect(etcd.addNode('n2', { timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
+});

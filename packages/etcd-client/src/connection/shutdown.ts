@@ -7,7 +7,7 @@
  * 4. All calls are cancelled, and the renewals end. A lock that is still held expires.
  */
 import { type Deferred, deferred, onAbort } from '@synod/core/toolkit';
-import { parseOptions, Scope, waitAtMost } from '../cancellation.js';
+import { type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import { EtcdError } from '../errors.js';
 import type { ClientSettings } from './settings.js';
 
@@ -15,10 +15,10 @@ import type { ClientSettings } from './settings.js';
 export interface CloseOptions {
   /**
    * Maximum time to wait for the holders of locks, in milliseconds. Default: no limit for the work of `lead` and
-   * `withLock`, and the client's `timeoutMs` for the `release` of other locks.
+   * `withLock`, and the client's `timeoutMs` for the `release` of other locks. After it, the store has half a second to confirm releases.
    */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait for the holders of locks. */
+  /** Ends the wait as `timeoutMs` does. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -31,8 +31,8 @@ interface Holder {
   readonly ended: Deferred<void>;
 }
 
-/** How long `close` waits for the store. */
-const cleanUpMsMax = 3000;
+/** How long `close` waits for the store: at most, and once the caller's limit has passed. */
+const cleanUpMs = { most: 3000, afterLimit: 500 };
 
 /** Closes one client. */
 export class Shutdown {
@@ -100,18 +100,20 @@ export class Shutdown {
       );
     while (!signal.aborted && remaining().length > 0)
       await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(remaining()));
-    this.#patience.end();
     if (this.hasHolders)
       warn(
         `close() has not released ${describeAll([...this.#holders])}`,
         `its work may still run, so it is left to expire. ${this.#hasLimit ? 'Give close() more time, or stop the work sooner' : 'Call release() before close(), or use withLock'}`,
       );
     this.#steps.workEnded.end(this.begun.reason);
-    await waitAtMost(cleanUpMsMax, undefined, Promise.all(this.#cleanUps));
+    const cleanedUp = Promise.all(this.#cleanUps);
+    await waitAtMost(cleanUpMs.most - cleanUpMs.afterLimit, signal, cleanedUp);
+    await waitAtMost(cleanUpMs.afterLimit, undefined, cleanedUp);
+    this.#patience.end();
     if (this.#cleanUps.size > 0)
       warn(
         `close() has left ${this.#cleanUps.size} of its locks, registrations and sessions to expire`,
-        `the store has not confirmed their release within ${cleanUpMsMax} ms`,
+        'the store has not confirmed their release in time',
       );
     this.#steps.ended.end(this.begun.reason);
   }
@@ -122,6 +124,20 @@ export function parseCloseOptions(options: CloseOptions = {}): CloseOptions {
   if (typeof options === 'string') return {};
   // Unlike that of a call, this limit may be 0.
   return parseOptions(options?.timeoutMs === 0 ? { ...options, timeoutMs: 1 } : options);
+}
+
+/**
+ * Waits for a release, but only within the caller's limits. Anything else than limits is ignored, because a release must never
+ * reject, and as a listener it receives the arguments of an event.
+ */
+export function waitForRelease(released: Promise<void>, limits: CallOptions | undefined): Promise<void> {
+  if (limits === undefined) return released;
+  try {
+    const { timeoutMs = Infinity, signal } = parseCloseOptions(limits);
+    return waitAtMost(timeoutMs, signal, released);
+  } catch {
+    return released;
+  }
 }
 
 function endOf(holders: Iterable<Holder>): Promise<unknown> {

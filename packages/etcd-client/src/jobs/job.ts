@@ -13,6 +13,8 @@ import { parseTtl } from '../recipes/session.js';
 export interface JobOptions {
   /** Has the effect of `close`. */
   readonly signal?: AbortSignal | undefined;
+  /** How long the call waits for the store, in milliseconds. It then resolves, and the job starts when the store is back. Default 2,000. */
+  readonly timeoutMs?: number | undefined;
   /** How long the others wait for a silent process before they go on without it, in milliseconds. Default 10,000. */
   readonly ttlMs?: number | undefined;
   /** The name of this process in the status and the dashboard. Default: the host name and the process id. */
@@ -46,6 +48,7 @@ export class Job {
   readonly runs = new Set<Promise<void>>();
   readonly #id: string;
   readonly #given: AbortSignal | undefined;
+  readonly #patienceMs: number;
   readonly #scope = new Scope();
   /** Aborted when the job is closed. */
   readonly signal = this.#scope.signal;
@@ -61,14 +64,16 @@ export class Job {
     options: JobOptions,
     names: readonly string[] = [],
   ) {
-    const { signal, ttlMs, processName } = parseOptions(options, [
+    const { signal, timeoutMs, ttlMs, processName } = parseOptions(options, [
       'signal',
+      'timeoutMs',
       'ttlMs',
       'processName',
       ...names,
     ]);
     this.#id = `${kind} ${Prefix.ofName(name, `the name of the ${kind}`).text}`;
     this.#given = signal;
+    this.#patienceMs = timeoutMs ?? startPatienceMs;
     this.connection = connection;
     this.subject = `the ${kind} ${describeValue(name)}`;
     this.ttlMs = parseTtl(ttlMs);
@@ -86,7 +91,7 @@ export class Job {
     this.#replaceEarlier();
     this.#loop = this.#repeat(step);
     try {
-      await waitAtMost(startPatienceMs, this.signal, this.#registered.promise);
+      await waitAtMost(this.#patienceMs, this.signal, this.#registered.promise);
     } catch (error) {
       await this.close();
       throw error;

@@ -44,8 +44,12 @@ export interface Schedule extends AsyncDisposable {
    * unless `overlap` is `allowAll`. Requests that wait at the same time become one run.
    */
   trigger(options?: CallOptions): Promise<void>;
-  /** Starts no more runs in this process, aborts the signals of its runs, and waits for them. `await using` calls it. */
-  close(): Promise<void>;
+  /**
+   * Starts no more runs in this process, aborts the signals of its runs, and waits for them. `await using` calls it.
+   *
+   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   */
+  close(limits?: CallOptions): Promise<void>;
 }
 
 /**

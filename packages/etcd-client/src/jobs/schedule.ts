@@ -5,6 +5,7 @@
 import { describeThrown, onAbort, parseChoice, parseFunction, parseInteger } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { waitForRelease } from '../connection/shutdown.js';
 import { hasCode, isOutage } from '../errors.js';
 import { decodeValue } from '../keys/formats.js';
 import { PrefixKeys } from '../keys/keys.js';
@@ -98,8 +99,8 @@ export class Scheduler implements Schedule {
     );
   }
 
-  close(): Promise<void> {
-    return this.#job.close();
+  close(limits?: CallOptions): Promise<void> {
+    return waitForRelease(this.#job.close(), limits);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

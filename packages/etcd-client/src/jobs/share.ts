@@ -12,8 +12,9 @@ import {
   parseObject,
   parseString,
 } from '@synod/core/toolkit';
-import { backoffMs, Scope, waitAtMost } from '../cancellation.js';
+import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { waitForRelease } from '../connection/shutdown.js';
 import { EtcdError } from '../errors.js';
 import { json } from '../keys/formats.js';
 import { type Mirror, openMirror } from '../keys/mirror.js';
@@ -30,8 +31,12 @@ export interface Share extends AsyncDisposable {
   readonly owned: readonly string[];
   /** Replaces the parts that this process knows. A part runs as long as any process lists it, and only in one that does. */
   setParts(parts: Iterable<string>): void;
-  /** Aborts the signals of this process's parts, and passes each on when its work has ended. `await using` calls it. */
-  close(): Promise<void>;
+  /**
+   * Aborts the signals of this process's parts, and passes each on when its work has ended. `await using` calls it.
+   *
+   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   */
+  close(limits?: CallOptions): Promise<void>;
 }
 
 type Work = (part: string, ownership: Ownership) => unknown;
@@ -83,7 +88,7 @@ export async function share(
       listing = encodeListing(job, changed);
       membership?.list(listing);
     },
-    close: () => job.close(),
+    close: (limits) => waitForRelease(job.close(), limits),
     [Symbol.asyncDispose]: () => job.close(),
   };
 }

@@ -5,6 +5,7 @@ import {
   backoffMs,
   type CallOptions,
   cancellable,
+  Deadline,
   parseOptions,
   Scope,
   type StreamOptions,
@@ -71,7 +72,7 @@ export interface PutOptions extends WriteOptions {
   readonly ttlMs?: number | undefined;
 }
 
-/** Options of {@link Keys.list}. `timeoutMs` applies to each page. */
+/** Options of {@link Keys.list}. `timeoutMs` applies to each page, and to the validation of each value. */
 export interface ListOptions extends CallOptions {
   /** The revision to read. Default: the current one. */
   readonly revision?: number | undefined;
@@ -153,8 +154,9 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry<Value> | undefined> {
     const policy = { isRepeatable: true, ...parseOptions(options) };
+    const deadline = this.#deadlineOf(options);
     const { kvs } = await this.#connection.call('Range', { key: this.#prefix.keyOf(key) }, policy);
-    return kvs[0] && (await this.#entryOf(kvs[0]));
+    return kvs[0] && (await this.#entryOf(kvs[0], deadline));
   }
 
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<number> {
@@ -166,9 +168,11 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
       return result.revision;
     }
     const { request, validate } = write;
-    if (validate !== undefined) await validate();
-    if (when !== undefined) return revisionOf(await this.#writeIf(request, key, options));
-    return revisionOf(await this.#connection.call('Put', { ...request.requestPut }, options));
+    const deadline = this.#deadlineOf(options);
+    if (validate !== undefined) await deadline?.validated(validate());
+    const limits = deadline?.remaining ?? options;
+    if (when !== undefined) return revisionOf(await this.#writeIf(request, key, { when, ...limits }));
+    return revisionOf(await this.#connection.call('Put', { ...request.requestPut }, limits));
   }
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
@@ -201,16 +205,17 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     let lease = session && leaseOf(session);
     const scope = new Scope(options.signal).limit(timeoutMs, `${this.#describe(name)} could not be updated`);
     const { signal } = scope;
+    const deadline = this.#deadlineOf(options);
     try {
       for (let conflicts = 0; ; conflicts++) {
         const [old] = (
           await this.#connection.call('Range', { key }, { isRepeatable: true, signal, timeoutMs })
         ).kvs;
-        const changing = Promise.resolve(change(old && (await this.#entryOf(old)).value));
+        const changing = Promise.resolve(change(old && (await this.#entryOf(old, deadline)).value));
         const changed = await waitAtMost(Number.POSITIVE_INFINITY, signal, changing);
         if (signal.aborted) throw abortError(signal);
         const bytes = this.#format.encode(changed);
-        const value = await decodeValue(this.#format, key, bytes);
+        const value = await this.#decode(key, bytes, deadline);
         if (ttlMs !== undefined) lease ??= await grantExpiry(this.#connection, ttlMs, { signal, timeoutMs });
         const request = {
           compare: [revisionIs(key, 'modRevision', old?.modRevision ?? 0).compare, ...conditions],
@@ -236,7 +241,7 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     const { revision, ...policy } = parseOptions(options, ['signal', 'timeoutMs', 'revision']);
     const at = revision === undefined ? 0 : parseInteger(revision, 'revision', 1);
     for await (const { kvs } of readPages(this.#connection, this.#prefix.range, at, policy))
-      for (const kv of kvs) if (this.#isData(kv)) yield await this.#entryOf(kv);
+      for (const kv of kvs) if (this.#isData(kv)) yield await this.#entryOf(kv, this.#deadlineOf(policy));
   }
 
   async revision(options: CallOptions = {}): Promise<number> {
@@ -258,7 +263,8 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     const convert = (kv: Stored) =>
       this.#isData(kv) ? decodeValue(this.#format, kv.key, kv.value) : undefined;
     parseOptions(options, ['signal', 'timeoutMs', 'defaults']);
-    return await openMirror(this.#connection, this.#prefix, convert, { keepsValid: true, ...options });
+    const plan = { keepsValid: true, validates: this.#format.validates, ...options };
+    return await openMirror(this.#connection, this.#prefix, convert, plan);
   }
 
   unchanged(key: string, since: Pick<Entry<unknown>, 'modRevision'> | undefined): Condition {
@@ -302,18 +308,18 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     const from = await waitAtMost(Number.POSITIVE_INFINITY, signal, start);
     if (from === undefined) return;
     const plan = { range: this.#prefix.range, from, signal };
-    const batches = watchRange(this.#connection, plan, (event) => this.#changeOf(event));
+    const batches = watchRange(this.#connection, plan, (event) => this.#changeOf(event, signal));
     for await (const { revision, events } of batches) {
       const changes = events.filter((change) => change !== undefined);
       if (changes.length > 0) yield { revision, changes };
     }
   }
 
-  async #changeOf({ isDelete, kv }: KeyEvent): Promise<Change<Value> | undefined> {
+  async #changeOf({ isDelete, kv }: KeyEvent, signal: AbortSignal): Promise<Change<Value> | undefined> {
     const key = this.#prefix.nameOf(kv.key);
     if (isDelete) return { type: 'delete', key };
     if (!this.#isData(kv)) return undefined;
-    return await this.#entryOf(kv).then(
+    return await this.#entryOf(kv, this.#deadlineOf({ signal, timeoutMs: Infinity })).then(
       (entry) => ({ type: 'put', ...entry }),
       (error: EtcdError) => ({ type: 'invalid', key, error }),
     );
@@ -324,9 +330,22 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     return this.#format.isRaw === true || !isLockKey(kv);
   }
 
-  async #entryOf({ key, value: bytes, createRevision, modRevision }: Stored): Promise<Entry<Value>> {
-    const value = await decodeValue(this.#format, key, bytes);
+  async #entryOf(
+    { key, value: bytes, createRevision, modRevision }: Stored,
+    deadline: Deadline | undefined,
+  ): Promise<Entry<Value>> {
+    const value = await this.#decode(key, bytes, deadline);
     return { key: this.#prefix.nameOf(key), value, createRevision, modRevision };
+  }
+
+  #decode(key: Uint8Array, bytes: Uint8Array, deadline: Deadline | undefined): Promise<Value> {
+    const decoding = decodeValue(this.#format, key, bytes);
+    return deadline?.validated(decoding) ?? decoding;
+  }
+
+  /** Only a schema can make the decoding wait, so other formats need no timer. */
+  #deadlineOf(options: CallOptions): Deadline | undefined {
+    return this.#format.validates ? new Deadline(options, this.#connection.settings.timeoutMs) : undefined;
   }
 
   #conditionFailed(key: string): EtcdError {

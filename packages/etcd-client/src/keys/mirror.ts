@@ -1,7 +1,14 @@
 /** A local copy of the keys under a prefix, kept current by a watch. */
 import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, onAbort, parseObject } from '@synod/core/toolkit';
-import { type CallOptions, cancellable, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
+import {
+  type CallOptions,
+  cancellable,
+  Deadline,
+  Scope,
+  startPatienceMs,
+  waitAtMost,
+} from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isTransient } from '../errors.js';
 import { MapVersion } from './map-version.js';
@@ -42,6 +49,8 @@ export interface MirrorOptions<Value> extends CallOptions {
 interface MirrorPlan<Value> extends MirrorOptions<Value> {
   /** Whether a key that cannot be converted keeps its value, instead of being left out. */
   readonly keepsValid?: boolean;
+  /** Whether the conversion runs a schema, which may take any time. */
+  readonly validates?: boolean | undefined;
 }
 
 /** A key with its new value. */
@@ -99,6 +108,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
   readonly #scope: Scope;
   readonly #defaults: ReadonlyMap<string, Value>;
   readonly #keepsValid: boolean;
+  readonly #validates: boolean;
   #values: MapVersion<Value>;
   #isFollowing = true;
   #loadedAtMs = 0;
@@ -106,7 +116,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
   readonly #waiting = new Set<() => void>();
 
   constructor(connection: Connection, prefix: Prefix, convert: Convert<Value>, plan: MirrorPlan<Value>) {
-    const { defaults = {}, keepsValid = false } = plan;
+    const { defaults = {}, keepsValid = false, validates = false } = plan;
     const isMap = Symbol.iterator in parseObject(defaults, 'defaults');
     const entries = isMap ? [...(defaults as ReadonlyMap<string, Value>)] : Object.entries(defaults);
     if (!entries.every((entry) => Array.isArray(entry) && typeof entry[0] === 'string'))
@@ -115,6 +125,7 @@ class PrefixMirror<Value> implements Mirror<Value> {
       );
     this.#defaults = new Map(entries.filter(([, value]) => value !== undefined));
     this.#keepsValid = keepsValid;
+    this.#validates = validates;
     this.#values = new MapVersion(new Map(this.#defaults));
     this.#connection = connection;
     this.#prefix = prefix;
@@ -184,8 +195,13 @@ class PrefixMirror<Value> implements Mirror<Value> {
     try {
       for await (const page of readPages(this.#connection, this.#prefix.range, 0, options)) {
         revision = page.revision;
+        // No default limit, or a mirror with a slow schema could never load in the background.
+        const deadline = new Deadline(options, Infinity);
         for (const kv of page.kvs) {
-          const [key, value] = this.#resolve([this.#prefix.nameOf(kv.key), await this.#valueOf(kv)]);
+          const converted = await (this.#validates
+            ? deadline.validated(this.#valueOf(kv))
+            : this.#valueOf(kv));
+          const [key, value] = this.#resolve([this.#prefix.nameOf(kv.key), converted]);
           if (value !== undefined) values.set(key, value);
         }
       }

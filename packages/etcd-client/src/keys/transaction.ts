@@ -1,7 +1,7 @@
 /** Transactions: conditions, and writes that are applied together if all conditions hold. */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseArray, parseKnown } from '@synod/core/toolkit';
-import { type CallOptions, parseOptions } from '../cancellation.js';
+import { type CallOptions, Deadline, parseOptions } from '../cancellation.js';
 import type { Connection, Sparse } from '../connection/connection.js';
 import type { Wire } from '../wire/messages.js';
 import { grantExpiry, revokeUnused } from './expiry.js';
@@ -82,19 +82,18 @@ export async function transact(
       `write contains ${describeValue(operation)}: use keys.putting() or keys.deleting()`,
     );
   });
-  const policy = { isRepeatable: operations.length === 0, ...parseOptions(options) };
-  for (const { validate } of operations) await validate?.();
-  const endMs = performance.now() + (policy.timeoutMs ?? connection.settings.timeoutMs);
+  const deadline = new Deadline(parseOptions(options), connection.settings.timeoutMs);
+  for (const { validate } of operations) if (validate !== undefined) await deadline.validated(validate());
   const leases = new Map<number | undefined, bigint>();
   for (const { ttlMs } of operations) {
     if (ttlMs === undefined || leases.has(ttlMs)) continue;
-    leases.set(ttlMs, await grantExpiry(connection, ttlMs, policy));
-    policy.timeoutMs = Math.max(1, Math.ceil(endMs - performance.now()));
+    leases.set(ttlMs, await grantExpiry(connection, ttlMs, deadline.remaining));
   }
   const success = operations.map(({ request, ttlMs }) => {
     const lease = leases.get(ttlMs);
     return lease === undefined ? request : { requestPut: { ...request.requestPut, lease } };
   });
+  const policy = { isRepeatable: operations.length === 0, ...deadline.remaining };
   const response = await connection.call('Txn', { compare, success }, policy);
   for (const ID of response.succeeded ? [] : leases.values()) revokeUnused(connection, ID);
   return { succeeded: response.succeeded, revision: revisionOf(response) };

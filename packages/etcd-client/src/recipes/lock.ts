@@ -42,8 +42,12 @@ export interface Lock extends AsyncDisposable {
   readonly isHeld: boolean;
   /** A condition for `when` that the store checks: the write is applied only if the lock is still held. */
   readonly guard: Condition;
-  /** Releases the lock. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
-  release(): Promise<void>;
+  /**
+   * Releases the lock. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it.
+   *
+   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   */
+  release(limits?: CallOptions): Promise<void>;
 }
 
 /** A checked request for a lock. */
@@ -93,7 +97,7 @@ export function parseClaim(kind: string, name: string, options: LockOptions): Cl
 
 /** Returns the lock of a ticket. `signal` must follow that of the lease. */
 export function lockOf({ lease, key, token }: Ticket, signal = lease.signal): Lock {
-  const release = () => lease.close();
+  const release = (limits?: CallOptions) => lease.close(limits);
   return {
     token,
     signal,
@@ -119,8 +123,20 @@ export async function withLock<Value>(
   const { lease } = ticket;
   return await runHolding(connection, claim, ticket, options.signal, async (lock) => {
     if (!lock.isHeld) throw abortError(lock.signal);
-    const value = await work(lock);
-    if (!lease.wasLost) return value;
+    try {
+      const value = await work(lock);
+      if (!lease.wasLost) return value;
+    } catch (error) {
+      // The effect of one call says nothing about what the work did before it. A subclass is the application's own error.
+      if (!(error instanceof EtcdError) || error.constructor !== EtcdError || error.effect !== 'none')
+        throw error;
+      throw new EtcdError(
+        error.code,
+        `the work under ${claim.subject} failed: ${error.message}`,
+        'unknown',
+        error,
+      );
+    }
     const problem = `${claim.subject} was lost while its work ran, so another holder may have run beside it`;
     throw new EtcdError('SESSION_LOST', problem, 'unknown', lease.signal.reason);
   });

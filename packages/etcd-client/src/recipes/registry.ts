@@ -66,8 +66,12 @@ export interface RegisterOptions extends SessionOptions {
 export interface Registration extends AsyncDisposable {
   /** Whether the instance is in the registry now, as far as this process knows. */
   readonly isListed: boolean;
-  /** Removes the instance. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
-  close(): Promise<void>;
+  /**
+   * Removes the instance. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it.
+   *
+   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   */
+  close(limits?: CallOptions): Promise<void>;
 }
 
 /** Lists an instance while it is ready. See `Client.register`. */
@@ -138,9 +142,9 @@ class Listing implements Registration {
     void this.#maintain();
   }
 
-  async close(): Promise<void> {
+  async close(limits?: CallOptions): Promise<void> {
     this.#scope.end();
-    await this.#lease?.close();
+    await this.#lease?.close(limits);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

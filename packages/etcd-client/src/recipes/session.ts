@@ -4,6 +4,7 @@ import { deferred, describeThrown, describeValue, onAbort, parseInteger } from '
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { proofMs, type Route } from '../connection/route.js';
+import { waitForRelease } from '../connection/shutdown.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';
 import { untilDeleted, type WatchPlan } from '../keys/watch.js';
 
@@ -28,8 +29,12 @@ export interface Session extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Whether the session is still valid. It reads the clock, so it is right even just after the event loop was blocked. */
   readonly isAlive: boolean;
-  /** Ends the session and deletes its keys. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it. */
-  close(): Promise<void>;
+  /**
+   * Ends the session and deletes its keys. Never rejects: if the store is unreachable, that happens when it is back. `await using` calls it.
+   *
+   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   */
+  close(limits?: CallOptions): Promise<void>;
 }
 
 /** Shares of the TTL, counted from when the last confirmed renewal was sent. The store counts from a later moment. */
@@ -187,13 +192,13 @@ export class Lease implements Session {
     this.#scope.end(new EtcdError('SESSION_LOST', `${subject}: ${describeThrown(reason)}`));
   }
 
-  close(): Promise<void> {
+  close(limits?: CallOptions): Promise<void> {
     // After a blocked event loop, no timer has noticed the loss yet.
     this.#isLost = this.wasLost;
     this.#stopRenewing();
     this.#scope.end(new EtcdError('CLOSED', `${this.#subject} has been released`));
     this.#closed ??= this.#connection.shutdown.waitForCleanUp(this.#revoke());
-    return this.#closed;
+    return waitForRelease(this.#closed, limits);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
