@@ -6,6 +6,7 @@ import { warn } from '@synod/node/internal';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import { copyPlain } from '../state/plain-data.js';
+import { replaceGlobal } from '../state/replace-global.js';
 import { type Edits, Transaction } from '../state/transaction.js';
 import type { WorkingTree } from '../state/working-tree.js';
 import type { HandlerContext, LogLine } from './machine.js';
@@ -72,26 +73,34 @@ export function handlerOf(functions: unknown, name: string): Handler | undefined
   return Object.hasOwn(handlers, name) ? handlers[name]?.bind(handlers) : undefined;
 }
 
+/** Present while {@link withoutExit} runs. */
+let refuseExit: (() => never) | undefined;
+
 /**
  * Runs code of the application, in which the functions that end the process throw instead. Code that has imported `kill`
  * or `exit` by name still calls the originals, of which the first calls `_kill` and the second emits an event.
  */
 export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
-  const own = process as typeof process & { _kill: unknown };
-  const { exit, abort, kill, _kill, exitCode } = own;
-  const refuse = () => {
+  if (refuseExit !== undefined) return run();
+  const { exitCode } = process;
+  const restores = ['exit', 'abort', 'kill', '_kill', 'emit'].map((name) => {
+    const original = Reflect.get(process, name);
+    return replaceGlobal(process, name, (...values: unknown[]) => {
+      if (name !== 'emit' || values[0] === 'exit') refuseExit?.();
+      return Reflect.apply(original, process, values);
+    });
+  });
+  refuseExit = () => {
     const message = `${nameOf()} has called process.exit, abort or kill, which would end one leader after another: throw an error instead`;
     Object.assign(process, { _exiting: false, exitCode });
     warn(message);
     throw new Error(message);
   };
-  own.exit = own.abort = own.kill = own._kill = refuse;
-  process.prependListener('exit', refuse);
   try {
     return run();
   } finally {
-    [own.exit, own.abort, own.kill, own._kill] = [exit, abort, kill, _kill];
-    process.off('exit', refuse);
+    refuseExit = undefined;
+    for (const restore of restores) restore();
   }
 }
 

@@ -9,6 +9,7 @@ import { type Draft, type DraftOwner, draftKey, type Place, StateAccessError } f
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
 import { checkName, copyPlain, isPlainPrototype } from './plain-data.js';
+import { replaceGlobal } from './replace-global.js';
 import type { Change } from './state-tree.js';
 import type { WorkingTree } from './working-tree.js';
 
@@ -191,16 +192,16 @@ export function cloningDrafts<Value>(work: () => Value): Value {
   const clone: typeof native = (value, options) => {
     try {
       return native(value, options);
-    } catch {
+    } catch (error) {
+      if (!isCloning) throw error;
       return copyPlain(value, 'the argument of structuredClone') as typeof value;
     }
   };
-  // An assignment would throw if the application has frozen its globals.
-  Reflect.set(globalThis, 'structuredClone', clone);
+  const restore = replaceGlobal(globalThis, 'structuredClone', clone);
   try {
     return work();
   } finally {
-    Reflect.set(globalThis, 'structuredClone', native);
+    restore();
     isCloning = wasCloning;
   }
 }
