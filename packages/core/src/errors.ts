@@ -36,6 +36,8 @@ const brand: unique symbol = Symbol.for('synod.error');
  * installed.
  */
 export class SynodError extends Error {
+  /** Name of the class. It is a field, because an assignment throws if `Error.prototype` is frozen. */
+  override name: string = this.constructor.name;
   /** Stable machine-readable code, such as `NOT_LEADER`. */
   readonly code: string;
   /** Whether the operation may have taken effect. */
@@ -46,7 +48,6 @@ export class SynodError extends Error {
   /** @param init - Code, message and other fields. */
   constructor(init: SynodErrorInit) {
     super(init.message, init.cause === undefined ? undefined : { cause: init.cause });
-    this.name = new.target.name;
     this.code = init.code;
     this.effect = init.effect ?? 'none';
     this.retryable = init.retryable ?? false;

@@ -23,8 +23,13 @@ export function emitWarning(
   message: string,
   options?: { type?: string; code?: string; detail?: string },
 ): void {
-  if (typeof process !== 'object' || process.emitWarning === undefined) console.warn(message);
-  else process.emitWarning(message, { type: 'SynodWarning', ...options });
+  try {
+    if (typeof process !== 'object' || process.emitWarning === undefined) console.warn(message);
+    else process.emitWarning(message, { type: 'SynodWarning', ...options });
+  } catch {
+    // Node.js cannot create a warning if `Error.prototype` is frozen.
+    console.warn(message);
+  }
   ignoreWriteErrors('stderr');
 }
 

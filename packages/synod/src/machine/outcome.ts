@@ -62,8 +62,11 @@ export function errorOf(command: string, { code, message, effect = 'none', throw
     return new SynodError({ code, message, effect, retryable: code === 'OVERLOADED' });
   const copy = copyPlain(thrown, 'the error', -1) as typeof thrown;
   if ('value' in copy) return new CommandFailedError(command, message, copy.value);
-  const Type = bugs.find(({ name }) => name === copy.error.name) ?? Error;
-  return new CommandFailedError(command, message, Object.assign(new Type(), copy.error));
+  const cause = new (bugs.find(({ name }) => name === copy.error.name) ?? Error)();
+  // An assignment throws if `Error.prototype` is frozen.
+  for (const [key, property] of Object.entries(Object.getOwnPropertyDescriptors(copy.error)))
+    Object.defineProperty(cause, key, { ...property, enumerable: key !== 'stack' });
+  return new CommandFailedError(command, message, cause);
 }
 
 /** Returns whether an error of the application is certainly not one of its answers. */
