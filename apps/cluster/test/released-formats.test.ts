@@ -63,7 +63,7 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
   });
 });
 
-describe.runIf(recorded)('records', () => {
+describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a new release)', () => {
   test.for(engines)('a store with %s', async (engine) => {
     const [first, second] = [await temporaryDirectory('n1'), await temporaryDirectory('n2')];
     const leader = await startNode('n1', engine, first);
