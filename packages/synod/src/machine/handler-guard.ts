@@ -5,6 +5,7 @@
  * Against crashes that no limit prevents, suspects and rare runs are announced (see `bans.ts`). Nobody can tell such a
  * crash from a leader that was killed meanwhile, so a run is named, and banned, only at the second loss.
  */
+import { AsyncResource } from 'node:async_hooks';
 import { SynodError } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/internal';
@@ -36,6 +37,8 @@ export class HandlerGuard {
   isReady = false;
   readonly #node: ClusterNode<unknown>;
   readonly #bans: Bans;
+  /** The asynchronous context in which the node was opened. The current one belongs to an arbitrary caller. */
+  readonly #scope = new AsyncResource('synod');
   readonly #lastRunMs = new Map<string, number>();
   #onReady: (() => void) | undefined;
   /** The time for the next attempt of each announced step that was interrupted. */
@@ -77,9 +80,11 @@ export class HandlerGuard {
     try {
       const isLimited = isSuspect ? step !== undefined : this.#bans.isLeaderLost;
       const nameOf = () => this.#last?.name ?? 'a handler';
-      const { value, nextMs, excess }: Attempt<boolean> = isLimited
-        ? runLimited(this.#node, work, this.#nextMs.get(step), nameOf)
-        : { value: withoutExit(nameOf, work) };
+      const { value, nextMs, excess }: Attempt<boolean> = this.#scope.runInAsyncScope(() =>
+        isLimited
+          ? runLimited(this.#node, work, this.#nextMs.get(step), nameOf)
+          : { value: withoutExit(nameOf, work) },
+      );
       this.#nextMs.delete(step);
       if (value === true) this.#isSearching = false;
       const last = this.#last;

@@ -6,6 +6,7 @@
  * the system time has no effect. Timers run on the uptime, so they pause while there is no leader. They stay paused
  * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
  */
+import { AsyncResource } from 'node:async_hooks';
 import { describeThrown, onAbort, sleep } from '@synod/core/toolkit';
 import type { ClusterNode, Platform } from '@synod/node';
 import type { EvaluatorParts } from '../machine/evaluator.js';
@@ -24,7 +25,7 @@ export interface LeaderParts extends EvaluatorParts {
 /**
  * Maximum interval between two `tick` requests while a timer is pending, in milliseconds. These requests record the
  * current time in the log. A new leader continues from the last recorded time, so without them an election in an idle
- * cluster would restart all timers.
+ * cluster would restart all timers. Each election or restart can lose one interval, also of a timer that is due much later.
  */
 const tickEveryMs = 1000;
 /**
@@ -93,7 +94,8 @@ export class LeaderTasks {
       if (leading.aborted) return;
       // Each run has its own signal, so that what a failed run has started ends before the next run.
       const run = new AbortController();
-      const ignoreLeading = onAbort(leading, () => run.abort());
+      const abort = AsyncResource.bind(() => run.abort());
+      const ignoreLeading = onAbort(leading, abort);
       try {
         if (token !== undefined) return void (await task({ signal: run.signal, token }));
       } catch (error) {

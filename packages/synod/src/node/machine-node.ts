@@ -1,4 +1,5 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
+import { AsyncResource } from 'node:async_hooks';
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
 import { deferred, loadCode, onAbort, parseFunction } from '@synod/core/toolkit';
 import { parseCloseOptions } from '@synod/etcd-client/wire';
@@ -145,7 +146,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     parseFunction(task, 'task');
     if (this.#closing.signal.aborted) throw new ClosedError(`node ${this.id}`);
     // The node's own task was registered first, so it has already set `#tasks`.
-    const stop = this.#running().whileLeading((signal) => void this.#tasks?.run(task, signal));
+    const start = AsyncResource.bind((signal: AbortSignal) => void this.#tasks?.run(task, signal));
+    const stop = this.#running().whileLeading(start);
     const ignoreClosing = onAbort(this.#closing.signal, stop);
     return () => {
       ignoreClosing();
@@ -227,7 +229,8 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   async #openNode(signal: AbortSignal | undefined): Promise<ClusterNode<unknown>> {
     const { node: options } = this.#parts;
-    const hooks = await this.#monitoring.hooks(options.platform, options.onEvent).catch(async (error) => {
+    const onEvent = options.onEvent && AsyncResource.bind(options.onEvent);
+    const hooks = await this.#monitoring.hooks(options.platform, onEvent).catch(async (error) => {
       await closePlatform(options.platform);
       throw error;
     });

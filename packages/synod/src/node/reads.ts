@@ -1,4 +1,5 @@
 /** Reads, watches and event streams of one node. */
+import { AsyncResource } from 'node:async_hooks';
 import { type Clock, type Defer, isSynodError, SynodError } from '@synod/core';
 import { deferred, onAbort, parseFunction, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { ClosedError, type ClusterNode, type Platform } from '@synod/node';
@@ -228,7 +229,10 @@ export class Reads {
     signal: AbortSignal | undefined,
   ): Promise<() => Value | Promise<never>> {
     const node = this.#running();
-    const run = () => {
+    // The node answers the reads of many callers in the asynchronous context of one of them.
+    const scope = new AsyncResource('synod');
+    const run = () => scope.runInAsyncScope(answer);
+    const answer = () => {
       let message: string | undefined;
       try {
         message = this.#state.prepareRead(node);
