@@ -117,13 +117,13 @@ export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptio
   });
 }
 
-/** Loads the code for backups, and runs a task within limits. An error of the file system has the effect of the task. */
+/** Loads the code for backup files, and runs a task within limits. An error of the file system has the effect of the task. */
 async function withBackups<Value>(
   task: LimitedTask,
   limits: CallOptions | undefined,
   use: (code: Backups, signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
-  const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+  const load = () => loadCode('the code for backup files', () => import('@synod/node/backup'));
   return await limitTask(task, limits, async (signal) => use(await load(), signal)).catch(
     (error: unknown) => {
       throw typedSystemError(error, task.directory ?? 'the backup', task.effect ?? 'unknown');

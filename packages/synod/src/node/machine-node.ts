@@ -173,7 +173,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   async backup(file: string, options?: Limits): Promise<void> {
-    const load = () => loadCode('the code for backups', () => import('@synod/node/backup'));
+    const load = () => loadCode('the backup of a machine', () => import('@synod/node/backup'));
     const { saveBackup } = await limitCall(this.#running(), 'the backup', options, load);
     await saveBackup(this.#running(), file, options);
   }
