@@ -13,6 +13,7 @@ import {
 } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { NodeStorage } from '@synod/core';
 import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
@@ -348,6 +349,16 @@ describe('an open storage whose files are changed by another program', () => {
       await checks;
     }
     expect(watched.isLost).toBe(false);
+  });
+
+  it('checks when its node asks, and starts no timer once it is closed', async () => {
+    const storage: NodeStorage = await openWithOlderCopy();
+    await rm(log());
+    storage.maintain?.();
+    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await storage.close();
+    storage.maintain?.();
+    expect(vi.getTimerCount()).toBe(0);
   });
 
   it('stores another snapshot after all were deleted', async () => {

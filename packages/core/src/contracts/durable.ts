@@ -273,6 +273,11 @@ export interface NodeStorage {
    * was deleted. The node must stop then. Absent in a storage that reports failures only to its callers.
    */
   readonly failed?: Promise<never>;
+  /**
+   * Starts the periodic work of the storage, if it has any. A node calls it once a second, so that no other timer has to
+   * wake the process. The storage must also work without these calls.
+   */
+  maintain?(): void;
   /** Completes pending writes and closes the files. */
   close(): Promise<void>;
 }

@@ -561,6 +561,7 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     await this.transport.start(this, this.storage.incarnations.own);
     this.storage.failed?.catch((cause: unknown) => this.failWith(cause));
     if (this.hasEnded) return;
+    this.every(1000, () => this.storage.maintain?.());
     this.#ticker.start();
     this.incarnations.start();
   }

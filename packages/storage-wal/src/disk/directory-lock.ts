@@ -52,6 +52,8 @@ interface Owner {
 export interface DirectoryLock {
   /** Called once a second, when a renewal is due, so that other periodic work needs no timer. */
   onTick?: (() => void) | undefined;
+  /** Renews the lock and calls `onTick` now. While this is called once a second, the lock's own timer does not fire. */
+  tickNow(): void;
   /** Returns whether the directory still contains the file of this lock, and no other process has taken it over. */
   isHeld(): Promise<boolean>;
   /** Releases the lock. */
@@ -270,10 +272,17 @@ function hold(
     );
     isRenewing = false;
   };
-  const timer = setInterval(() => {
+  const tick = () => {
     void renew();
     lock.onTick?.();
-  }, renewEveryMs).unref();
+  };
+  let timer = setInterval(tick, renewEveryMs).unref();
+  const tickNow = () => {
+    if (released !== undefined) return;
+    clearInterval(timer);
+    timer = setInterval(tick, 1.1 * renewEveryMs).unref();
+    tick();
+  };
   const release = async () => {
     clearInterval(timer);
     // Also deletes the socket.
@@ -285,7 +294,7 @@ function hold(
     }
   };
   let released: Promise<void> | undefined;
-  const lock: DirectoryLock = { isHeld, release: () => (released ??= release()) };
+  const lock: DirectoryLock = { isHeld, tickNow, release: () => (released ??= release()) };
   return lock;
 }
 

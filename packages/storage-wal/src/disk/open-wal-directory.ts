@@ -73,7 +73,7 @@ function locked(storage: WalStorage, directory: WatchedDirectory, lock: Director
       await lock.release();
     }
   };
-  return Object.assign(storage, { failed: directory.lost, close });
+  return Object.assign(storage, { failed: directory.lost, maintain: lock.tickNow, close });
 }
 
 /**
