@@ -1,5 +1,6 @@
 /** The hardening of the client port, as users of `embed` and `startEtcd` get it. */
 import { once } from 'node:events';
+import { promises, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import * as net from 'node:net';
 import { join } from 'node:path';
@@ -38,6 +39,13 @@ it.each([
 it('embed reloads the certificates for clients and peers from their files, and warns before they expire', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'] });
   onTestFinished(() => void vi.useRealTimers());
+  // So that a check of the files ends before the next fake timer fires.
+  const stat = vi
+    .spyOn(promises, 'stat')
+    .mockImplementation(
+      async (file, options) => statSync(file, { ...options, throwIfNoEntry: true }) as never,
+    );
+  onTestFinished(() => stat.mockRestore());
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const [folder, port] = [await temporaryDirectory('port'), await reservePorts(2)];
   const files = { key: join(folder, 'key.pem'), cert: join(folder, 'cert.pem'), ca: join(folder, 'ca.pem') };
@@ -77,7 +85,7 @@ it('embed reloads the certificates for clients and peers from their files, and w
 
   vi.setSystemTime(vi.getRealSystemTime());
   await issue(90);
-  vi.advanceTimersByTime(5_000);
+  await vi.advanceTimersByTimeAsync(5_000);
   expect(await servedDays()).toEqual([90, 90]);
   expect((await store.status()).problems).toBeUndefined();
 });

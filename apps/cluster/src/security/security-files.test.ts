@@ -7,9 +7,11 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readTlsFiles } from './security-files.js';
 
 // So that a check ends before the next fake timer fires.
-vi.mock('node:fs/promises', async (original) => {
-  const { statSync } = await import('node:fs');
-  return { ...(await original()), stat: async (...args: Parameters<typeof statSync>) => statSync(...args) };
+beforeEach(() => {
+  const stat = vi
+    .spyOn(fs.promises, 'stat')
+    .mockImplementation(async (file) => fs.statSync(file, { bigint: true }));
+  return () => stat.mockRestore();
 });
 
 let folder: string;

@@ -2,7 +2,6 @@
 
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
@@ -245,7 +244,7 @@ export function followFiles(
   const check = async () => {
     const states = [];
     for (const file of files)
-      states.push(versionOf(await stat(file, { bigint: true }).catch(() => undefined)));
+      states.push(versionOf(await fs.promises.stat(file, { bigint: true }).catch(() => undefined)));
     const state = states.join(' ');
     if (state === known || !isFollowing) return;
     known = state;
