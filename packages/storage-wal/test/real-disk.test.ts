@@ -3,6 +3,7 @@ import {
   appendFile,
   cp,
   mkdtemp,
+  open,
   readdir,
   readFile,
   rename,
@@ -381,6 +382,16 @@ describe('an open storage whose files are changed by another program', () => {
     await expect(storage.save(writeOf([entryOf(4)]))).rejects.toMatchObject({
       code: 'STORAGE_LOST',
     });
+    await storage.close();
+  });
+
+  it('acknowledges no write whose log is deleted during the sync', async () => {
+    const storage = await openWithOlderCopy();
+    const file = await open(log());
+    await file.close();
+    const sync = vi.spyOn(Object.getPrototypeOf(file), 'datasync').mockImplementationOnce(() => rm(log()));
+    onTestFinished(() => sync.mockRestore());
+    await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({ code: 'STORAGE_LOST' });
     await storage.close();
   });
 

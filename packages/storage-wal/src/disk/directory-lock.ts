@@ -50,7 +50,7 @@ interface Owner {
 
 /** The lock of a directory. */
 export interface DirectoryLock {
-  /** Called once a second, when a renewal is due, so that other periodic work needs no timer. */
+  /** Called once a second, after the renewal, so that other periodic work needs no timer and no further thread. */
   onTick?: (() => void) | undefined;
   /** Renews the lock and calls `onTick` now. While this is called once a second, the lock's own timer does not fire. */
   tickNow(): void;
@@ -271,11 +271,9 @@ function hold(
       () => renewedMs,
     );
     isRenewing = false;
+    if (released === undefined) lock.onTick?.();
   };
-  const tick = () => {
-    void renew();
-    lock.onTick?.();
-  };
+  const tick = () => void renew();
   let timer = setInterval(tick, renewEveryMs).unref();
   const tickNow = () => {
     if (released !== undefined) return;

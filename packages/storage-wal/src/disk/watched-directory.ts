@@ -2,7 +2,7 @@
  * Detects that another program has deleted, moved, truncated or replaced the files of an open storage. The operating
  * system reports none of this: writes to a deleted file succeed, and the loss would show only at the next start.
  *
- * At each sync of a segment, its path must still lead to the written file. So no write to a deleted or replaced log
+ * After each sync of a segment, its path must still lead to the synced file. So no write to a deleted or replaced log
  * is acknowledged. The other checks run once a second. After a loss nothing more is written, because the path may now
  * lead to files that belong to another storage.
  *
@@ -139,7 +139,8 @@ export class WatchedDirectory implements FileSystem {
         await handle.truncate(length);
       },
       dataSync: async () => {
-        const [, stats] = await Promise.all([handle.dataSync(), this.#checkLength(path, known)]);
+        await handle.dataSync();
+        const stats = await this.#checkLength(path, known);
         if (stats?.ino !== inode) this.#lose(`the file ${path} was replaced`);
         if (this.#loss !== undefined) throw this.#loss;
         known.bytesMin = stats?.size ?? 0;
@@ -154,24 +155,22 @@ export class WatchedDirectory implements FileSystem {
     if (this.#loss !== undefined) throw this.#loss;
   }
 
-  /** Checks the lock and the known files, one at a time, so that a disk that hangs occupies one thread of the pool. */
+  /**
+   * Checks the lock and the known files, all at once, which saves wake-ups. Call it only when the disk has just answered,
+   * or a disk that hangs would occupy the whole thread pool.
+   */
   checkAll(): void {
-    this.checking ??= this.#checkAll();
+    if (this.checking !== undefined) return;
+    const files = Array.from(this.#files, ([path, known]) => this.#checkFile(path, known));
+    // Other errors, such as a lack of file descriptors, do not prove a loss. A failed disk fails the next write.
+    this.checking = Promise.allSettled([this.#checkLock(), ...files]).then(() => (this.checking = undefined));
   }
 
-  async #checkAll(): Promise<void> {
-    try {
-      await this.#checkLock();
-      for (const [path, known] of this.#files) {
-        const stats = await this.#checkLength(path, known);
-        if (stats === undefined || stats.ctimeMs === known.verifiedMs) continue;
-        await this.#checkSamples(path, known);
-        known.verifiedMs = stats.ctimeMs;
-      }
-    } catch {
-      // Other errors, such as a lack of file descriptors, do not prove a loss. A failed disk fails the next write.
-    }
-    this.checking = undefined;
+  async #checkFile(path: string, known: KnownFile): Promise<void> {
+    const stats = await this.#checkLength(path, known);
+    if (stats === undefined || stats.ctimeMs === known.verifiedMs) return;
+    await this.#checkSamples(path, known);
+    known.verifiedMs = stats.ctimeMs;
   }
 
   async #checkLock(): Promise<void> {

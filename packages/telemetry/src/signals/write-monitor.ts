@@ -15,8 +15,8 @@ interface Timed {
 }
 
 const probeEveryMs = 250;
-/** A save can need the pool this often: for its write and its sync, and for those of the save before it. */
-const poolTripsMax = 4;
+/** A save can need the pool this often: four times for itself, and four times for the save before it. */
+const poolTripsMax = 8;
 /** Time from which a wait is recorded although it has not ended, in milliseconds. */
 const pendingMsMin = 1_000;
 
