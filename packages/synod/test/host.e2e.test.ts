@@ -14,6 +14,8 @@ const programs = {
     assert.match(cause.stack, /TypeError.*field/);
     assert.deepEqual(Object.keys(cause), ['message', 'name']);
     process.kill(process.pid, 0);
+    Object.preventExtensions(process);
+    await assert.rejects(handle(() => process.exit(1)), /has called process.exit/);
     Object.freeze(process);
     assert.equal(await handle(() => 1), 1);`,
   'replaced globals leave no trace': `

@@ -82,7 +82,7 @@ let refuseExit: (() => never) | undefined;
  */
 export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
   if (refuseExit !== undefined) return run();
-  const { exitCode } = process;
+  const { exitCode, emit } = process;
   const restores = ['exit', 'abort', 'kill', '_kill', 'emit'].map((name) => {
     const original = Reflect.get(process, name);
     return replaceGlobal(process, name, (...values: unknown[]) => {
@@ -96,9 +96,13 @@ export function withoutExit<Value>(nameOf: () => string, run: () => Value): Valu
     warn(message);
     throw new Error(message);
   };
+  // The application can notice a listener, so it is used only if `emit` cannot be replaced.
+  const listens = process.emit === emit && !Object.isFrozen(process);
+  if (listens) process.prependListener('exit', refuseExit);
   try {
     return run();
   } finally {
+    if (listens) process.off('exit', refuseExit);
     refuseExit = undefined;
     for (const restore of restores) restore();
   }
