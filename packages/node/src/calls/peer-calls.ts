@@ -49,7 +49,8 @@ interface OpenCall {
   readonly ignoreSignal: () => void;
 }
 
-const types = { call: 0, answer: 1, failure: 2 } as const;
+/** Type 0 was a call without its time limit. It is not reused, so that no request is read from the wrong offset. */
+const types = { answer: 1, failure: 2, call: 3 } as const;
 /** Time between two checks of the open calls, in milliseconds. */
 const checkMs = 50;
 const timeoutMsDefault = 5000;
