@@ -389,7 +389,9 @@ describe('an open storage whose files are changed by another program', () => {
     const storage = await openWithOlderCopy();
     const file = await open(log());
     await file.close();
-    const sync = vi.spyOn(Object.getPrototypeOf(file), 'datasync').mockImplementationOnce(() => rm(log()));
+    const sync = vi
+      .spyOn(Object.getPrototypeOf(file) as typeof file, 'datasync')
+      .mockImplementationOnce(() => rm(log()));
     onTestFinished(() => sync.mockRestore());
     await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({ code: 'STORAGE_LOST' });
     await storage.close();
