@@ -152,8 +152,11 @@ describe('disk damage', () => {
     };
     await changeByte();
     await cluster.restart(follower);
-    for (let count = 0; count < 20; count++) await cluster.put('key', `value-${count}`);
-    expect(await cluster.hashes()).toHaveLength(1);
+    // The error names the start of a batch. A follower that lags would store many of these puts in one.
+    for (let count = 0; count < 20; count++) {
+      await cluster.put('key', `value-${count}`);
+      expect(await cluster.hashes()).toHaveLength(1);
+    }
     await cluster.kill(follower);
     const middle = await changeByte();
     await fs.rm(path.join(cluster.data, follower, 'log-end'));
