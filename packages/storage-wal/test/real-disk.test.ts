@@ -362,6 +362,17 @@ describe('an open storage whose files are changed by another program', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
+  it('reads its lock after a pause, even if the length seems unchanged', async () => {
+    const storage = await openWithOlderCopy();
+    const content = await readFile(inside('lock'), 'utf8');
+    await writeFile(inside('lock'), content.replace(/"token":"./, '"token":"x'));
+    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 6000);
+    onTestFinished(() => now.mockRestore());
+    vi.advanceTimersByTime(1000);
+    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+    await storage.close();
+  });
+
   it('stores another snapshot after all were deleted', async () => {
     const storage = await openWithOlderCopy();
     await rm(inside('snapshots'), { recursive: true });

@@ -265,13 +265,15 @@ function hold(
     // On a disk that hangs, further calls would occupy all threads of the pool, which the application needs too.
     if (isRenewing) return;
     isRenewing = true;
-    const now = new Date();
-    renewedMs = await file.utimes(now, now).then(
+    const now = new Date(Date.now());
+    const latestMs = await file.utimes(now, now).then(
       () => now.getTime(),
       () => renewedMs,
     );
     isRenewing = false;
     if (released === undefined) lock.onTick?.();
+    // Set last, so that the check in `onTick` still sees a pause before this renewal.
+    renewedMs = latestMs;
   };
   const tick = () => void renew();
   let timer = setInterval(tick, renewEveryMs).unref();
