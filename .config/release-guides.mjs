@@ -69,7 +69,8 @@ async function restartOneNode(cwd, program, meanwhile) {
     return closed;
   };
   const printed = async (wanted) => {
-    const [from, endMs] = [lines().length, performance.now() + waitMsMax];
+    const from = lines().length;
+    const endMs = performance.now() + waitMsMax;
     const hasPrinted = (id) => lines().some((line, index) => index >= from && line.startsWith(id));
     while (!wanted.every(hasPrinted)) {
       assert.ok(

@@ -336,7 +336,8 @@ function checkWorkspace({ name, directory, manifest }) {
 function checkToolFiles() {
   const readme = fs.readFileSync(path.join(root, '.config/README.md'), 'utf8');
   for (const file of files) {
-    const [directory, name] = [path.dirname(file), path.basename(file)];
+    const directory = path.dirname(file);
+    const name = path.basename(file);
     if (directory === '.config' && name !== 'README.md' && !readme.includes(`\`${name}\``))
       report('.config/README.md', 1, `has no line about ${name}`);
   }

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { DeliveryReceiver, DeliverySender } from '@synod/integrity';
 import { runEnd } from './delivery-runner.js';
 
-const [left, right] = [createSocket('udp4'), createSocket('udp4')];
+const left = createSocket('udp4');
+const right = createSocket('udp4');
 for (const socket of [left, right]) {
   socket.bind(0, '127.0.0.1');
   await once(socket, 'listening');

@@ -57,7 +57,8 @@ class StreamNode {
     createInterface({ input: subprocess.child.stdout }).on('line', (line) => {
       const [first, ...rest] = line.split(' ');
       if (first === 'status') return void this.#replies.push(rest);
-      const [position, event] = [Number(first), rest.join(' ')];
+      const position = Number(first);
+      const event = rest.join(' ');
       const isNext = previous === undefined ? position <= this.events.length : position <= previous + 1;
       this.events[position] ??= event;
       if (!isNext || this.events[position] !== event) this.mistakes.push(line);
@@ -81,7 +82,8 @@ it.each(isLong ? ['raft', 'paxos'] : ['raft'])(
 
     for (let round = 0; round < rounds; round++) {
       const leader = ids.indexOf((await first.ask('status')).leader);
-      const [before, available] = [round * eventsPerRound, (round + 1) * eventsPerRound];
+      const before = round * eventsPerRound;
+      const available = (round + 1) * eventsPerRound;
       for (const node of nodes) node.send(available);
       await waitFor('the first events of the round', () => nodes.some(({ count }) => count > 3 * before));
       if (round % 3 === 0) await first.ask('transfer');

@@ -31,7 +31,8 @@ it('NestJS: three instances run each occurrence once through a rolling restart',
     'nestjs',
     'tsc main.ts --strict --experimentalDecorators --module nodenext --skipLibCheck',
   ).result();
-  const [ids, port] = [['n1', 'n2', 'n3'], await reservePorts(3)];
+  const ids = ['n1', 'n2', 'n3'];
+  const port = await reservePorts(3);
   const PEERS = JSON.stringify(Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`])));
   const instance = (ID: string) => start('nestjs', 'node main.js', { ID, PEERS });
   const all = ids.map(instance);
@@ -47,7 +48,8 @@ it('NestJS: three instances run each occurrence once through a rolling restart',
 
 it('Fastify: a route triggers the job, and another shows its outcome', async () => {
   const PORT = String(await reservePorts());
-  const [server, url] = [start('fastify', 'node server.js', { PORT }), `http://localhost:${PORT}/invoices`];
+  const server = start('fastify', 'node server.js', { PORT });
+  const url = `http://localhost:${PORT}/invoices`;
   await eventually(() => fetch(url, { method: 'POST' }));
   await expectAnswer(url, '"outcome":"succeeded"');
   expect(await server.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
@@ -58,10 +60,8 @@ it('Next.js: builds without a store, serves, and survives a hot reload', async (
   expect(fs.existsSync(join(root, 'nextjs/data'))).toBe(false);
   for (const mode of ['start', 'dev']) {
     const port = await reservePorts();
-    const [server, url] = [
-      start('nextjs', `next ${mode} -H 127.0.0.1 -p ${port}`),
-      `http://127.0.0.1:${port}/flags`,
-    ];
+    const server = start('nextjs', `next ${mode} -H 127.0.0.1 -p ${port}`);
+    const url = `http://127.0.0.1:${port}/flags`;
     await server.printed('invoices for');
     await expectAnswer(url, 'light');
     if (mode === 'dev') {
@@ -94,7 +94,8 @@ it('pm2: the node and the job survive reloads with wait_ready', async () => {
 
 /** Copies a built package and those that it needs, and returns their directories. */
 function copyPackages(name: string): string[] {
-  const [from, to] = [new URL(`../../packages/${name}/`, import.meta.url), join(root, 'packages', name)];
+  const from = new URL(`../../packages/${name}/`, import.meta.url);
+  const to = join(root, 'packages', name);
   if (fs.existsSync(to)) return [];
   fs.cpSync(new URL('dist', from), join(to, 'dist'), { recursive: true });
   const manifest = JSON.parse(

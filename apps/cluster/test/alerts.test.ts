@@ -111,7 +111,8 @@ describe.runIf(process.env.SYNOD_LONG)('alerts of synod node (needs --long)', ()
     }));
 
   it('stopped follower under load', async () => {
-    const [leader, follower] = [await cluster.nodeWith('leader'), await cluster.nodeWith('follower')];
+    const leader = await cluster.nodeWith('leader');
+    const follower = await cluster.nodeWith('follower');
     const write = () => send('PUT', `${cluster.urlOf(leader)}/v1/kv/a`);
     const inject = async () => {
       await cluster.kill(follower);

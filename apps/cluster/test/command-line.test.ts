@@ -179,8 +179,10 @@ describe('moving data', () => {
   );
 
   it('removes its copy of the data after Ctrl-C', async () => {
-    const [temporary, data] = [await temporaryDirectory('restore-home'), await temporaryDirectory('restore')];
-    const [port, silent] = [await reservePorts(), net.createServer((socket) => socket.resume())];
+    const temporary = await temporaryDirectory('restore-home');
+    const data = await temporaryDirectory('restore');
+    const port = await reservePorts();
+    const silent = net.createServer((socket) => socket.resume());
     await once(silent.listen(port, '127.0.0.1'), 'listening');
     onTestFinished(() => void silent.close());
     const restore = new Program(['restore', `http://127.0.0.1:${port}`, '--data', path.join(data, 'new')], {

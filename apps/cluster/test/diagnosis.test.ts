@@ -16,13 +16,15 @@ afterEach(cleanUp);
 
 /** Starts three servers, or three applications. Nodes are known by their numbers. */
 async function start(product: 'server' | 'store' | 'machine') {
-  const [data, port] = [await temporaryDirectory('diagnosis'), await reservePorts(10)];
+  const data = await temporaryDirectory('diagnosis');
+  const port = await reservePorts(10);
   const peers = founders.map((at) => [`n${at}`, `ws://127.0.0.1:${port + 5 + at}`]);
   const urlOf = (at: number) => `http://127.0.0.1:${port + at}`;
   const get = async <Document>(at: number, path: string) =>
     await readJson<Document>(await fetch(`${urlOf(at)}${product === 'server' ? '/v1' : ''}/${path}`));
   const run = (at: number): Subprocess => {
-    const [id, directory] = [`n${at}`, join(data, `n${at}`)];
+    const id = `n${at}`;
+    const directory = join(data, `n${at}`);
     const options = { product, id, directory, port: port + at, peers: Object.fromEntries(peers) };
     if (product !== 'server') return new Subprocess([process.execPath, application, JSON.stringify(options)]);
     const cluster = founders.includes(at)

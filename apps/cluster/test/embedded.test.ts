@@ -14,14 +14,16 @@ const ids = ['n1', 'n2', 'n3'];
 afterEach(cleanUp);
 
 it('operates an embedded cluster through one endpoint', async () => {
-  const [data, port] = [await temporaryDirectory('embedded'), await reservePorts(7)];
+  const data = await temporaryDirectory('embedded');
+  const port = await reservePorts(7);
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + 3 + at}`]));
   const shared = { DATA: data, PEERS: JSON.stringify(peers), OPS_TOKEN: token };
   const nodes = ids.map(
     (ID, at) =>
       new Subprocess([process.execPath, example], { env: { ...shared, ID, PORT: String(port + at) } }),
   );
-  const [endpoint, gateway] = [`http://127.0.0.1:${port}/ops`, `http://127.0.0.1:${port + 6}`];
+  const endpoint = `http://127.0.0.1:${port}/ops`;
+  const gateway = `http://127.0.0.1:${port + 6}`;
   await writeFile(join(data, 'token'), token, { mode: 0o600 });
   const access = ['--token-file', join(data, 'token')];
   const synod = async (url: string, ...args: string[]) => {
@@ -54,7 +56,8 @@ it('operates an embedded cluster through one endpoint', async () => {
   const file = join(data, 'incident.synodrec');
   expect(await synod(gateway, 'recording', file)).toMatch(/from n\d, n\d, n\d/);
   expect((await runSynod(['replay', '--quiet', file])).stdout).toContain('hashes match');
-  const [backup, restored] = [join(data, 'monday.backup'), join(data, 'restored')];
+  const backup = join(data, 'monday.backup');
+  const restored = join(data, 'restored');
   expect(await synod(endpoint, 'backup', backup)).toContain('a machine of the package synod');
   expect((await runSynod(['restore', backup, '--data', restored])).stdout).toMatch(
     /^restored: .* n1, n2, n3/,

@@ -117,7 +117,8 @@ test('a member that has lost its directory is refused, and can be added again', 
 });
 
 test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
-  const [allowed, revoked] = [issue('a', 'app'), issue('b', 'app')];
+  const allowed = issue('a', 'app');
+  const revoked = issue('b', 'app');
   const socketPath = path.join(root, 'socket');
   const member = await logged(
     startMember(
@@ -444,7 +445,9 @@ test('without a leader, root gets the diagnosis and no data with a password or a
 });
 
 test('--listen-client-http-urls separates HTTP from gRPC, and the metrics URLs serve the probes', async () => {
-  const [grpc, web, metrics] = [clientUrl(26), clientUrl(27), clientUrl(28)];
+  const grpc = clientUrl(26);
+  const web = clientUrl(27);
+  const metrics = clientUrl(28);
   await logged(
     startMember(
       26,

@@ -95,7 +95,8 @@ function nextRequest(): readonly [path: string, body: object] {
 test('Synod answers random requests like etcd', { timeout: 600_000 }, async (context) => {
   requireEtcd(context);
   await using synod = await startEtcd();
-  const [directory, port] = [await temporaryDirectory('differential'), await reservePorts(2)];
+  const directory = await temporaryDirectory('differential');
+  const port = await reservePorts(2);
   onTestFinished(cleanUp);
   const etcdUrl = `http://127.0.0.1:${port}`;
   await startRealEtcd(etcdUrl, [

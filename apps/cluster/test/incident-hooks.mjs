@@ -33,7 +33,8 @@ globalThis.patchStore = (Store) => {
 /** A module hook. A node runs from one bundle, so its classes cannot be imported. */
 async function load(url, context, next) {
   const loaded = await next(url, context);
-  const [source, start] = [String(loaded.source), /\bKvStateMachine = class[^{]*\{/];
+  const source = String(loaded.source);
+  const start = /\bKvStateMachine = class[^{]*\{/;
   if (!source.includes('/kv-state-machine.ts')) return loaded;
   if (!start.test(source)) throw new Error(`${url} does not match ${start}`);
   return { ...loaded, source: source.replace(start, '$& static { patchStore(this); }') };

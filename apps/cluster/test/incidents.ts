@@ -61,7 +61,8 @@ export const incidents: readonly Incident[] = [
     cause: /The nodes are running/,
     needs: namespaces,
     async inject(cluster) {
-      const [from, to] = [await cluster.nodeWith('leader'), await cluster.nodeWith('follower')];
+      const from = await cluster.nodeWith('leader');
+      const to = await cluster.nodeWith('follower');
       // The kernel drops the packets: they go to a queue without room.
       await tc('qdisc add dev lo root handle 1: htb');
       await tc('class add dev lo parent 1: classid 1:1 htb rate 1mbit');

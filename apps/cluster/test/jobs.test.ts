@@ -9,7 +9,8 @@ import { runSynod } from './cluster-process.js';
 afterAll(cleanUp);
 
 it('shows an overdue schedule, a share, and the holder and the waiter of an election', async () => {
-  const [root, operatorToken] = [await temporaryDirectory('jobs'), 'token-of-the-operators'];
+  const root = await temporaryDirectory('jobs');
+  const operatorToken = 'token-of-the-operators';
   await writeFile(join(root, 'token'), operatorToken, { mode: 0o600 });
   await using store = await embed({
     id: 'n1',

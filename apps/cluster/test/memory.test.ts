@@ -8,7 +8,8 @@ afterAll(cleanUp);
 const root = await temporaryDirectory('memory');
 const base = await reservePorts(4);
 const url = (n: number) => `http://127.0.0.1:${base + n}`;
-const [large, small] = [0, 1];
+const large = 0;
+const small = 1;
 
 test('writes through another member are refused before the heap of a member is full', async () => {
   const [other, first] = await Promise.all([

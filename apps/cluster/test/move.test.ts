@@ -23,13 +23,15 @@ beforeEach((context) => requireEtcd(context));
 afterEach(cleanUp);
 
 async function startEtcd(): Promise<string> {
-  const [url, peer] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
+  const url = `http://${await reserveAddress()}`;
+  const peer = `http://${await reserveAddress()}`;
   await startRealEtcd(url, [`--data-dir=${await temporaryDirectory('etcd')}`, `--listen-peer-urls=${peer}`]);
   return url;
 }
 
 async function cluster() {
-  const [data, port] = [await temporaryDirectory('move'), await reservePorts(6)];
+  const data = await temporaryDirectory('move');
+  const port = await reservePorts(6);
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + 3 + at}`]));
   await fs.writeFile(join(data, 'token'), token, { mode: 0o600 });
   return {

@@ -32,8 +32,11 @@ const folder = fileURLToPath(new URL('golden/releases', import.meta.url));
 const recorded = process.env.SYNOD_RECORD_RELEASE;
 const engines = ['raft', 'paxos'] as const;
 /** The log contains these addresses. No other test uses this host. */
-const [host, leaderPort, tapPort] = ['127.77.0.1', 8751, 8752];
-const [stored, sent] = [8, 3];
+const host = '127.77.0.1';
+const leaderPort = 8751;
+const tapPort = 8752;
+const stored = 8;
+const sent = 3;
 const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
 
 afterEach(cleanUp);
@@ -65,7 +68,8 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
 
 describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a new release)', () => {
   test.for(engines)('a store with %s', async (engine) => {
-    const [first, second] = [await temporaryDirectory('n1'), await temporaryDirectory('n2')];
+    const first = await temporaryDirectory('n1');
+    const second = await temporaryDirectory('n2');
     const leader = await startNode('n1', engine, first);
     let follower = await startNode('n2', engine, second);
     let chunks: string[] = [];

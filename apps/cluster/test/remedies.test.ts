@@ -200,7 +200,8 @@ test(
     expect(await site.operate(`${clear} --accept-data-loss`)).toContain('The mark was removed');
     for (const node of [first, second]) await site.stop(node);
 
-    const [data, log] = ['volume-0/data', 'volume-0/data/wal/00000001.log'];
+    const data = 'volume-0/data';
+    const log = 'volume-0/data/wal/00000001.log';
     const torn = await site.operate(
       `rm ${data}/log-end; truncate -s -3 ${log}; ! synod wal verify ${data} 2>&1`,
     );

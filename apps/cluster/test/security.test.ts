@@ -162,7 +162,8 @@ describe('a cluster with certificates and tokens', () => {
 
 async function serialNumber(url: string): Promise<string> {
   const { hostname, port } = new URL(url);
-  const [cert, key] = [fs.readFileSync(file('client.pem')), fs.readFileSync(file('client.key'))];
+  const cert = fs.readFileSync(file('client.pem'));
+  const key = fs.readFileSync(file('client.key'));
   const socket = connectTls({ host: hostname, port: Number(port), cert, key, rejectUnauthorized: false });
   return await new Promise((resolve, reject) => {
     socket.on('error', reject);

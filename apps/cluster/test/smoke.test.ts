@@ -38,7 +38,8 @@ describe('synod demo', () => {
 
 it('synod etcd serves a gRPC client, and keeps its keys when it is killed', async () => {
   onTestFinished(cleanUp);
-  const [url, peerUrl] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
+  const url = `http://${await reserveAddress()}`;
+  const peerUrl = `http://${await reserveAddress()}`;
   const flags = [`--listen-client-urls=${url}`, `--listen-peer-urls=${peerUrl}`];
   const member = new Program(['etcd', `--data-dir=${await temporaryDirectory('etcd')}`, ...flags]);
   const connect = async () => {

@@ -85,7 +85,8 @@ test('rollouts, a lost volume, scaling and cert-manager fail no write', {
 
 /** Lets the API server accept objects of cert-manager. */
 async function defineResource(site: Site, kind: string): Promise<void> {
-  const [group, plural] = ['cert-manager.io', `${kind.toLowerCase()}s`];
+  const group = 'cert-manager.io';
+  const plural = `${kind.toLowerCase()}s`;
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const definition = JSON.stringify({
     apiVersion: 'apiextensions.k8s.io/v1',

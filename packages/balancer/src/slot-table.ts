@@ -142,7 +142,8 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     const known = this.rows[slot];
     // Adding 0 turns -0 into 0.
     const weight = (endpoint.weight ?? 1) + 0;
-    const [share, inFlight] = [known?.isListed ? known.share : 1, known?.inFlight ?? 0];
+    const share = known?.isListed ? known.share : 1;
+    const inFlight = known?.inFlight ?? 0;
     this.rows[slot] = { endpoint, weight, share, effective: weight * share, inFlight, isListed: true };
     this.#slotById.set(endpoint.id, slot);
     return slot;

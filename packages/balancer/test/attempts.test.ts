@@ -124,7 +124,8 @@ describe('a POST that the dispatcher does not see', () => {
   const unobserved: typeof fetch = (url) => fetch(url, post);
 
   it('is retried after a refused connection, but not if that followed a redirect', async () => {
-    const [[a, b], [dead]] = [await twoServers(), await twoServers()];
+    const [a, b] = await twoServers();
+    const [dead] = await twoServers();
     await dead.stop();
     a.handler = (_, response) => void response.writeHead(303, { location: dead.url }).end();
     const send = (url: string) =>
@@ -143,7 +144,8 @@ describe('a POST that the dispatcher does not see', () => {
 
 it('a server is not silent while it begins streams between the requests that are given up', async () => {
   const [server] = await twoServers();
-  const [clock, health] = [{ ms: 0 }, new EndpointHealth()];
+  const clock = { ms: 0 };
+  const health = new EndpointHealth();
   const client = balancedFetch([server.url], { health, nowMs: () => clock.ms });
   const streams: Response[] = [];
   for (let count = 0; count < 8; count++) {

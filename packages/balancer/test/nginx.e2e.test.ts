@@ -58,7 +58,8 @@ it.for([2, 3, 10])(
       `${count} servers:`,
       results.map(({ name, failed, sent }) => `${name} ${failed}/${sent}`).join('; '),
     );
-    const [ours, theirs] = [results.slice(0, 2), results.slice(2)];
+    const ours = results.slice(0, 2);
+    const theirs = results.slice(2);
     expect(Math.max(...ours.map(({ failed }) => failed))).toBeLessThanOrEqual(
       Math.min(...theirs.map(({ failed }) => failed)),
     );
@@ -66,7 +67,8 @@ it.for([2, 3, 10])(
 );
 
 async function startNginx(urls: readonly string[], serverOptions: string): Promise<Get> {
-  const [directory, address] = [await temporaryDirectory('nginx'), await reserveAddress()];
+  const directory = await temporaryDirectory('nginx');
+  const address = await reserveAddress();
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${name};`,
   );

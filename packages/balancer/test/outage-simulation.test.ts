@@ -188,8 +188,10 @@ const errorCodes = { refuses: 'ECONNREFUSED', resets: 'ECONNRESET', hangs: 'UND_
 function drawServers(random: Random): readonly SimulatedServer[] {
   const count = random.integer(1, random.chance(0.5) ? 5 : 21);
   const timeMs = (mostMs: number) => tickMs * random.integer(1, mostMs / tickMs + 1);
-  const [firstMs, stepMs] = [timeMs(10_000), timeMs(Math.max(2000, durationMs / count))];
-  const [downMs, survivor] = [timeMs(stepMs), random.integer(0, count)];
+  const firstMs = timeMs(10_000);
+  const stepMs = timeMs(Math.max(2000, durationMs / count));
+  const downMs = timeMs(stepMs);
+  const survivor = random.integer(0, count);
   const kinds: readonly ((at: number) => readonly (readonly [fromMs: number, forMs: number])[])[] = [
     // A rolling restart.
     (at) => [[firstMs + at * stepMs, downMs]],

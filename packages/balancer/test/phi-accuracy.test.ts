@@ -117,7 +117,8 @@ function drawArrivals({ name, jitterMs, loss, pauseEveryMs }: Network, durationM
 /** Returns how long the peer must be silent, in the detector's current state, before it is suspected. */
 function timeoutMs(detector: PhiAccrualDetector, settings: Settings, nowMs: number): number {
   const intervals = detector.status(nowMs)[0]?.intervals ?? { meanMs: 1, deviationMs: 1 };
-  let [low, high] = [0, 1e7];
+  let low = 0;
+  let high = 1e7;
   while (high - low > 1) {
     const middle = (low + high) / 2;
     if (suspicionLevel(settings.form, middle - settings.acceptablePauseMs, intervals) < settings.threshold)

@@ -10,7 +10,8 @@ const examples = [...readme.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code =
 afterAll(cleanUp);
 
 it.each([...examples.entries()])('example %i prints what it says', async (_, example) => {
-  const [servers, firstPort] = [await startServers(3), await reservePorts(3)];
+  const servers = await startServers(3);
+  const firstPort = await reservePorts(3);
   const input = example
     .replace(/\b810(\d)\b/g, (_port, number) => String(firstPort + Number(number) - 1))
     .replace(/http:\/\/10\.0\.0\.(\d):8080/g, (_url, number) => servers[Number(number) - 1]?.url ?? '');

@@ -42,7 +42,8 @@ export function printLine(line: string): void {
 /** The console handles only the first error of a stream. The listener does not stay, so the application gets its own errors. */
 function ignoreWriteErrors(output: Output): void {
   if (typeof process !== 'object') return;
-  const [stream, write] = [process[output], ++writes[output]];
+  const stream = process[output];
+  const write = ++writes[output];
   stream?.off('error', ignore);
   stream?.on('error', ignore);
   const end = () => write === writes[output] && stream?.off('error', ignore);

@@ -60,7 +60,8 @@ export async function limitTask<Value>(
   if (signal?.aborted) throw new SynodError({ code: 'ABORTED', message: aborted, cause: signal.reason });
   if (signal !== undefined && taskSignals.has(signal)) return await work(signal);
 
-  const [ending, overdue] = [new AbortController(), deferred<never>()];
+  const ending = new AbortController();
+  const overdue = deferred<never>();
   const own = ending.signal;
   const end = (code: string, message: string) => {
     ending.abort(new SynodError({ code, message, effect, cause: signal?.reason }));

@@ -51,12 +51,15 @@ export function* sortInSteps<Item extends object>(
   compare: (left: Item, right: Item) => number,
   bytesOf: (item: Item) => number = () => 0,
 ): Steps<Item[]> {
-  let [from, to] = [items, items.slice()];
+  let from = items;
+  let to = items.slice();
   for (let width = 1; width < items.length; width *= 2, [from, to] = [to, from]) {
     for (let start = 0; start < items.length; start += 2 * width) {
-      const [middle, end] = [start + width, Math.min(start + 2 * width, items.length)];
+      const middle = start + width;
+      const end = Math.min(start + 2 * width, items.length);
       for (let at = start, left = start, right = middle; at < end; at++) {
-        const [first, second] = [from[left] as Item, from[right] as Item];
+        const first = from[left] as Item;
+        const second = from[right] as Item;
         const takesFirst = right >= end || (left < middle && compare(first, second) <= 0);
         if (takesFirst) left++;
         else right++;

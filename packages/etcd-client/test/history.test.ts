@@ -62,7 +62,8 @@ test.each([
 
 test('a new epoch ends the sessions, even if their leases were restored, and the old one is then refused', async () => {
   const { store, client, warnings, keys } = scriptedStore();
-  const [old, before] = [store.header, await client.session()];
+  const old = store.header;
+  const before = await client.session();
   store.header = { clusterId: 2n, revision: 1.8e15 };
   const after = await client.session();
   expect([before.signal.reason?.code, after.isAlive]).toEqual(['SESSION_LOST', true]);

@@ -99,12 +99,14 @@ test('a proxy that answers renewals with the remaining time does not keep a lock
 test.each(['listed', 'behind one address'])(
   'a lock and a mirror move from a stuck member to one that is %s',
   async (way) => {
-    const [one, two] = [member('one'), member('two')];
+    const one = member('one');
+    const two = member('two');
     const { client } =
       way === 'listed'
         ? clientOf(one.channel, two.channel)
         : clientOf({ ...one.channel, replace: () => two.channel });
-    const [lock, mirror] = [await client.lock('job'), await client.keys('flags/').mirror()];
+    const lock = await client.lock('job');
+    const mirror = await client.keys('flags/').mirror();
     await pass(2000);
     one.mode = 'stuck';
     await pass(15_000);
@@ -133,7 +135,9 @@ test.each([
   'a mirror reads the keys again if its watch is stuck on another member than its proofs, %s',
   async (_, isLossy, withinMs) => {
     const one = member('one');
-    let [count, loads, proofs] = [0, 0, 0];
+    let count = 0;
+    let loads = 0;
+    let proofs = 0;
     const start: Channel['start'] = (request, receiver) => {
       const { method, frame } = request;
       if (method.method === 'Watch') return one.channel.start(request, receiver);
@@ -338,7 +342,8 @@ test.each([
 });
 
 test('a long time limit does not keep a call on a stuck member', async () => {
-  const [one, two] = [Object.assign(member('one'), { mode: 'stuck' }), member('two')];
+  const one = Object.assign(member('one'), { mode: 'stuck' });
+  const two = member('two');
   const { client } = clientOf(one.channel, two.channel);
   client.lock('job', { timeoutMs: 600_000 }).catch(() => {});
   await pass(6000);

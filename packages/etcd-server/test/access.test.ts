@@ -11,7 +11,8 @@ import { probeRoutes } from '../src/services/probes.js';
 import { acceptedCallers, callTable } from './support/call-table.js';
 import { jsonClient, started } from './support/clients.js';
 
-const [token, operatorToken] = ['the-token-of-all-clients', 'the-token-of-the-operators'];
+const token = 'the-token-of-all-clients';
+const operatorToken = 'the-token-of-the-operators';
 
 /** The port's token alone, with the login of a user, and with that of root; and the operators' token. */
 const anyone = 'nobody token user root operator';

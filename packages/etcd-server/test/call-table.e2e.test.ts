@@ -18,7 +18,8 @@ const checkedLess =
 
 it('etcd accepts the same callers as the table, or more where it has added checks later', async (test) => {
   requireProgram(test, 'etcd', 'etcd-server');
-  const [url, peerUrl] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
+  const url = `http://${await reserveAddress()}`;
+  const peerUrl = `http://${await reserveAddress()}`;
   new Subprocess([
     'etcd',
     `--data-dir=${await temporaryDirectory('etcd')}`,

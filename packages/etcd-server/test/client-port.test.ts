@@ -47,7 +47,8 @@ it('embed reloads the certificates for clients and peers from their files, and w
     );
   onTestFinished(() => stat.mockRestore());
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const [folder, port] = [await temporaryDirectory('port'), await reservePorts(2)];
+  const folder = await temporaryDirectory('port');
+  const port = await reservePorts(2);
   const files = { key: join(folder, 'key.pem'), cert: join(folder, 'cert.pem'), ca: join(folder, 'ca.pem') };
   const authority = createAuthority({ name: 'test', days: 3650 });
   const issue = async (days: number) => {

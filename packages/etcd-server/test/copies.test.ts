@@ -7,7 +7,8 @@ import { type EmbeddedStore, embed } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
 
 afterAll(cleanUp);
-const [password, token] = ['the password of root', 'the-token-of-the-peers'];
+const password = 'the password of root';
+const token = 'the-token-of-the-peers';
 const privateKey = 'the configured key that signs tokens';
 const jwt = { method: 'HS256', privateKey, ttlSeconds: 3600 };
 const common = { id: 'n1', token, bcryptCost: 4, serve: { port: 0 } };
@@ -40,7 +41,8 @@ it.each([
     await fs.cp(join(root, 'original'), join(root, 'copy'), { recursive: true });
     await using original = await open('original');
     await using copy = await open('copy');
-    const [ofOriginal, ofCopy] = [await logIn(original), await logIn(copy)];
+    const ofOriginal = await logIn(original);
+    const ofCopy = await logIn(copy);
     expect([await accepts(original, earlier), await accepts(original, ofOriginal)]).toEqual([true, true]);
     expect([await accepts(original, ofCopy), await accepts(copy, ofOriginal)]).toEqual([false, false]);
 

@@ -28,7 +28,8 @@ const writesOf = ({ stdout }: Subprocess) =>
 const registryOf = ({ stdout }: Subprocess) => [...stdout.matchAll(/registry (.*)\./g)].at(-1)?.[1];
 
 it('the job and the registry survive a kill, and no acknowledged write is lost', async () => {
-  const [root, port] = [await temporaryDirectory('embed'), await reservePorts(3)];
+  const root = await temporaryDirectory('embed');
+  const port = await reservePorts(3);
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`]));
   const shared = { peers, engine: process.env.SYNOD_ENGINE ?? 'raft', electionTimeoutMs: 1000 };
   const start = (id: string) =>
@@ -65,10 +66,8 @@ it('the job and the registry survive a kill, and no acknowledged write is lost',
 it('etcdctl reaches the port with a certificate of the authority, and nobody without one', async (context) => {
   requireProgram(context, 'etcdctl', 'etcd-client');
   const directory = await temporaryDirectory('embed');
-  const [authority, other] = [
-    createAuthority({ name: 'ours', days: 1 }),
-    createAuthority({ name: 'theirs', days: 1 }),
-  ];
+  const authority = createAuthority({ name: 'ours', days: 1 });
+  const other = createAuthority({ name: 'theirs', days: 1 });
   const names = { dnsNames: ['n1'], ipAddresses: ['127.0.0.1'], days: 1 };
   const tls = { ...issueCertificate(authority, names), ca: authority.cert };
   await using store = await embed({
@@ -133,7 +132,8 @@ it('a shared node revokes the locks of killed processes, but neither those of a 
     await waitFor(`the lock ${name}`, () => child.stdout.includes('holds'));
     return child;
   };
-  const [host, worker] = [await hold('host'), await hold('worker')];
+  const host = await hold('host');
+  const worker = await hold('worker');
   worker.child.kill('SIGSTOP');
   await host.stop('SIGKILL');
   await hold('host');

@@ -21,7 +21,8 @@ const single = async () => ({ id: 'n1', directory: await temporaryDirectory('emb
 
 /** Returns the options of each node of a cluster. */
 async function clusterOf(...ids: string[]): Promise<(id: string) => EmbedOptions> {
-  const [root, port] = [await temporaryDirectory('embed'), await reservePorts(ids.length)];
+  const root = await temporaryDirectory('embed');
+  const port = await reservePorts(ids.length);
   const peers = Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`]));
   return (id) => ({ id, directory: join(root, id), peers, ...timing });
 }

@@ -121,9 +121,12 @@ test('streams that require a leader end a part at a time, and each once', async 
 async function mostInOneTurn({ mock }: { mock: { calls: unknown[] } }, work: () => unknown): Promise<number> {
   const now = performance.now.bind(performance);
   vi.spyOn(performance, 'now').mockImplementation(() => now() + mock.calls.length);
-  let [most, seen, isDone] = [0, 0, false];
+  let most = 0;
+  let seen = 0;
+  let isDone = false;
   const count = () => {
-    [most, seen] = [Math.max(most, mock.calls.length - seen), mock.calls.length];
+    most = Math.max(most, mock.calls.length - seen);
+    seen = mock.calls.length;
     if (!isDone) setImmediate(count);
   };
   count();

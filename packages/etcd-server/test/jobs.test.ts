@@ -25,7 +25,10 @@ const note = ({ scheduledAt }: ScheduledRun) => starts.push((scheduledAt.getTime
 
 beforeEach(async () => {
   vi.useFakeTimers({ now: startMs });
-  [etcd, clients, warnings, starts] = [await startEtcd(), [], [], []];
+  etcd = await startEtcd();
+  clients = [];
+  warnings = [];
+  starts = [];
 });
 
 afterEach(async () => {
@@ -269,7 +272,8 @@ it('the process that has started last decides, also if it was not the first with
 });
 
 it('a second call with the same name replaces the work', async () => {
-  const [client, old] = [open(), vi.fn()];
+  const client = open();
+  const old = vi.fn();
   await client.schedule('job', everySecond, old);
   await client.schedule('job', everySecond, note);
   await pass(2);
@@ -370,7 +374,8 @@ it('a refused update with ttlMs leaves no lease', async () => {
 
 it.each([1, 2])('a lock for %i holders does not scan the data under its name', async (limit) => {
   const client = open();
-  const [data, session] = [client.keys('job/'), await client.session()];
+  const data = client.keys('job/');
+  const session = await client.session();
   for (const batch of 'abc')
     await client.txn({ write: Array.from({ length: 100 }, (_, at) => data.putting(`${batch}${at}`, 1)) });
   await data.put(session.id.toString(16), 1);
@@ -446,7 +451,8 @@ it.each(['TIMED_OUT', 'ABORTED'])(
   async (code) => {
     const client = open();
     const validate = (value: unknown) => sleep(2).then(() => ({ value }));
-    const [plain, slow] = [client.keys('k/'), client.keys('k/', { '~standard': { validate } })];
+    const plain = client.keys('k/');
+    const slow = client.keys('k/', { '~standard': { validate } });
     const revision = await plain.put('a', 1);
     const controller = new AbortController();
     setTimeout(() => controller.abort(), 150);
@@ -470,7 +476,8 @@ it.each(['TIMED_OUT', 'ABORTED'])(
 );
 
 it("withLock does not call failed work ineffective, and passes on the application's own errors", async () => {
-  const [client, own] = [open(), new Error('a bug')];
+  const client = open();
+  const own = new Error('a bug');
   const work = () => client.keys('k/').get('a', { signal: AbortSignal.abort() });
   await expect(client.withLock('job', work)).rejects.toMatchObject({
     code: 'ABORTED',
@@ -481,8 +488,11 @@ it("withLock does not call failed work ineffective, and passes on the applicatio
 });
 
 it('releases, jobs and close stop waiting at their limits, and a release continues', async () => {
-  const [link, limits, ended] = [{ isCut: false }, { timeoutMs: 100 }, vi.fn()];
-  const [client, other] = [open(link), open(link)];
+  const link = { isCut: false };
+  const limits = { timeoutMs: 100 };
+  const ended = vi.fn();
+  const client = open(link);
+  const other = open(link);
   const lock = await client.lock('job', { ttlMs: 600_000 });
   const closables = [
     await client.session(),

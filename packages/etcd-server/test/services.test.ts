@@ -150,7 +150,9 @@ test('concurrent reads of a large value are spread over event-loop iterations', 
   const client = rawClient(etcd.endpoint);
   const get = framed(codecOf('KV/Range')[1]({ key }));
   // With a clock that jumps, each turn has time for only one step.
-  let [nowMs, bytesInTurn, bytesInTurnMax] = [performance.now(), 0, 0];
+  let nowMs = performance.now();
+  let bytesInTurn = 0;
+  let bytesInTurnMax = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => {
     nowMs += 6;
     return nowMs;
@@ -177,7 +179,8 @@ test('a long list is read and encoded over many event-loop iterations', async ()
     await call('kv/txn', { success });
   }
   // With a clock that jumps, each turn has time for only one step.
-  let [turns, nowMs] = [0, performance.now()];
+  let turns = 0;
+  let nowMs = performance.now();
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
     nowMs += 6;
     return nowMs;

@@ -20,7 +20,8 @@ const newOptions = async () => ({
 });
 
 it('takes the node over with the options and the working directory of the call', async () => {
-  const [{ directory, serve }, elsewhere] = [await newOptions(), await temporaryDirectory('shared')];
+  const { directory, serve } = await newOptions();
+  const elsewhere = await temporaryDirectory('shared');
   const options = {
     id: 'n1',
     directory: 'data',
@@ -40,7 +41,8 @@ it('takes the node over with the options and the working directory of the call',
 });
 
 it('closes its node if the start is aborted in its last step', async () => {
-  const [options, starting] = [await newOptions(), new AbortController()];
+  const options = await newOptions();
+  const starting = new AbortController();
   vi.spyOn(SharedLeases.prototype, 'register').mockImplementationOnce(async () => starting.abort());
   await expect(openSharedStore(options, starting.signal)).rejects.toThrow('aborted');
   await using next = await openSharedStore(options);

@@ -19,7 +19,8 @@ const put = ({ server }: OpenStore) =>
   server.backend.kv.write(() => encodeTransaction({ success: [{ type: 'put', key, value: key }] }));
 
 async function cluster(engine: EngineKind) {
-  const [clock, network] = [new ManualClock(), new MemoryNetwork()];
+  const clock = new ManualClock();
+  const network = new MemoryNetwork();
   const settings = parseSettings({ engine }, 'store', { program: 'library' });
   const stores = await Promise.all(
     founders.map(async (id, at) => {

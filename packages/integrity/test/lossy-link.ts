@@ -48,7 +48,8 @@ export class LossyLink {
 
   /** Encodes a segment and sends it as one datagram. */
   send(segment: Segment, nowMs: number): void {
-    const [random, conditions] = [this.#random, this.conditions];
+    const random = this.#random;
+    const conditions = this.conditions;
     this.#writer.clear();
     encodeSegment(segment, this.#writer);
     const datagram = this.#writer.copy();

@@ -137,7 +137,8 @@ describe('segments as bytes', () => {
   });
 
   it('are decoded from a truncated datagram up to the truncated one', () => {
-    const [first, second] = [segmentsOfVersion1[2]?.[0], segmentsOfVersion1[3]?.[0]];
+    const first = segmentsOfVersion1[2]?.[0];
+    const second = segmentsOfVersion1[3]?.[0];
     if (first === undefined || second === undefined) throw new Error('there are golden data segments');
     const bytes = encoded(first, second);
     const { segments, damaged } = read(bytes.subarray(0, bytes.length - 1));

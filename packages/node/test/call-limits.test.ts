@@ -66,7 +66,8 @@ describe.each(engineNames)('%s', (engine) => {
     async (_, [call, effect]) => {
       const { world, nodes, muteAll } = await cluster();
       muteAll();
-      const [aborting, errors] = [new AbortController(), [] as unknown[]];
+      const aborting = new AbortController();
+      const errors = [] as unknown[];
       for (const node of nodes)
         for (const options of [{ timeoutMs: 10 }, { signal: aborting.signal }])
           call(node, options).catch((error: unknown) => errors.push(error));
@@ -84,7 +85,8 @@ describe.each(engineNames)('%s', (engine) => {
 
   it('lets a forwarded command wait as long as its caller allows', async () => {
     const { world, nodes } = await cluster();
-    const [disk, outcomes] = [deferred(), [] as unknown[]];
+    const disk = deferred();
+    const outcomes = [] as unknown[];
     const followers = nodes.filter(({ isLeader }) => !isLeader);
     for (const {
       platform: { storage },
@@ -106,7 +108,8 @@ describe.each(engineNames)('%s', (engine) => {
     const { node } = await world.start('n1', { founders: ['n1'], evaluate: never });
     onTestFinished(() => node.stop());
     await world.ended(node.ready());
-    const [aborting, errors] = [new AbortController(), [] as unknown[]];
+    const aborting = new AbortController();
+    const errors = [] as unknown[];
     for (const options of [{ timeoutMs: 10 }, { signal: aborting.signal }])
       node.submit(command, options).catch((error: unknown) => errors.push(error));
     await world.pass(20);
@@ -125,7 +128,8 @@ describe.each(engineNames)('%s', (engine) => {
   });
 
   it('gives up closing on a disk that hangs, and closes when it answers', async () => {
-    const [world, disk] = [new Nodes(engine), deferred()];
+    const world = new Nodes(engine);
+    const disk = deferred();
     const storage = Object.assign(new MemoryNodeStorage('1'.repeat(32)), { close: () => disk.promise });
     const { node } = await world.start('n1', { founders: ['n1'], storage });
     const closed = Promise.allSettled([node.close(), node.stop()]);

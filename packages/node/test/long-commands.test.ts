@@ -30,7 +30,8 @@ async function openWithLongCommand(finish: () => void = () => {}) {
 it('reads, snapshots and later commands wait for the last step, while the event loop turns', async () => {
   const { node, counter, control } = await openWithLongCommand();
   const snapshot = vi.spyOn(counter, 'snapshot');
-  const [long, next] = [node.propose(add(7)), node.propose(add(2))];
+  const long = node.propose(add(7));
+  const next = node.propose(add(2));
   await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
   const read = node.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
   node.requestSnapshot();

@@ -9,7 +9,9 @@ import { settled } from './scripted-engine.js';
 describe.each(['raft', 'paxos'] as const)('with %s', (engine) => {
   /** Returns three idle nodes in virtual time, the leader first. */
   async function openCluster() {
-    const [clock, network, founders] = [new ManualClock(), new MemoryNetwork(), ['n1', 'n2', 'n3']];
+    const clock = new ManualClock();
+    const network = new MemoryNetwork();
+    const founders = ['n1', 'n2', 'n3'];
     const open = async (id: string) => {
       const disk = { hangs: false, held: [] as (() => void)[] };
       const defer = (sync: () => void) => void (disk.hangs ? disk.held.push(sync) : queueMicrotask(sync));

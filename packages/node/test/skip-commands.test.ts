@@ -113,7 +113,8 @@ describe('a command whose voters have left', () => {
   const at = { index: 1, term: 3 };
   const entry = { ...at, kind: 'command', data: add(13) } as const;
   const question = Uint8Array.of(8, 0, 1, 3);
-  const [agrees, decided] = [Uint8Array.of(8, 3, 1, 3), Uint8Array.of(8, 5, 1, 3)];
+  const agrees = Uint8Array.of(8, 3, 1, 3);
+  const decided = Uint8Array.of(8, 5, 1, 3);
   const decision = Uint8Array.of(8, 6, 1, 3);
   const members = ['n1', 'n4', 'n5'].map((id, position) => ({
     id,

@@ -176,7 +176,8 @@ describe('a snapshot transfer', () => {
 describe('the stored snapshot', () => {
   it('is never replaced by an older one, in any order of completion', async () => {
     const { store, storage } = await storeWith(undefined, 0);
-    const [older, newer] = [await storage.beginSnapshot(meta(3)), await storage.beginSnapshot(meta(9))];
+    const older = await storage.beginSnapshot(meta(3));
+    const newer = await storage.beginSnapshot(meta(9));
     await older.write(bytesOf(3));
     await newer.write(bytesOf(9));
     const results = await Promise.all([store.commit(newer, meta(9)), store.commit(older, meta(3))]);

@@ -460,7 +460,8 @@ describe('fingerprint', () => {
   });
 
   it('does not depend on the order in which votes arrived', () => {
-    const [left, right] = [newState(), newState()];
+    const left = newState();
+    const right = newState();
     left.votes = new Map([
       ['n2', true],
       ['n3', false],

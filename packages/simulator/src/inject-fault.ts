@@ -107,7 +107,8 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
   },
   otherEpoch: startInOtherEpoch,
   swappedDisks: async (fault) => {
-    const [node, other] = [fault.node, pick(fault.random, fault.cluster.nodes)];
+    const node = fault.node;
+    const other = pick(fault.random, fault.cluster.nodes);
     if (other !== node) await startWrongly(fault, [node, other], {}, [other.machine.disk, node.machine.disk]);
   },
 };

@@ -4,7 +4,9 @@ import { SimulatedDrive } from '@synod/testing';
 import { expect, it } from 'vitest';
 import { entryOf, openOn, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
-const [first, second, third] = ['wal/00000001.log', 'wal/00000002.log', 'wal/00000003.log'];
+const first = 'wal/00000001.log';
+const second = 'wal/00000002.log';
+const third = 'wal/00000003.log';
 const snapshot = 'snapshots/0/2-1.snapshot';
 const count = 9;
 
@@ -94,11 +96,9 @@ it('loses nothing with a damaged snapshot whose entries are still in the log', a
 });
 
 it('refuses a damaged log if no peers can repair it, or if the term is lost too', async () => {
-  const [alone, unknown, repairing] = [
-    await killedDisk({ isRepairable: false }),
-    await killedDisk(),
-    await killedDisk(),
-  ];
+  const alone = await killedDisk({ isRepairable: false });
+  const unknown = await killedDisk();
+  const repairing = await killedDisk();
   for (const disk of [alone, unknown, repairing]) disk.lose(third);
   await (await openOn(repairing)).close();
   for (const disk of [unknown, repairing]) flip(disk, 'log-end', 30);

@@ -56,7 +56,8 @@ function callsOf(node: AnyNode, file: string): Record<Method, (limits: Limits) =
 /** Aborts a call while the disk hangs in its first sync, which continues once the call has failed. */
 async function abortOnHungDisk(call: (limits: Limits) => Promise<unknown>): Promise<void> {
   await using file = await openFile(new URL(import.meta.url));
-  const [caller, disk] = [new AbortController(), deferred()];
+  const caller = new AbortController();
+  const disk = deferred();
   const spy = vi.spyOn(Object.getPrototypeOf(file) as FileHandle, 'sync').mockImplementation(() => {
     caller.abort();
     return disk.promise;
@@ -81,7 +82,8 @@ it("does not fail a call of embed at another caller's limit", async () => {
 });
 
 it('ends the start of a cluster for tests at its signal, and releases its ports', async () => {
-  const [options, caller] = [{ nodes: 3, port: await reservePorts(3) }, new AbortController()];
+  const options = { nodes: 3, port: await reservePorts(3) };
+  const caller = new AbortController();
   setImmediate(() => caller.abort());
   await expect(startEtcd(options, { signal: caller.signal })).rejects.toMatchObject({ code: 'ABORTED' });
   await using etcd = await vi.waitFor(() => startEtcd(options, patient), patient.timeoutMs);
@@ -93,7 +95,8 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
   ['open', (options, limits) => open({ machine: counter, ...options }, limits)],
 ])('%s', (_, start) => {
   it('ends every call at its time limit or signal', async () => {
-    const [root, port] = [await temporaryDirectory('limits'), await reservePorts(2)];
+    const root = await temporaryDirectory('limits');
+    const port = await reservePorts(2);
     // Without n2 there is no leader, and the observer never answers.
     const peers = { n1: `ws://127.0.0.1:${port}`, n2: `ws://127.0.0.1:${port + 1}` };
     await using node = await start({ id: 'n1', directory: join(root, 'n1'), peers });
@@ -116,8 +119,10 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
   });
 
   it('can repeat a start, restore or recovery that was abandoned', async () => {
-    const [root, port] = [await temporaryDirectory('limits'), await reservePorts(1)];
-    const [directory, file] = [join(root, 'n1'), join(root, 'backup')];
+    const root = await temporaryDirectory('limits');
+    const port = await reservePorts(1);
+    const directory = join(root, 'n1');
+    const file = join(root, 'backup');
     const calls = {
       start: (limits: Limits) => start({ id: 'n1', directory, serve: { port } }, limits),
       verify: (limits: Limits) => verifyBackup(file, limits),
@@ -147,7 +152,8 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
   });
 
   it('joins only within its time limit, and only once it has its client port', async () => {
-    const [directory, port] = [await temporaryDirectory('limits'), await reservePorts(2)];
+    const directory = await temporaryDirectory('limits');
+    const port = await reservePorts(2);
     await using silent = createServer((socket) => socket.on('error', () => {}).resume());
     await once(silent.listen(port, '127.0.0.1'), 'listening');
     const options = {
@@ -170,14 +176,16 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
   });
 
   it('has one code for a busy port, and one for a wrong path', async () => {
-    const [root, port] = [await temporaryDirectory('limits'), await reservePorts(1)];
+    const root = await temporaryDirectory('limits');
+    const port = await reservePorts(1);
     await using node = await start({ id: 'n1', directory: join(root, 'n1'), serve: { port } });
     for (const busy of [{ serve: { port } }, { peers: { n2: `ws://127.0.0.1:${port}` } }])
       await expect(start({ id: 'n2', directory: join(root, 'n2'), ...busy })).rejects.toMatchObject({
         code: 'LISTEN_FAILED',
         retryable: true,
       });
-    const [file, directory] = [join(root, 'backup'), join(root, 'file', 'below')];
+    const file = join(root, 'backup');
+    const directory = join(root, 'file', 'below');
     await writeFile(join(root, 'file'), '');
     await node.backup(file, patient);
     for (const call of [

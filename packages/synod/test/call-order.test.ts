@@ -46,7 +46,8 @@ it.each(upTo(20))(
     const random = new Random(seed);
     const { clock, requests, calls, replicated } = callsWithoutNetwork();
     const effects: string[] = [];
-    let [made, ended] = [0, 0];
+    let made = 0;
+    let ended = 0;
     while (ended < 200) {
       for (let count = random.integer(0, 3); count > 0 && made < 200; count--) {
         const input = made++;

@@ -347,7 +347,8 @@ it('a message is judged by the memory that it would need, before it is decoded',
 it('a client cannot fill the memory with watches that differ in their inputs', async () => {
   await using node = await openNode();
   await node.commands.set({ name: 'x'.repeat(1e6), on: true });
-  const [greedy, other] = [connectTo(port), connectTo(port)];
+  const greedy = connectTo(port);
+  const other = connectTo(port);
   const watch = (client: typeof greedy, input: number) => client.watch('flags', { input } as never).next();
   const watches = await Promise.allSettled(Array.from({ length: 25 }, (_, input) => watch(greedy, input)));
   expect(watches.at(-1)).toMatchObject({ reason: { code: 'OVERLOADED' } });
@@ -402,7 +403,8 @@ class LosingSocket extends WebSocket {
 }
 
 it('a watch that falls behind its node throws, and a quick one is not delayed by it', async () => {
-  const [realNow, time] = [performance.now.bind(performance), { extraMs: 0 }];
+  const realNow = performance.now.bind(performance);
+  const time = { extraMs: 0 };
   const now = vi.spyOn(performance, 'now').mockImplementation(() => realNow() + time.extraMs);
   onTestFinished(() => now.mockRestore());
   const counter = machine({
@@ -420,7 +422,8 @@ it('a watch that falls behind its node throws, and a quick one is not delayed by
   await using node = await open({ machine: counter, id: 'n1', directory, serve });
   const client = connect<typeof counter>(`ws://127.0.0.1:${port}`, { WebSocket });
   onTestFinished(() => client.close());
-  const [quick, slow] = [client.watch('quick'), client.watch('slow', { staleMs: 300 })];
+  const quick = client.watch('quick');
+  const slow = client.watch('slow', { staleMs: 300 });
   for (const value of [0, 1]) {
     expect([(await quick.next()).value, (await slow.next()).value]).toEqual([value, value]);
     await node.commands.add();

@@ -101,7 +101,8 @@ async function expectEqualStates(nodes: readonly ReleaseNode[]): Promise<void> {
   for (const node of nodes) await node.ask('call', 'start', []);
   const digests = new Set<number>();
   for (const node of nodes) {
-    const [file, machine] = [join(await temporaryDirectory('digest'), 'backup'), new ReplicatedMachine()];
+    const file = join(await temporaryDirectory('digest'), 'backup');
+    const machine = new ReplicatedMachine();
     await node.ask('backup', file);
     await readBackup(file, machine);
     digests.add(machine.digest());

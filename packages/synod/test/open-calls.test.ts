@@ -62,7 +62,8 @@ describe('an open call', () => {
   it('finds its answer in a snapshot', async () => {
     const { open, call } = calls();
     open.noticed(['opened', 7, 'process'], data);
-    const [first, second] = [call(), call()];
+    const first = call();
+    const second = call();
     const requests = new Map().set(2, [0, [1, 'kept', -2, { code: 'COMMAND_FAILED', message: 'no' }]]);
     open.restored({ ...data, nodes: new Map().set('n1', { id: 7, requests }) });
     await expect(first).resolves.toBe('kept');

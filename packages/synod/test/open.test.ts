@@ -119,7 +119,8 @@ it('wrong options are refused with an error that names them', async () => {
 });
 
 it('nodes restart without any address, also after wrong addresses were refused', async () => {
-  const [n1, n2] = [`ws://${await reserveAddress()}`, `ws://${await reserveAddress()}`];
+  const n1 = `ws://${await reserveAddress()}`;
+  const n2 = `ws://${await reserveAddress()}`;
   const openNode = (id: string, options = {}) =>
     open({ machine: locks, id, directory: join(directory, id), ...options });
   {
@@ -146,7 +147,8 @@ it('a node that is refused, waits or has failed emits a warning', async () => {
   });
   const warned = (text: RegExp) =>
     vi.waitFor(() => expect(warnings.mock.calls.join('\n')).toMatch(text), 10_000);
-  const [n1, n2] = [`ws://${await reserveAddress()}`, `ws://${await reserveAddress()}`];
+  const n1 = `ws://${await reserveAddress()}`;
+  const n2 = `ws://${await reserveAddress()}`;
   const options = (id: string) => ({
     machine: locks,
     id,

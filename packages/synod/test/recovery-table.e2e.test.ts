@@ -146,7 +146,8 @@ function startOld(site: Site, id: string): Promise<RealNode> {
 /** Runs three voters and a learner, of which n5 was removed while it was down, and closes them after a backup and a write. */
 async function runOld(site: Site) {
   const voters = await Promise.all(founders.map((id) => startOld(site, id)));
-  const [n1, client] = [first(voters), site.connect(site.port('clients'))];
+  const n1 = first(voters);
+  const client = site.connect(site.port('clients'));
   await client.write('kept');
   const [n4, n5] = await Promise.all([startOld(site, 'n4'), startOld(site, 'n5')]);
   await n5.read();
@@ -165,7 +166,8 @@ const settings = { timeout: 300_000, concurrent: process.env.SYNOD_LONG !== unde
 it.for(rows)('%s', settings, async ([, { product, engine, ...row }], test) => {
   const site = await Site.create(product, engine, test);
   const procedure: Procedure = procedures[row.procedure];
-  const [survivorId, isClone] = [survivors[row.survivor], row.procedure === 'clone'];
+  const survivorId = survivors[row.survivor];
+  const isClone = row.procedure === 'clone';
   const { client, highest } = await runOld(site);
   const { folder, ids } = await procedure.prepare(site, row.name);
 

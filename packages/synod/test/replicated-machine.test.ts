@@ -87,7 +87,8 @@ describe('the digest', () => {
   };
 
   it('is equal for equal changes, also after a snapshot', () => {
-    const [left, right] = [run(1), run(1)];
+    const left = run(1);
+    const right = run(1);
     expect(left.replicated.digest()).toBe(right.replicated.digest());
     const restored = copyReplica(left.replicated);
     expect(restored.digest()).toBe(right.replicated.digest());

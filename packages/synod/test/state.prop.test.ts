@@ -76,7 +76,8 @@ describe('a long array', () => {
   const longList = () => Array.from({ length: 5000 }, (_, n) => (n % 2 === 0 ? { n } : n));
 
   it('is changed like a native one while its front is trimmed, also in its digest and snapshots', () => {
-    const [tree, state] = [new StateTree(), { list: longList() }];
+    const tree = new StateTree();
+    const state = { list: longList() };
     let native: State = { list: longList() };
     digestOf(state);
     for (let round = 0; round < 12; round++) {
@@ -93,7 +94,8 @@ describe('a long array', () => {
   });
 
   it('is not read or moved by changes of its ends and of single elements', () => {
-    const [tree, state] = [new StateTree(), { list: longList() }];
+    const tree = new StateTree();
+    const state = { list: longList() };
     digestOf(state);
     const touched = () => expect.unreachable('an element in the middle was touched');
     for (const position of [100, 4900])
@@ -117,7 +119,8 @@ describe('a long array', () => {
 
 describe('a snapshot', () => {
   it('keeps its state however many others are begun before it is read', () => {
-    const [tree, state] = [new StateTree(), {}];
+    const tree = new StateTree();
+    const state = {};
     const snapshots = Array.from({ length: 10 }, (_, at) => {
       tree.set(state, `key ${at}`, at);
       return { expected: { ...state }, pieces: tree.snapshot({ state }) };
@@ -231,7 +234,8 @@ describe('the digest', () => {
   });
 
   it.each([new Map(), new Set(), {}])('follows the order of many keys in %o', (many) => {
-    const [tree, random] = [new StateTree(), new Random(1)];
+    const tree = new StateTree();
+    const random = new Random(1);
     const state = { many };
     digestOf(state);
     for (let step = 0; step < 6000; step++) {
@@ -290,6 +294,7 @@ function isSameData(one: unknown, other: unknown): boolean {
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
   const partsOf = (value: object) =>
     Symbol.iterator in value ? [...(value as Iterable<unknown>)] : Object.entries(value);
-  const [own, others] = [partsOf(one), partsOf(other)];
+  const own = partsOf(one);
+  const others = partsOf(other);
   return own.length === others.length && own.every((part, position) => isSameData(part, others[position]));
 }

@@ -60,7 +60,8 @@ it('a watch and a consumer miss nothing when their node catches up from a snapsh
   const staleMs = Number.POSITIVE_INFINITY;
   const sizes = cluster.node('n3').watch((state) => state.log.events.size, { staleMs });
   const events = cluster.node('n3').events((state) => state.log, { from: 0, staleMs });
-  const [firstSize, firstEvent] = [await sizes.next(), events.next()];
+  const firstSize = await sizes.next();
+  const firstEvent = events.next();
   const secondSize = sizes.next();
   await cluster.node('n3').commands.count();
   await setImmediate();
@@ -87,7 +88,8 @@ it('a consumer begins at its position, and is told when events are gone', async 
 it('a query does not run for commands that change other parts, but sees what its loop has changed', async () => {
   await using cluster = await openCluster(store, { size: 1 });
   const node = cluster.node('n1');
-  let [runs, position] = [0, 0];
+  let runs = 0;
+  let position = 0;
   const values = node.watch((state) => {
     runs++;
     return state.log.events.get(position) ?? 'a';
@@ -147,7 +149,8 @@ it('every kind of change outdates every kind of query that it affects', () => {
 it('an expensive query pauses, so that it takes at most a fifth of the time', () => {
   const clock = new ManualClock();
   const queries = new Queries(new MachineState(store), clock);
-  const [query, pace] = [new Query(() => void clock.advance(10)), { readyMs: 0 }];
+  const query = new Query(() => void clock.advance(10));
+  const pace = { readyMs: 0 };
   for (let run = 0; run < 100; run++) {
     clock.advance(Math.max(0, pace.readyMs - clock.now()));
     queries.outdate(query);

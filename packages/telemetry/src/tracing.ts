@@ -173,7 +173,8 @@ export class WriteTracer<Message extends EngineMessage> {
   /** If a stage has ended, records its span and returns `true`. */
   #complete({ name, start, end, peer, index, parent }: OpenStage): boolean {
     if (end.index < index) return false;
-    const [startMs, endMs] = [start.timeOf(index), end.timeOf(index)];
+    const startMs = start.timeOf(index);
+    const endMs = end.timeOf(index);
     const attributes = { 'synod.node': this.engine.id, 'synod.index': index, 'synod.peer': peer };
     if (startMs !== undefined && endMs !== undefined)
       recordSpan(name, { attributes }, startMs, endMs, parent);

@@ -33,7 +33,8 @@ it('cleanUp kills descendants and removes directories', async () => {
 it('another process, for which a second instance of the module stands, gets other ports', async () => {
   vi.resetModules();
   const other = await import('./processes.js');
-  const [first, second] = [await reservePorts(99), await other.reservePorts(99)];
+  const first = await reservePorts(99);
+  const second = await other.reservePorts(99);
   expect(Math.abs(first - second)).toBeGreaterThanOrEqual(99);
   const server = net.createServer();
   await new Promise<void>((resolve) => server.listen(first + 98, '127.0.0.1', resolve));

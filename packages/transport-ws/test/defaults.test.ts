@@ -88,7 +88,8 @@ describe('nodes with different settings', () => {
     [100, 5000],
     [5000, 100],
   ])('stay connected with heartbeats of %i and %i ms, and still detect silence', async (ofA, ofB) => {
-    const [clockA, clockB] = [new ManualClock(), new ManualClock()];
+    const clockA = new ManualClock();
+    const clockB = new ManualClock();
     const { a, b } = await startPair(
       { heartbeatMs: ofA, clock: clockA },
       { heartbeatMs: ofB, clock: clockB },

@@ -92,7 +92,8 @@ function namesIn(directory: string): ReadonlyMap<string, readonly string[]> {
 
 /** While the authority is being changed, `ca.pem` has two certificates, and `ca.key` decides which one signs. */
 async function openAuthority({ dir, renew }: CertificateFlags): Promise<CertificateAuthority> {
-  const [certFile, keyFile] = [path.join(dir, 'ca.pem'), path.join(dir, 'ca.key')];
+  const certFile = path.join(dir, 'ca.pem');
+  const keyFile = path.join(dir, 'ca.key');
   if (renew || fs.existsSync(certFile) || fs.existsSync(keyFile)) {
     const key = readSecurityFile(keyFile, 'the key of the authority in --dir').toString();
     const trusted = certificatesIn(readSecurityFile(certFile, '--dir'));

@@ -79,7 +79,8 @@ async function saveRecording(file: string, flags: RecordingFlags): Promise<void>
 }
 
 function warnOfFailedNodes({ headers, trailers }: IncomingMessage): void {
-  const [missing, incomplete] = [headers['synod-missing-nodes'], trailers['synod-incomplete-nodes']];
+  const missing = headers['synod-missing-nodes'];
+  const incomplete = trailers['synod-incomplete-nodes'];
   const advice = 'try again, or copy the files from the --record directory';
   if (missing) warn(`no recording was received from ${missing}: ${advice}`);
   if (incomplete) warn(`the download from ${incomplete} was interrupted: ${advice}`);

@@ -59,7 +59,8 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
       await sleep(intervalMs);
       try {
         const next = await readDiagnosis(client);
-        [lines, last] = [linesOf(next, last), next];
+        lines = linesOf(next, last);
+        last = next;
       } catch (error) {
         lines = [`no answer: ${describeError(error)}`, '', 'The last answer was:', ...linesOf(last, last)];
       }

@@ -206,7 +206,8 @@ export function translateOtherFlags(values: Map<string, FlagValue>, notes: strin
   const logger = values.get('logger');
   const isJson = logger && parseChoice(logger.text, logger.subject, ['capnslog', 'zap']) === 'zap';
   if (logger !== undefined) set('logFormat', logger, isJson ? 'json' : 'text');
-  const [retention, mode] = [values.get('auto-compaction-retention'), values.get('auto-compaction-mode')];
+  const retention = values.get('auto-compaction-retention');
+  const mode = values.get('auto-compaction-mode');
   const isByRevision = mode && parseChoice(mode.text, mode.subject, ['periodic', 'revision']) === 'revision';
   if (retention !== undefined && isByRevision) set('autoCompactionRevisions', retention, retention.text);
   else if (retention !== undefined) {

@@ -119,7 +119,8 @@ export async function readFlags(
 /** Turns values into the words of a command line. Settings without a value are left out. */
 export function formatFlags(values: FlagValues, names: readonly SettingName[]): string[] {
   return names.flatMap((name) => {
-    const [flag, text] = [spellSetting(name, 'node'), String(values[name])];
+    const flag = spellSetting(name, 'node');
+    const text = String(values[name]);
     if (values[name] === undefined) return [];
     return settingTable.program[name].type === 'boolean' ? [`${flag}=${text}`] : [flag, text];
   });

@@ -47,7 +47,8 @@ export function helpText(program: NodeCommand): string {
     .map((name) => {
       const { type, range, etcdSyntax } = settingTable.program[name];
       const value = type === 'boolean' ? '' : ` <${range}>`;
-      const [own, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
+      const own = spellSetting(name, 'node');
+      const alias = spellSetting(name, 'etcd');
       const inEtcd =
         alias === own ? '' : `; in etcd ${alias}${etcdSyntax === 'duration' ? ' <DURATION>' : ''}`;
       return `  ${own}${value}${inEtcd}\n${indent(describeSetting(name, program))}`;

@@ -199,7 +199,8 @@ async function readPolicy(flags: Flags, side: Side): Promise<TlsPolicy> {
   const hosts = settings[allowedHosts];
   const commonNames: readonly unknown[] = settings[allowedNames];
   const versions = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const;
-  const [minVersion, maxVersion] = [versions[settings.tlsMinVersion], versions[settings.tlsMaxVersion]];
+  const minVersion = versions[settings.tlsMinVersion];
+  const maxVersion = versions[settings.tlsMaxVersion];
   if (minVersion > maxVersion)
     throw new InvalidArgumentError('--tls-min-version is above --tls-max-version: change one of them');
   return {

@@ -225,10 +225,8 @@ test.each(
 )('where %s has no effect, synod node refuses it and synod etcd warns', async (flag, line) => {
   // Generates the certificate.
   await read('--listen-client-urls https://localhost:80 --auto-tls');
-  const [all, problem] = [
-    `${member} --listen http://localhost:81 ${line} --initial-advertise-peer-urls http://a:1`,
-    `${flag} has no effect`,
-  ];
+  const all = `${member} --listen http://localhost:81 ${line} --initial-advertise-peer-urls http://a:1`;
+  const problem = `${flag} has no effect`;
   await expect(readNode(all)).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining(problem),

@@ -91,7 +91,8 @@ async function expectToReach(
   settings: Record<string, unknown>,
   start: () => Promise<{ close(): Promise<void> }>,
 ) {
-  const [stopping, closing] = [vi.spyOn(nodePrototype, 'stop'), vi.spyOn(EtcdServer.prototype, 'close')];
+  const stopping = vi.spyOn(nodePrototype, 'stop');
+  const closing = vi.spyOn(EtcdServer.prototype, 'close');
   await (await start()).close();
   const node = stopping.mock.contexts.at(-1) as ClusterNode<unknown>;
   const server = closing.mock.contexts.at(-1) as EtcdServer | undefined;
@@ -170,7 +171,8 @@ it('checks every condition of the table', () => {
     if (excludes !== undefined) expect(needs, name).toEqual([]);
     for (const other of excludes === undefined ? needs : [excludes]) {
       expect(settingNames).toContain(other);
-      const [alone, both] = [{ [name]: true }, { [name]: true, [other]: true }];
+      const alone = { [name]: true };
+      const both = { [name]: true, [other]: true };
       const [accepted, refused] = excludes === undefined ? [both, alone] : [alone, both];
       expect(checkEffects(accepted)).toEqual([]);
       expect(() => checkEffects(refused)).toThrow(`${spellSetting(name)} has no effect`);
@@ -183,7 +185,8 @@ describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
     const file = path.join(root, `${program}.yml`);
     for (const name of settingNames.filter((each) => each !== 'configFile')) {
       const [value, text] = sampleOf(name, program);
-      const [flag, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
+      const flag = spellSetting(name, 'node');
+      const alias = spellSetting(name, 'etcd');
       const etcdText = settingTable.program[name].etcdSyntax === 'duration' ? `${text}ms` : text;
       const etcdVariable = `ETCD${alias.slice(1).replaceAll('-', '_').toUpperCase()}`;
       await fs.writeFile(file, `${flag.slice(2)}: ${JSON.stringify(text)}`);
@@ -203,7 +206,8 @@ describe.each(['node', 'etcd'] as const)('synod %s', (program) => {
 
   it('refuses a wrong value under the name that was used', async () => {
     for (const name of namesOf('store').filter((each) => each !== anyText)) {
-      const [flag, variable] = [spellSetting(name, program), variableOf(name)];
+      const flag = spellSetting(name, program);
+      const variable = variableOf(name);
       await expect(readFlags(program, [`${flag}=x`])).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
         message: expect.stringContaining(flag),
@@ -258,7 +262,8 @@ describe('the generated files', async () => {
       const { range, needs, excludes } = settingTable.program[name];
       const flagOf = (other: string) => `\`${spellSetting(other as SettingName, 'node')}\``;
       const isOption = Object.hasOwn(settingTable.store, name);
-      const [flag, alias] = [spellSetting(name, 'node'), spellSetting(name, 'etcd')];
+      const flag = spellSetting(name, 'node');
+      const alias = spellSetting(name, 'etcd');
       const names = [isOption ? name : [], flag].flat().map((each) => `\`${each}\``);
       const others = Object.entries(programs)
         .map(([program, label]) => [label, defaultOf(name, program as Program)])

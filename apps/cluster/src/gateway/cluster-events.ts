@@ -78,7 +78,8 @@ export function followNodes(
     });
     if (response.status === 401 && credentials !== undefined) refusing.add(node);
     const connectedMs = performance.now();
-    const [text, decoder] = [new TextDecoder(), new EventStreamDecoder()];
+    const text = new TextDecoder();
+    const decoder = new EventStreamDecoder();
     for await (const chunk of bodyOf(response, idleTimeoutMs)) {
       for (const { id, timeMs, event } of decoder
         .push(text.decode(chunk, { stream: true }))

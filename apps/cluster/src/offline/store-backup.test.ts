@@ -160,7 +160,8 @@ describe('a restored cluster', () => {
   });
 
   it('leaves out the revisions of lost writes, and then refuses to replay earlier ones', async () => {
-    const [file, data] = [path.join(folder, 'bumped.backup'), path.join(folder, 'bumped')];
+    const file = path.join(folder, 'bumped.backup');
+    const data = path.join(folder, 'bumped');
     await fs.writeFile(file, smallBackup());
     const least = Date.now() * 1000;
     await restoreFile({

@@ -63,7 +63,9 @@ interface Context {
 
 type Describe<Event> = (event: Event, context: Context) => Sentence | undefined;
 
-const [info, warning, notice] = [sentenceOf('info'), sentenceOf('warning'), sentenceOf('notice')];
+const info = sentenceOf('info');
+const warning = sentenceOf('warning');
+const notice = sentenceOf('notice');
 const ignored = () => undefined;
 const progressVerbs = {
   replicate: 'replicates its log to',

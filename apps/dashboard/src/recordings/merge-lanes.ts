@@ -63,7 +63,8 @@ function* groupMessages(
 function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): void {
   const fastestUs = new Map<string, number>();
   for (const { sent, received } of groups) {
-    const [from, to] = [sent[0]?.sent, received[0]?.received];
+    const from = sent[0]?.sent;
+    const to = received[0]?.received;
     if (from === undefined || to === undefined || sent.length + received.length > 2) continue;
     const link = `${from.node} ${to.node}`;
     fastestUs.set(link, Math.min(to.atUs - from.atUs, fastestUs.get(link) ?? Infinity));

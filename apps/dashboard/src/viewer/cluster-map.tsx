@@ -99,7 +99,8 @@ function Arrowhead({
     1,
     (nowUs - sent.atUs) / Math.max(1, (received?.atUs ?? dueUs ?? nowUs) - sent.atUs),
   );
-  const [dx, dy] = [to.x - from.x, to.y - from.y];
+  const dx = to.x - from.x;
+  const dy = to.y - from.y;
   const margin = 13;
   const distance = margin + share * (Math.hypot(dx, dy) - 2 * margin);
   const transform = `translate(${from.x}px, ${from.y}px) rotate(${Math.atan2(dy, dx)}rad) translate(${distance}px, 1.5px)`;

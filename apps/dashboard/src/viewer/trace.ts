@@ -116,7 +116,8 @@ export function createTrace(
 
 /** Returns the index of the last step at or before `position`, or -1 if there is none. `steps` must be sorted. */
 export function indexAt(steps: readonly Step[], position: number): number {
-  let [low, high] = [0, steps.length];
+  let low = 0;
+  let high = steps.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((steps[middle]?.position ?? 0) <= position) low = middle + 1;

@@ -127,7 +127,8 @@ async function measureRound(nodes: readonly Node[], clients: number, durationMs:
   let phase: 'warm-up' | 'measurement' | 'over' = 'warm-up';
   const loops = Array.from({ length: clients }, async () => {
     while (phase !== 'over') {
-      const [beganMs, beganIn] = [performance.now(), phase];
+      const beganMs = performance.now();
+      const beganIn = phase;
       // An election on a busy machine only lowers the result.
       const isCommitted = await leader.node.propose(command).then(
         () => true,

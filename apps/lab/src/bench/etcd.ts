@@ -18,7 +18,8 @@ export async function measureBesideEtcd({ directory: data, etcd: given }: BenchO
     (error: unknown) => (given === undefined ? undefined : Promise.reject(error)),
   );
   const hasGo = await hasGoClient();
-  const [servers, runner] = [version === undefined ? engines : serverKinds, hasGo ? runLoad : runJsonLoad];
+  const servers = version === undefined ? engines : serverKinds;
+  const runner = hasGo ? runLoad : runJsonLoad;
   const results = new Comparison();
   await measureSpeed({ servers, only, rounds, etcd, data, runner, withLibrary: true }, results);
   const setup = {

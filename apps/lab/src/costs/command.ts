@@ -47,7 +47,8 @@ export const command = new Command('costs')
           let worst = { choices: [] as number[], cost: 0 };
           for (let round = 0; round < flags.rounds && target.process.isRunning; round++) {
             const { pick, choices } = varyChoices(random, round % 2 === 1 ? worst.choices : []);
-            const [port, wanted] = [pick(0, 0, 0, 1), pick(1, 30, 900, 4000)];
+            const port = pick(0, 0, 0, 1);
+            const wanted = pick(1, 30, 900, 4000);
             const parts = create(pick, flags.login ? target.token : pick('', 'wrong'));
             const bytes = Buffer.concat(parts.map((part) => Buffer.from(part)));
             // More would exhaust the kernel's memory for TCP, which both ends share.

@@ -20,8 +20,10 @@ export interface Target {
 
 /** @param isPublic - Whether `open` accepts every client. */
 export async function startTarget(name: string, isPublic: boolean): Promise<Target> {
-  const [port, directory] = [await reservePorts(2), await temporaryDirectory('costs')];
-  const [url, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+  const port = await reservePorts(2);
+  const directory = await temporaryDirectory('costs');
+  const url = `http://127.0.0.1:${port}`;
+  const peer = `http://127.0.0.1:${port + 1}`;
   const node = JSON.stringify({
     id: 'n1',
     directory,

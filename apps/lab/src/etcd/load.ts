@@ -70,7 +70,8 @@ export async function timeRequests(
   const durationsMs: number[] = [];
   const startMs = performance.now();
   await concurrently(total, inFlight, async (turn) => {
-    const [number, beganMs] = [first + turn, performance.now()];
+    const number = first + turn;
+    const beganMs = performance.now();
     await request(`key-${String((number * 15_485_863) % keys).padStart(12, '0')}`, number);
     durationsMs.push(performance.now() - beganMs);
   });

@@ -297,7 +297,8 @@ export class Comparison {
 
   /** Returns the medians with their ranges, and if etcd was measured, a table of the ratios to it within each round. */
   tables(): Row[][] {
-    const [rows, kinds] = [[...this.#rows], [...this.#kinds]];
+    const rows = [...this.#rows];
+    const kinds = [...this.#kinds];
     const figures = rows.map(([measurement, values]) => ({
       measurement,
       ...Object.fromEntries(kinds.map((kind) => [kind, summarize(values[kind])])),

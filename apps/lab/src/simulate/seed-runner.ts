@@ -204,7 +204,8 @@ export class Batch {
     const { seeds, virtualSeconds, events, answered, faults, coverage, neverReached } = this.summary();
     const { linearizable, notLinearizable, unknown, operations } = this.#histories;
     const perCore = (count: number) => grouped(count / Math.max(cpuSeconds, 0.001));
-    const [injected, reached] = [Object.entries(faults), Object.entries(coverage)];
+    const injected = Object.entries(faults);
+    const reached = Object.entries(coverage);
     const rarest = [...reached].sort(([, left], [, right]) => left - right).slice(0, examplesMax);
     const recoveries = this.#slowestRecoveries.map(({ seed, ms }) => `${ms} ms in seed ${seed}`);
     const lines = [

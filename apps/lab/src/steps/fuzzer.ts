@@ -60,7 +60,8 @@ export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> 
         const revision = await refill(etcd, keys, kind === 'compact' || kind === 'defragment');
         const earlier = round % 2 === 1 ? (longest.get(kind)?.choices ?? []) : [];
         const { pick, choices } = varyChoices(random, earlier);
-        const [protocol, request] = [pick('gRPC', 'JSON'), create({ pick, keys, revision })];
+        const protocol = pick('gRPC', 'JSON');
+        const request = create({ pick, keys, revision });
         const send = prepare(etcd, protocol, request);
         const { result, longestMs } = await measure(async () => {
           if (request.path !== 'watch') return await send().status;
@@ -157,10 +158,12 @@ function prepare({ endpoint }: Etcd, protocol: string, { method: name, path, mes
 async function measure<Result>(
   action: () => Promise<Result>,
 ): Promise<{ result: Result; longestMs: number }> {
-  let [longestMs, lastMs] = [0, threadMs()];
+  let longestMs = 0;
+  let lastMs = threadMs();
   const timer = setInterval(() => {
     const nowMs = threadMs();
-    [longestMs, lastMs] = [Math.max(longestMs, nowMs - lastMs), nowMs];
+    longestMs = Math.max(longestMs, nowMs - lastMs);
+    lastMs = nowMs;
   }, 1);
   const result = await action();
   // The thread is idle when it spends most of an interval waiting for events.

@@ -65,7 +65,8 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
     return call('KV/Txn', 'kv/txn', { compare, success: [...put, ...ranges] });
   },
   'nested transaction': ({ pick, keys }) => {
-    const [prefix, stride] = [pick('', 'p'.repeat(70)), pick(1, 7919)];
+    const prefix = pick('', 'p'.repeat(70));
+    const stride = pick(1, 7919);
     const types = pick(['requestPut', 'requestDeleteRange'], ['requestPut'], ['requestRange', 'requestPut']);
     const shape = keys < 100_000 ? [4, 4, 30] : pick([16, 16, 60], [2, 2, 2, 2, 2, 2, 2, 100]);
     let next = 0;
@@ -83,7 +84,8 @@ export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
     return { method: pick('KV/Txn', 'KV/Put'), path: 'kv/txn', messages };
   },
   'many watches': (chooser) => {
-    const [length, stride] = [Math.ceil(chooser.keys / 5), chooser.pick(1, 1, 0)];
+    const length = Math.ceil(chooser.keys / 5);
+    const stride = chooser.pick(1, 1, 0);
     return watch(
       chooser,
       Array.from({ length }, (_, at) => ({ key: keyAt(at * stride) })),

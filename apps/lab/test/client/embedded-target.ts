@@ -6,7 +6,8 @@ import type { Target } from './target.js';
 
 /** Opens the members. Each also listens on a port, for the tests that need a network. */
 export async function startEmbedded(size: number): Promise<Target> {
-  const [root, firstPort] = [await temporaryDirectory('embedded'), await reservePorts(2 * size)];
+  const root = await temporaryDirectory('embedded');
+  const firstPort = await reservePorts(2 * size);
   const places = Array.from({ length: size }, (_, at) => at);
   const peers = Object.fromEntries(places.map((at) => [`n${at}`, `ws://127.0.0.1:${firstPort + size + at}`]));
   const open = async (at: number) => {

@@ -163,7 +163,8 @@ export function otherProcesses(it: Define): void {
 
   it('locks and watches work through etcd grpc-proxy', async (fixture, context) => {
     requireProgram(context, 'etcd', 'etcd-server');
-    const [address, directory] = [`127.0.0.1:${await reservePorts()}`, await temporaryDirectory('proxy')];
+    const address = `127.0.0.1:${await reservePorts()}`;
+    const directory = await temporaryDirectory('proxy');
     const endpoint = new URL(fixture.target.urls[0] ?? '').host;
     const flags = [`--endpoints=${endpoint}`, `--listen-addr=${address}`, `--data-dir=${directory}`];
     const proxy = new Subprocess(['etcd', 'grpc-proxy', 'start', ...flags]);
@@ -234,7 +235,8 @@ export function stoppingMembers(it: Define): void {
 
   it('trap 13: a watch leaves a member that has lost the majority', async (fixture) => {
     const { target } = fixture;
-    const [first, second] = [await fixture.proxy(0), await fixture.proxy(1)];
+    const first = await fixture.proxy(0);
+    const second = await fixture.proxy(1);
     const mirror = await fixture.connect([first.url, second.url]).keys('minority/').mirror();
     await Promise.all([target.stop(1), target.stop(2)]);
     await eventually(() => expect([mirror.isConnected, second.connections > 0]).toEqual([false, true]));

@@ -46,7 +46,8 @@ export function checkWatch(
   changes: readonly Change[],
   compactions: readonly number[],
 ): string[] {
-  let [position, seenThrough] = [0, 0];
+  let position = 0;
+  let seenThrough = 0;
   for (const report of worker.reports) {
     if (report.type === 'watching') {
       seenThrough = report.from - 1;

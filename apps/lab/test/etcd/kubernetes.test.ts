@@ -6,7 +6,8 @@ import { EtcdCluster, restart } from '../../src/etcd/etcd-cluster.js';
 import { type ControlPlane, type Resource, startControlPlane } from './control-plane.js';
 
 const inDefault = (kind: string) => `/api/v1/namespaces/default/${kind}`;
-const [maps, secrets] = [inDefault('configmaps'), inDefault('secrets')];
+const maps = inDefault('configmaps');
+const secrets = inDefault('secrets');
 const versionsOf = (items: readonly Resource[]) =>
   items.map(({ metadata }) => `${metadata.name} ${metadata.resourceVersion}`);
 

@@ -63,7 +63,9 @@ async function startDatabase(name: string, cluster: EtcdCluster): Promise<Databa
   await fs.mkdir(directory);
   if (account.uid !== undefined) await fs.chown(directory, account.uid, account.gid);
   const programs = (await runCommand('pg_config', '--bindir')).trim();
-  const [api, address, data] = [await reserveAddress(), await reserveAddress(), path.join(directory, 'data')];
+  const api = await reserveAddress();
+  const address = await reserveAddress();
+  const data = path.join(directory, 'data');
   const configuration = {
     scope: 'pair',
     name,

@@ -204,7 +204,10 @@ export function nearestName(name: string, names: readonly string[]): string | un
     const edits = editDistance(given, known);
     const isPart =
       Math.min(given.length, known.length) > 2 && (known.includes(given) || given.includes(known));
-    if (edits < fewest && (isPart || edits <= known.length / 2)) [nearest, fewest] = [candidate, edits];
+    if (edits < fewest && (isPart || edits <= known.length / 2)) {
+      nearest = candidate;
+      fewest = edits;
+    }
   }
   return nearest;
 }

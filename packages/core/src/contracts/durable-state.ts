@@ -60,7 +60,8 @@ export class DurableState {
 
   /** Merges all entries at once, because a log can hold many old entries after newer ones. */
   #put(added: readonly Entry[]): void {
-    const [first, last] = [added[0], added.at(-1)];
+    const first = added[0];
+    const last = added.at(-1);
     if (first === undefined || last === undefined) return;
     const entries = this.#entries;
     const start = this.#positionOf(first.index);

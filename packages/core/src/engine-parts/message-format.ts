@@ -58,7 +58,8 @@ export const wire = {
       writer.varint(value ?? 0);
     },
     read(reader) {
-      const [isKnown, value] = [reader.boolean(), reader.varint()];
+      const isKnown = reader.boolean();
+      const value = reader.varint();
       return isKnown ? value : undefined;
     },
   } as Required<FieldFormat<number | undefined>>,

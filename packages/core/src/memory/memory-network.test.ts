@@ -147,7 +147,9 @@ describe('MemoryNetwork', () => {
 
   it('loses payloads in flight when it is partitioned, and reconnects when it heals', async () => {
     const network = new MemoryNetwork();
-    const [a, b, c] = [await start(network, 'a'), await start(network, 'b'), await start(network, 'c')];
+    const a = await start(network, 'a');
+    const b = await start(network, 'b');
+    const c = await start(network, 'c');
     await resolved();
     a.transport.send('c', new Uint8Array([1]));
     network.partition(['c']);

@@ -201,7 +201,8 @@ export class MemoryNetwork {
       this.#links.set(key, link);
       if (link.state !== 'down' || node.open === undefined || other.open === undefined) continue;
       link.state = 'opening';
-      const [attempt, earlier] = [++link.attempt, link.admissions];
+      const attempt = ++link.attempt;
+      const earlier = link.admissions;
       this.#defer(() => void earlier.then(() => exchangeHellos(link, attempt)));
     }
   }
@@ -269,7 +270,8 @@ function createLink(left: MemoryNode, right: MemoryNode): Link {
 /** Lets both ends admit each other, and brings the link up if both do. */
 async function exchangeHellos(link: Link, attempt: number): Promise<void> {
   const [{ node: left }, { node: right }] = link.ends;
-  const [atLeft, atRight] = [left.open, right.open];
+  const atLeft = left.open;
+  const atRight = right.open;
   if (attempt !== link.attempt || atLeft === undefined || atRight === undefined) return;
   const answers = Promise.all([
     atLeft.handler.admit({ id: right.id, incarnation: atRight.incarnation }),

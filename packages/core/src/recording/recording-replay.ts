@@ -100,7 +100,10 @@ export function* replayRecords<Message extends EngineMessage>(
           description = 'the engine returned effects that differ from the recorded ones';
       } else if (record.type === 'check') {
         description = compareFingerprints(engine.fingerprint(), record.fingerprint, matched?.step);
-        if (description === undefined) [matched, checks] = [record, checks + 1];
+        if (description === undefined) {
+          matched = record;
+          checks = checks + 1;
+        }
       } else if (record.type === 'end') end = { failed: record.failed, reason: record.reason };
     } catch (error) {
       // An engine that rejects an argument stays unchanged.

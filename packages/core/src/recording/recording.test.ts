@@ -180,7 +180,8 @@ describe('a recording', () => {
   });
 
   it('computes no checkpoint or fingerprint of a large log', () => {
-    const [checkpoint, fingerprint] = [vi.fn(), vi.fn()];
+    const checkpoint = vi.fn();
+    const fingerprint = vi.fn();
     const engine = { ...listener(), logBytes: () => 1e9, checkpoint, fingerprint };
     const recorder = new EngineRecorder(engine, { codec, nowUs: () => 0, write: () => {}, logBytesMax: 1e8 });
     recorder.engine.step({ type: 'tick' });

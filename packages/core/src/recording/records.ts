@@ -125,7 +125,8 @@ function readContent<Message extends EngineMessage>(
       return { type: 'step', input: input as EngineInput<Message> };
     }
     case tags.receive: {
-      const [from, to] = [values.string(), values.string()];
+      const from = values.string();
+      const to = values.string();
       const encoded = new ByteReader(reader.raw(reader.u32()));
       const message = codec.decode(encoded, from, to);
       encoded.end();

@@ -191,7 +191,9 @@ export class Connection {
     while (this.#metadata === undefined && !signal?.aborted)
       await waitAtMost(Infinity, signal, this.#logIn());
     this.#throwIfEnded(signal, 'none');
-    const [method, metadata, { channel }] = [methodOf(name), this.#metadata ?? this.#anonymous, route];
+    const method = methodOf(name);
+    const metadata = this.#metadata ?? this.#anonymous;
+    const { channel } = route;
     const inbox = new Inbox();
     const exchange = channel.start(
       { method, frame: encodeFrame(method.request, request as object), metadata: { ...more, ...metadata } },
@@ -209,7 +211,8 @@ export class Connection {
       const code = this.#recover(verdict, route, metadata) ? 'UNAVAILABLE' : verdict.code;
       return failureOf(code, `${name} failed (${channel.name}: ${error.message})`, 'none', error);
     };
-    const [stopListening, stopMonitoring] = [this.#onCancel(signal, end), route.monitor({ end, check })];
+    const stopListening = this.#onCancel(signal, end);
+    const stopMonitoring = route.monitor({ end, check });
     try {
       for (let frames = await inbox.take(); frames.length > 0; frames = await inbox.take()) {
         exchange.resume();
@@ -287,7 +290,10 @@ export class Connection {
       const metadata = name === 'Authenticate' ? this.#anonymous : this.#metadata;
       if (metadata === undefined) {
         const failure = await this.#awaitLogin(remainingMs, signal);
-        if (failure?.cause instanceof RpcError) [problem, cause] = [failure.message, failure.cause];
+        if (failure?.cause instanceof RpcError) {
+          problem = failure.message;
+          cause = failure.cause;
+        }
         continue;
       }
       const limitMs = Math.min(attemptMs, remainingMs);
@@ -310,7 +316,10 @@ export class Connection {
       if (isTimeout) attemptMs *= 2;
       // A short time limit says nothing about the server.
       const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
-      if (!isCutShort || failures === 0) [problem, cause] = [`${channel.name}: ${error.message}`, error];
+      if (!isCutShort || failures === 0) {
+        problem = `${channel.name}: ${error.message}`;
+        cause = error;
+      }
       const othersMayHaveSpace =
         verdict.code === 'NO_SPACE' && verdict.isDefinite && ++fullDisks < this.#servers.length;
       const canRetry = isCutShort || this.#recover(verdict, route, metadata) || othersMayHaveSpace;

@@ -40,8 +40,10 @@ export class Epochs {
         status.unavailable,
         'it belongs to an earlier epoch than the recovered store that this client has seen: stop that server, or create a new client',
       );
-    const [before, ending] = [this.#clusterId, this.#ending];
-    [this.#clusterId, this.#revision] = [clusterId, revision];
+    const before = this.#clusterId;
+    const ending = this.#ending;
+    this.#clusterId = clusterId;
+    this.#revision = revision;
     if (before === 0n) return undefined;
     const reason = 'the store was restored, recovered or replaced';
     this.#warn(

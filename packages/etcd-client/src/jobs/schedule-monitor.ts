@@ -69,7 +69,8 @@ export class ScheduleMonitor {
         stopListening();
         resolve();
       };
-      const [waiter, stopListening] = [{ seen, atMs, wake }, onAbort(signal, wake)];
+      const waiter = { seen, atMs, wake };
+      const stopListening = onAbort(signal, wake);
       this.#waiters.add(waiter);
       if (signal.aborted) wake();
       else this.#check(waiter);

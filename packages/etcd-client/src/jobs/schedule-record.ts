@@ -233,7 +233,8 @@ function reporting(
 /** Returns a record as the application sees it. */
 export function statusOf(record: ScheduleRecord): ScheduleStatus {
   const { expression, timeZone, nextAt, counts } = record;
-  const [running, recent] = [record.running.map(runStatusOf), record.recent.map(runStatusOf)];
+  const running = record.running.map(runStatusOf);
+  const recent = record.recent.map(runStatusOf);
   const lastRun = recent.find(({ outcome }) => outcome !== 'missed');
   const nextRunAt = nextAt === undefined ? undefined : new Date(nextAt);
   return { expression, timeZone, nextRunAt, lastRun, running, recent, counts };

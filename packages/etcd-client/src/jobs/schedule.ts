@@ -111,7 +111,8 @@ export class Scheduler implements Schedule {
   async #step(): Promise<void> {
     const { connection, signal } = this.#job;
     this.#monitor ??= ScheduleMonitor.of(connection, signal);
-    const [monitor, key] = [this.#monitor, scheduleKeys.record + this.#name];
+    const monitor = this.#monitor;
+    const key = scheduleKeys.record + this.#name;
     await waitAtMost(Infinity, signal, monitor.open());
     const stored = monitor.get(key);
     const value = stored ? await decodeValue(recordFormat, stored.key, stored.value) : this.#newRecord();
@@ -161,7 +162,8 @@ export class Scheduler implements Schedule {
   /** Makes all processes follow the expression of this one. */
   async #define(version: Version, monitor: ScheduleMonitor): Promise<void> {
     const { connection, signal, ttlMs } = this.#job;
-    const [key, lease] = [Buffer.from(scheduleKeys.author + this.#name), await monitor.authorLease(ttlMs)];
+    const key = Buffer.from(scheduleKeys.author + this.#name);
+    const lease = await monitor.authorLease(ttlMs);
     const record = this.#redefined(version.value);
     const revision = await this.#write(version, record, signal, { key, lease });
     if (revision === undefined) return;

@@ -227,7 +227,8 @@ class Membership {
   async #serve(part: string, token: number, signal: AbortSignal): Promise<void> {
     const ticket = { lease: this.#lease, key: this.#prefix.keyOf(`parts/${part}`), token };
     for (let failures = 0; this.#lease.isAlive && !signal.aborted; failures++) {
-      const [call, startMs] = [new Scope(signal), performance.now()];
+      const call = new Scope(signal);
+      const startMs = performance.now();
       try {
         await this.#work.call(undefined, part, ownershipOf(ticket, call.signal));
         while (!signal.aborted) await waitAtMost(Infinity, signal);

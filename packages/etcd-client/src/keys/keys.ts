@@ -201,7 +201,9 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
       session,
     } = parseOptions(options, putOptions);
     parseFunction(change, 'change');
-    const [key, conditions, ttlMs] = [this.#prefix.keyOf(name), parseConditions(when), parseExpiry(options)];
+    const key = this.#prefix.keyOf(name);
+    const conditions = parseConditions(when);
+    const ttlMs = parseExpiry(options);
     let lease = session && leaseOf(session);
     const scope = new Scope(options.signal).limit(timeoutMs, `${this.#describe(name)} could not be updated`);
     const { signal } = scope;
@@ -277,7 +279,8 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
 
   putting(name: string, input: unknown, options: PutOptions = {}): Operation {
     const { session } = parseOptions(options, ['session', 'ttlMs']);
-    const [key, value] = [this.#prefix.keyOf(name), this.#format.encode(input)];
+    const key = this.#prefix.keyOf(name);
+    const value = this.#format.encode(input);
     // The stored form is validated, so that nothing is written that could not be read.
     const validate = this.#format.validates ? () => decodeValue(this.#format, key, value) : undefined;
     const lease = session === undefined ? 0n : leaseOf(session);

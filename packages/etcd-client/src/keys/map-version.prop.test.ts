@@ -10,9 +10,11 @@ const revision = fc.uniqueArray(fc.tuple(key, fc.option(fc.nat(), { nil: undefin
 test('every version keeps its entries, whenever it is read', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(revision, fc.boolean()), { maxLength: 150, size: 'max' }), (steps) => {
-      let [version, model] = [new MapVersion<number>(new Map()), new Map<string, number>()];
+      let version = new MapVersion<number>(new Map());
+      let model = new Map<string, number>();
       const versions = steps.map(([changes, isIterated]) => {
-        [version, model] = [version.with(changes), new Map(model)];
+        version = version.with(changes);
+        model = new Map(model);
         for (const [name, value] of changes)
           value === undefined ? model.delete(name) : model.set(name, value);
         return { version, model, early: isIterated ? version.entries() : undefined };

@@ -46,7 +46,8 @@ export class WatchAudit {
 
   /** A write leaves a later revision, and a deletion without one changes the number of keys. */
   async #read(): Promise<void> {
-    const [range, since] = [this.#range, this.#revision];
+    const range = this.#range;
+    const since = this.#revision;
     const reads = [
       { minModRevision: since + 1, limit: 1, keysOnly: true },
       { revision: since, countOnly: true },

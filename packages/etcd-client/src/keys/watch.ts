@@ -77,7 +77,8 @@ export async function* watchRange<Event>(
         if (response.created) {
           if (await isReplaced(connection, plan, seen, response.header))
             throw discontinued(`${subject} cannot continue, because the store was restored or replaced`);
-          [failures, outage] = [0, undefined];
+          failures = 0;
+          outage = undefined;
           onConnected?.(true);
         } else if (response.events.length === 0) {
           // Only the header of a progress notification says that all events up to its revision have been sent.

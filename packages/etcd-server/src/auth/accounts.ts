@@ -103,7 +103,8 @@ export class Accounts {
     const known = this.#rights.get(seededKey(user));
     if (roles === undefined || known !== undefined) return known;
     const granted = roles.flatMap((role) => this.#intervalsOf(role)).sort(byFirstKey);
-    const [readable, writable] = [coverage(granted, grantTypes.read), coverage(granted, grantTypes.write)];
+    const readable = coverage(granted, grantTypes.read);
+    const writable = coverage(granted, grantTypes.write);
     const rights: Rights = {
       user,
       roles,
@@ -129,7 +130,8 @@ export class Accounts {
     const old = this.#metadata.get(name);
     if (limit === undefined || value === undefined || value.length <= (old?.length ?? 0)) return;
     const { kind, prefix, countMax, bytesMax } = limit;
-    let [count, bytes] = [1, Buffer.byteLength(name + value)];
+    let count = 1;
+    let bytes = Buffer.byteLength(name + value);
     for (const [other, text] of this.#metadata) {
       if (other === name || !other.startsWith(prefix)) continue;
       count++;

@@ -54,7 +54,8 @@ export class Passwords {
 
   /** A canceled call leaves its queue at once, so that it holds no memory. */
   #awaitTurn(caller: Caller): Promise<void> {
-    const [address, { signal }] = [addressKey(caller.address), caller];
+    const address = addressKey(caller.address);
+    const { signal } = caller;
     return new Promise((resolve, reject) => {
       const queue = this.#queues.get(address) ?? new Set();
       const start = (): void => {

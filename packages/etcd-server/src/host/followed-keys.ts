@@ -21,7 +21,9 @@ export class FollowedKeys<Summary> implements Subscriber {
 
   /** @param summarize - Returns `undefined` to ignore a key. Must not throw. */
   constructor(store: Backend, prefix: Uint8Array, summarize: (kv: KeyValue) => Summary | undefined) {
-    [this.#store, this.#prefix, this.#summarize] = [store, prefix, summarize];
+    this.#store = store;
+    this.#prefix = prefix;
+    this.#summarize = summarize;
     this.interval = intervalOf(keysWith(prefix));
     store.feed.add(this);
     this.onGap();

@@ -64,7 +64,8 @@ test('finds one lock among 1,500 leases and the last of 300 schedules, and does 
     .toMatch(/lockHeld: "orders" has been held by worker.*\n.*"last" is .* overdue/);
   expect(monitor.overdueSeconds(61_000)).toBe(60);
 
-  const [get, range] = [vi.spyOn(machine, 'get'), vi.spyOn(machine, 'range')];
+  const get = vi.spyOn(machine, 'get');
+  const range = vi.spyOn(machine, 'range');
   await put('unrelated');
   await put('synod/schedules/last', tomorrow);
   await remove('orders/2');
@@ -80,7 +81,8 @@ test.each(['after', 'before'])(
   'reports waiters that keep giving up %s a sample, and then unsubscribes',
   async (when) => {
     const { monitor, feed, grant, put, remove, sample } = await start();
-    const [added, deleted] = [vi.spyOn(feed, 'add'), vi.spyOn(feed, 'delete')];
+    const added = vi.spyOn(feed, 'add');
+    const deleted = vi.spyOn(feed, 'delete');
     await Promise.all([1, 2].map(grant));
     await put('orders/1', '', 1n);
     const giveUp = async () => {

@@ -253,7 +253,8 @@ export class HttpServer {
 
   /** Counts a request from its arrival, because pipelined requests need memory while they wait. */
   #holdAnonymous(incoming: http.IncomingMessage, outgoing: http.ServerResponse): void {
-    const [{ socket }, bytes] = [incoming, requestBytesOf(incoming)];
+    const { socket } = incoming;
+    const bytes = requestBytesOf(incoming);
     this.anonymous.hold(socket, bytes);
     outgoing.once('close', () => this.anonymous.hold(socket, -bytes));
   }

@@ -8,7 +8,8 @@ describe('keys as text', () => {
     const bytes = fc.uint8Array({ maxLength: 4 });
     fc.assert(
       fc.property(bytes, bytes, (left, right) => {
-        const [leftText, rightText] = [textOf(left), textOf(right)];
+        const leftText = textOf(left);
+        const rightText = textOf(right);
         const order = leftText < rightText ? -1 : leftText > rightText ? 1 : 0;
         expect(order).toBe(Math.sign(compareBytes(left, right)));
       }),

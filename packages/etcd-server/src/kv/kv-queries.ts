@@ -197,7 +197,8 @@ export abstract class KvQueries {
     const { key, rangeEnd } = request;
     this.#readable(request.revision ?? 0);
     for (const name of rangeNumbers) parseInteger(request[name] ?? 0, name, 0);
-    const [first, end] = [keyOf(key), rangeEnd === undefined ? undefined : bytesOf(rangeEnd)];
+    const first = keyOf(key);
+    const end = rangeEnd === undefined ? undefined : bytesOf(rangeEnd);
     if (first === key && end === rangeEnd) return request as RangeRequest<Uint8Array>;
     return { ...request, key: first, rangeEnd: end ?? new Uint8Array(0) };
   }

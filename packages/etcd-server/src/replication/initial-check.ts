@@ -22,7 +22,8 @@ export function answerInitialChecks({ node, machine }: ReplicatedKv): () => void
  */
 export async function runInitialCheck({ node, machine }: ReplicatedKv): Promise<void> {
   await node.ready();
-  const [hash, revision] = [machine.hashAt(), machine.revision];
+  const hash = machine.hashAt();
+  const revision = machine.revision;
   const decode = (answer: Uint8Array) => new ByteReader(answer).varint();
   const peers = node.platform.transport.connected();
   const hashes = await Promise.all(

@@ -9,7 +9,8 @@ import type { ReplicatedKv } from './replicated-kv.js';
 async function busyLeader() {
   const machine = new KvStateMachine();
   const reads: (() => void)[] = [];
-  let [nowMs, index] = [0, 0];
+  let nowMs = 0;
+  let index = 0;
   const kv = {
     machine,
     node: {

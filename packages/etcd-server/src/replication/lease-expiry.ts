@@ -164,7 +164,9 @@ export class LeaseExpiry {
 
   /** Returns the time of the timers, which never runs faster than the clock. */
   #now(): number {
-    const [time, held, clockMs] = [this.#time, this.#held, this.#clock.now()];
+    const time = this.#time;
+    const held = this.#held;
+    const clockMs = this.#clock.now();
     const { isApplying } = this.#kv.machine;
     // A long command is a stall only once it has held up renewals, or a series of them would keep every lease alive.
     if (!isApplying || this.#renewals.size === 0) time.servingMs = clockMs;
@@ -182,7 +184,8 @@ export class LeaseExpiry {
 
   /** Returns the time until a lease expires, unless it is extended; 0 if it has expired or is unknown. */
   #leftMs(id: bigint): number {
-    const [timer, nowMs] = [this.#timers.get(id), this.#now()];
+    const timer = this.#timers.get(id);
+    const nowMs = this.#now();
     return timer === undefined || this.#hasExpired(timer, nowMs) ? 0 : Math.max(1, timer.deadlineMs - nowMs);
   }
 
@@ -251,7 +254,8 @@ export class LeaseExpiry {
    * @param previous - The fencing token of the previous leader.
    */
   async #continueFrom(previous: string): Promise<void> {
-    const [timers, startMs] = [this.#timers, this.#takeoverMs];
+    const timers = this.#timers;
+    const startMs = this.#takeoverMs;
     this.#handovers++;
     for (const { id, index, usedMs } of await this.#handover.fetch(previous)) {
       const timer = timers.get(id);

@@ -18,7 +18,8 @@ it('ends a write that a snapshot contains long before its deadline, and keeps on
     repeat: (attempt: (timeoutMs: number) => Promise<unknown>) => attempt(5000),
     submit: async (command: Uint8Array) => submitted.push(command),
   } as unknown as ClusterNode<KvResult>;
-  const [leader, follower] = [new KvStateMachine(), new KvStateMachine()];
+  const leader = new KvStateMachine();
+  const follower = new KvStateMachine();
   const apply = (machine: KvStateMachine, index: number) =>
     machine.apply(index, submitted[index - 1] ?? new Uint8Array());
   const kv = new ReplicatedKv(node, follower, 5000);

@@ -135,7 +135,8 @@ function roleHandlers(store: AuthStore): Handlers<'Role'> {
     RoleGrantPermission: ({ name, perm }, call) =>
       store.change(call, (accounts) => {
         if (!perm) throw etcdError('permissionNotGiven');
-        const [grants, grant] = [grantsOf(accounts, name), grantOf(perm)];
+        const grants = grantsOf(accounts, name);
+        const grant = grantOf(perm);
         const others = withoutRange(grants, grant);
         const position = others.findIndex(({ key }) => Buffer.from(key, 'base64').compare(perm.key) > 0);
         others.splice(position < 0 ? others.length : position, 0, grant);

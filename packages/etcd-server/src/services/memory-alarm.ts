@@ -57,8 +57,10 @@ export class MemoryAlarm {
     const { totalBytes } = this.#backend.machine.stats();
     if (isActive || totalBytes <= this.#allowedBytes) {
       // A store that has shrunk may have ended the shortage.
-      if (totalBytes < this.#allowedBytes)
-        [this.#pauseMs, this.#collectAtMs] = [pauseMs.first, nowMs + pauseMs.first];
+      if (totalBytes < this.#allowedBytes) {
+        this.#pauseMs = pauseMs.first;
+        this.#collectAtMs = nowMs + pauseMs.first;
+      }
       this.#allowedBytes = totalBytes;
       if (nowMs >= this.#collectAtMs) this.#collect(nowMs, Math.min(2 * this.#pauseMs, pauseMs.max));
     } else if (hasCollected) {

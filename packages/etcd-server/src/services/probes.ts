@@ -39,7 +39,8 @@ export function probeRoutes(open: () => Backend): readonly HttpRoute[] {
 }
 
 function version(backend: Backend): HttpAnswer {
-  const [etcdserver, etcdcluster] = [backend.settings.reportedVersion, clusterVersionOf(backend)];
+  const etcdserver = backend.settings.reportedVersion;
+  const etcdcluster = clusterVersionOf(backend);
   return json({ etcdserver, etcdcluster, ...(isAtLeast(etcdserver, 6) && { storage: etcdcluster }) });
 }
 

@@ -266,7 +266,9 @@ function* groupsOf(entries: Iterable<Entry>): Generator<Entry[]> {
   for (const entry of entries) {
     if (group.length >= 2 && bytes + sizeOf(entry) > pageBytes) {
       if (full.length > 0) yield full;
-      [full, group, bytes] = [group, [], header.bytes];
+      full = group;
+      group = [];
+      bytes = header.bytes;
     }
     group.push(entry);
     bytes += sizeOf(entry);

@@ -98,7 +98,8 @@ function* batchesWithoutLease(machine: KvStateMachine): Generator<KeyValue[]> {
     const size = kv.key.length + kv.value.length;
     if (batch.length === batchMax.keys || bytes + size > batchMax.bytes) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(kv);
     bytes += size;

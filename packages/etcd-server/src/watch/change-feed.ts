@@ -206,7 +206,8 @@ export class IntervalIndex {
         if (items === undefined || items === previous) continue;
         previous = items;
         for (const item of items) {
-          const [start, end] = [countBelow(keys, item.interval.first), countBelow(keys, item.interval.end)];
+          const start = countBelow(keys, item.interval.first);
+          const end = countBelow(keys, item.interval.end);
           if (start < end) {
             const matching =
               end - start === keys.length

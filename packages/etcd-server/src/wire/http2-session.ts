@@ -329,7 +329,8 @@ export class Http2Session implements StreamOwner {
     check(payload.length % settingBytes === 0, errorCodes.frameSize);
     const before = this.initialWindow;
     for (let at = 0; at < payload.length; at += settingBytes) {
-      const [setting, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
+      const setting = payload.readUInt16BE(at);
+      const value = payload.readUInt32BE(at + 2);
       if (setting === settingIds.enablePush) check(value <= 1);
       if (setting === settingIds.frameBytesMax) check(value >= payloadBytesMax && value < 2 ** 24);
       if (setting === settingIds.initialWindow) this.initialWindow = value;

@@ -89,7 +89,8 @@ function* writeProtobuf(type: MessageType, message: Message, pieces: Pieces): St
     const value = message[field.property];
     for (const part of isOmitted(field, value) ? [] : partsOf(field, value)) {
       if ('type' in part) {
-        const [position, start] = [pieces.add(''), pieces.bytes];
+        const position = pieces.add('');
+        const start = pieces.bytes;
         yield* writeProtobuf(part.type, part.message, pieces);
         pieces.add(Buffer.from([...varintOf(field.tag), ...varintOf(pieces.bytes - start)]), position);
       } else pieces.add(encodeFrame(type, only(field, part.values), borrowCopy).subarray(prefixBytes));
@@ -109,7 +110,8 @@ function* partsOf(field: Field, value: unknown): Generator<Part> {
     if (total < stepWeight) continue;
     if (values.length > 0) yield { values };
     if (type !== undefined) yield { type, message: element as Message };
-    [values, total] = [[], 0];
+    values = [];
+    total = 0;
   }
   if (values.length > 0) yield { values };
 }

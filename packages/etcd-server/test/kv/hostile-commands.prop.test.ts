@@ -26,7 +26,8 @@ describe('invalid commands', () => {
   it('random bytes give the same result on every node, and never an exception', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
-        const [one, two] = [new KvStateMachine(), new KvStateMachine()];
+        const one = new KvStateMachine();
+        const two = new KvStateMachine();
         for (const command of [bytes, Uint8Array.of(1, 3, ...bytes)]) {
           expect(one.apply(1, command)).toEqual(two.apply(1, command));
         }
@@ -57,7 +58,8 @@ describe('invalid commands', () => {
       fc.property(anyControl, fc.nat(), fc.nat(255), (control, position, byte) => {
         const command = encodeTagged(encodeControl(control), { origin: 300, request: 1 });
         expect(codeOf(command.subarray(0, position % command.length))).toBe('MALFORMED_COMMAND');
-        const [machine, restored] = [new KvStateMachine(), new KvStateMachine()];
+        const machine = new KvStateMachine();
+        const restored = new KvStateMachine();
         machine.apply(1, command.with(position % command.length, byte));
         restoreFrom(restored, joined(machine.snapshot()));
         expect([restored.hash(), restored.digest()]).toEqual([machine.hash(), machine.digest()]);

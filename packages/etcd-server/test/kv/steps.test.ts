@@ -123,7 +123,8 @@ it.each([
   ['a deletion', encodeDeleteRange({ ...all, prevKv: true })],
   ['a revocation', encodeRevokeLease(1n)],
 ])('readers see nothing of %s until its last step', (_, command) => {
-  const [{ machine }, control] = [filled(), filled()];
+  const { machine } = filled();
+  const control = filled();
   const read = () => [
     machine.get(nameOf(0))?.version,
     machine.range({ ...all, countOnly: true }).count,
@@ -145,7 +146,8 @@ it.each([
 });
 
 it('a compaction takes effect at its last step, and space that is reclaimed meanwhile does not change its result', () => {
-  const [store, control] = [filled(), filled()];
+  const store = filled();
+  const control = filled();
   const value = new Uint8Array(65_536);
   for (const each of [store, control]) {
     each.apply(encodeSetHistoryLimit(Number.POSITIVE_INFINITY));
@@ -218,6 +220,7 @@ it('consecutive commands each have their own fences', () => {
   const types = [['a'], ['a'], ['b'], ['b'], ['bb'], [], ['a', 'b']].map(
     (fences) => store.apply(encodeTagged(put, { origin: 1, request: 1, ifMetadataVersion: 0, fences })).type,
   );
-  const [applied, refused] = ['transaction', 'refused'];
+  const applied = 'transaction';
+  const refused = 'refused';
   expect(types).toEqual([applied, applied, refused, refused, applied, applied, refused]);
 });

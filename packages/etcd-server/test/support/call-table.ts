@@ -69,13 +69,18 @@ const jsonPaths: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 /** `forged` has a token without a signature, and `user` may read and write the keys that begin with `own`. */
-const [anyone, loggedIn, rootOnly] = ['anonymous forged user root', 'user root', 'root'];
+const anyone = 'anonymous forged user root';
+const loggedIn = 'user root';
+const rootOnly = 'root';
 
 const [own, foreign, readOnly, writeOnly] = ['own', 'foreign', 'read', 'write'].map((key) =>
   Buffer.from(key),
 );
 /** Leases that have one of these keys each, and a lease without keys. */
-const [ownLease, foreignLease, readLease, emptyLease] = [1n, 2n, 3n, 4n];
+const ownLease = 1n;
+const foreignLease = 2n;
+const readLease = 3n;
+const emptyLease = 4n;
 const unknownMember = 99n;
 const nested = (operation: object) => ({ failure: [{ requestTxn: { success: [operation] } }] });
 

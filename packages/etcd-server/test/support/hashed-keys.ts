@@ -4,7 +4,8 @@ import { onTestFinished } from 'vitest';
 /** Returns a list of the primitive keys that are added to any `Map` or `Set` until the test ends. */
 export function recordKeys(): unknown[] {
   const keys: unknown[] = [];
-  const [{ set }, { add }] = [Map.prototype, Set.prototype];
+  const { set } = Map.prototype;
+  const { add } = Set.prototype;
   const record = (key: unknown) => {
     if (Object(key) !== key) keys.push(key);
     return key;

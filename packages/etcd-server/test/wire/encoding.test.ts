@@ -70,10 +70,8 @@ function inPieces(type: MessageType, message: object) {
 test('a large nested message has the same encoding in small pieces', () => {
   const kvs = Array.from({ length: 2500 }, (_, at) => ({ key: Buffer.from(`key${at}`), modRevision: at }));
   const responses = [{ responsePut: {} }, { responseRange: { kvs, count: 7 } }, { responsePut: {} }];
-  const [type, message] = [
-    messageType('TxnResponse'),
-    { succeeded: true, responses: [{ responseTxn: { responses } }] },
-  ];
+  const type = messageType('TxnResponse');
+  const message = { succeeded: true, responses: [{ responseTxn: { responses } }] };
   const { longest, joined } = inPieces(type, message);
   expect(joined).toEqual(whole(type, message));
   expect(longest).toBeLessThan(30_000);

@@ -223,7 +223,8 @@ describe('connections', () => {
   });
 
   test('a disconnect cancels the calls and ends the activity', async () => {
-    const [onIdle, onCall] = [vi.fn(), vi.fn()];
+    const onIdle = vi.fn();
+    const onCall = vi.fn();
     const calls: Call[] = [];
     const { url, port } = await serve(
       { KV: { Put: (_, call) => new Promise(() => calls.push(call)) } },
@@ -259,7 +260,8 @@ describe('connections', () => {
     });
     const client = grpcClient(port);
     const watch = client.stream('Watch/Watch').toArray();
-    const [first, second] = [client.unary('KV/Put'), client.unary('KV/Put')];
+    const first = client.unary('KV/Put');
+    const second = client.unary('KV/Put');
     await eventually(() => expect(pending).toHaveLength(2));
     protocols.drain();
     await expect(watch).rejects.toMatchObject({ code: status.unavailable });

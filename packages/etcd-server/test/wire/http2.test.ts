@@ -53,7 +53,8 @@ async function outcomeOf(socket: Socket): Promise<unknown> {
   for await (const chunk of socket) {
     bytes = Buffer.concat([bytes, chunk]);
     while (bytes.length >= 9 && bytes.length >= 9 + bytes.readUIntBE(0, 3)) {
-      const [type, end] = [bytes[3], 9 + bytes.readUIntBE(0, 3)];
+      const type = bytes[3];
+      const end = 9 + bytes.readUIntBE(0, 3);
       if (type === frameTypes.data || type === frameTypes.reset || type === frameTypes.goAway)
         return [type, bytes[end - 1]];
       bytes = bytes.subarray(end);

@@ -93,7 +93,8 @@ test('unread responses share a budget, do not block small calls, and give way wh
     { KV: { Range: () => ({ kvs: [{ value: Buffer.alloc(300_000) }] }) } },
     { responsesBytesMax: 1_000_000 },
   );
-  const [slow, other] = [rawClient(url, { settings: { initialWindowSize: 0 } }), rawClient(url)];
+  const slow = rawClient(url, { settings: { initialWindowSize: 0 } });
+  const other = rawClient(url);
   const responses = Array.from({ length: 6 }, () => once(slow.open('KV/Range').end(framed()), 'response'));
   expect((await Promise.all(responses)).filter(([headers]) => headers['grpc-status'] === '14')).toHaveLength(
     2,

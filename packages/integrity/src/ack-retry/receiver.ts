@@ -190,7 +190,8 @@ export class DeliveryReceiver {
 
   /** Returns the effects since the last call; `undefined` when there are none. */
   takeEffects(): ReceiverEffects | undefined {
-    const [deliver, events] = [this.#deliver, this.#events];
+    const deliver = this.#deliver;
+    const events = this.#events;
     if (!this.#mustAcknowledge && (this.#answer ?? deliver ?? events) === undefined) return undefined;
     const send = this.#answer === undefined ? [] : [this.#answer];
     if (this.#mustAcknowledge) send.push(this.#acknowledge());
@@ -304,7 +305,8 @@ export class DeliveryReceiver {
 
   #reset({ epoch, connection }: SegmentToReceiver, reason: ResetReason): void {
     this.#counts.stale++;
-    const [receiverEpoch, known] = [this.#settings.epoch, this.#connection];
+    const receiverEpoch = this.#settings.epoch;
+    const known = this.#connection;
     this.#answer = { type: 'reset', epoch, receiverEpoch, connection, reason, known };
   }
 

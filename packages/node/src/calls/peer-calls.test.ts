@@ -40,7 +40,8 @@ const call = (from: PeerCalls, byte = 0) =>
 
 it('runs a handler at most once for a call, and never after a later call', async () => {
   const { clock, start, deliver } = network();
-  const [a, b] = [start('a'), start('b')];
+  const a = start('a');
+  const b = start('b');
   const seen: number[] = [];
   b.handle('echo', (request) => Uint8Array.of(seen.push(...request)));
   const calls = [call(a, 1), call(a, 2)];

@@ -179,13 +179,16 @@ export class PeerCalls {
   /** @internal */
   receive(from: NodeId, reader: ByteReader): void {
     reader.u8();
-    const [type, start, number] = [reader.u8(), reader.varint(), reader.varint()];
+    const type = reader.u8();
+    const start = reader.varint();
+    const number = reader.varint();
     if (type === types.call) return this.#answer(from, start, number, reader);
     const call = start === this.#start ? this.#open.get(number) : undefined;
     if (call?.to !== from) return;
     if (type === types.answer) call.answered(reader.raw(reader.remaining));
     else {
-      const [code, message] = [reader.string(), reader.string()];
+      const code = reader.string();
+      const message = reader.string();
       const effect: Effect = reader.boolean() ? 'unknown' : 'none';
       call.reject(new SynodError({ code, message, effect, retryable: reader.boolean() }));
     }

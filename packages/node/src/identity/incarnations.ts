@@ -217,7 +217,8 @@ export class Incarnations {
 
 /** Returns the error of a node whose marks say that its storage lacks acknowledged data. */
 export function recordedLoss(id: NodeId, marks: Pick<Map<string, string>, 'get'>): SynodError | undefined {
-  const [reason, peer] = [marks.get('lost'), marks.get('wiped')];
+  const reason = marks.get('lost');
+  const peer = marks.get('wiped');
   if (reason !== undefined) return new DataLostError(id, reason);
   if (peer === undefined) return undefined;
   return new IncarnationLostError(id, peer, `${peer} has recorded another incarnation of ${id}`);

@@ -61,11 +61,9 @@ export function checkPeers(
   founders: readonly NodeId[],
   { members }: Membership,
 ): void {
-  const [given, founding, current] = [
-    listOf(configured),
-    listOf(founders),
-    listOf(members.map(({ id }) => id)),
-  ];
+  const given = listOf(configured);
+  const founding = listOf(founders);
+  const current = listOf(members.map(({ id }) => id));
   if (given === founding || given === current) return;
   throw new PeersMismatchError(
     given,

@@ -297,7 +297,8 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     const { write } = save;
     if (write === undefined) return this.#executor.saved(save);
     const startedMs = this.clock.now();
-    const [identity, repairRecord] = [this.#identityToRecord, this.repair.takeRecord()];
+    const identity = this.#identityToRecord;
+    const repairRecord = this.repair.takeRecord();
     this.#identityToRecord = undefined;
     // Only the first save adds an identity, and it also has a record.
     this.storage.save(repairRecord === undefined ? write : { identity, repairRecord, ...write }).then(

@@ -67,7 +67,8 @@ export class ProgressWatch {
 
   tick(): void {
     const { reads, counts, savesInFlight, storage, applier, divergence, leader, tickMs } = this.#loop;
-    const [seen, sinceMs] = [this.#seen, this.#sinceMs];
+    const seen = this.#seen;
+    const sinceMs = this.#sinceMs;
     // A full disk and a diverged state have their own errors. A long command is progress, although barriers wait for it.
     const waitsForDisk = savesInFlight > 0 && counts.saves === seen.saves && storage.space?.isFull !== true;
     const isExcused = applier.longCommand !== undefined || divergence.error !== undefined;

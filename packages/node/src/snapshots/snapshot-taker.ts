@@ -256,7 +256,8 @@ export class SnapshotTaker {
 
   async #writePieces(writer: SnapshotWriter, pieces: Iterable<Uint8Array>): Promise<number> {
     const slice = new ByteWriter();
-    let [bytes, smallBytes] = [0, 0];
+    let bytes = 0;
+    let smallBytes = 0;
     const pause = () => {
       smallBytes = 0;
       return this.#loop.platform.scheduler.nextTurn();

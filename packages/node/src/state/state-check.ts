@@ -326,7 +326,9 @@ export function writeStateMessage(message: StateMessage): Uint8Array {
  */
 export function readStateMessage(payload: Uint8Array): StateMessage {
   const reader = new ByteReader(payload.subarray(1));
-  const [index, digest, isDiverged] = [reader.varint(), reader.string(), reader.boolean()];
+  const index = reader.varint();
+  const digest = reader.string();
+  const isDiverged = reader.boolean();
   if (index === 0) return { type: 'verify' };
   return digest === '' ? { type: 'compare', index } : { type: 'digest', index, digest, isDiverged };
 }

@@ -20,7 +20,8 @@ function accept(remoteAddress = 'attacker'): Socket {
 }
 
 it('closes the oldest connections of the address that floods, and none that has authenticated', () => {
-  const [other, known] = [accept('other'), accept()];
+  const other = accept('other');
+  const known = accept();
   anonymous.remove(known);
   const flood = Array.from({ length: 20 }, () => accept());
   expect([other.destroyed, known.destroyed]).toEqual([false, false]);
@@ -32,7 +33,8 @@ it.each<[string, (socket: Socket) => unknown]>([
   ['input', (socket) => Object.assign(socket, { bytesRead: 30_000 })],
   ['unread output', (socket) => socket.write(Buffer.alloc(190_000))],
 ])('counts the %s of a connection', (_, use) => {
-  const [modest, greedy] = [accept(), accept()];
+  const modest = accept();
+  const greedy = accept();
   vi.advanceTimersByTime(10);
   use(greedy);
   vi.advanceTimersByTime(100);
@@ -40,7 +42,8 @@ it.each<[string, (socket: Socket) => unknown]>([
 });
 
 it('closes a connection at its deadline, unless a request is open', () => {
-  const [idle, waiting] = [accept(), accept()];
+  const idle = accept();
+  const waiting = accept();
   anonymous.hold(waiting, 1);
   vi.advanceTimersByTime(1100);
   expect([idle.destroyed, waiting.destroyed]).toEqual([true, false]);

@@ -60,7 +60,8 @@ export class AnonymousConnections {
 
   /** Adds an accepted connection. */
   add(socket: Socket, usesTls = false): void {
-    const [tcp, nowMs] = [tcpOf(socket), performance.now()];
+    const tcp = tcpOf(socket);
+    const nowMs = performance.now();
     this.#entries.set(tcp, {
       tcp,
       output: socket,

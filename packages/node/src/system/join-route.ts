@@ -224,7 +224,8 @@ function answerProofOf(token: string, request: string, answer: string): string {
 }
 
 function isEqual(proof: string | undefined, expected: string): boolean {
-  const [given, wanted] = [Buffer.from(proof ?? ''), Buffer.from(expected)];
+  const given = Buffer.from(proof ?? '');
+  const wanted = Buffer.from(expected);
   return given.length === wanted.length && timingSafeEqual(given, wanted);
 }
 

@@ -42,7 +42,8 @@ it('gives anonymous clients no turn while each turn of the event loop accepts a 
 });
 
 it('drops the waiting work of a connection that closes', async () => {
-  const [socket, task] = [new EventEmitter(), vi.fn()];
+  const socket = new EventEmitter();
+  const task = vi.fn();
   runWhileOpen(anonymousScheduler, socket, task);
   socket.emit('close');
   await anonymousScheduler.wait();

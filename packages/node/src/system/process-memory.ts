@@ -102,7 +102,8 @@ export function processMemory(): MemoryGauge {
 
 /** Returns a function that judges the use of one kind of memory. `low` and `exhausted` are shares of the limit. */
 function meter(kind: string, limit: number, source: string, low: number, exhausted: number) {
-  let [isLow, isExhausted] = [false, false];
+  let isLow = false;
+  let isExhausted = false;
   return (used: number): ReturnType<MemoryGauge['shortage']> => {
     isLow = used / limit >= low - (isLow ? hysteresis : 0);
     isExhausted = used / limit >= exhausted - (isExhausted ? hysteresis : 0);

@@ -118,7 +118,8 @@ export function drawApplicationScript(
     if (endsHolder) add(['shutdown', 'shutdown', 'revoke'], startMs + durationMs, 100);
   } else {
     const kinds = [pick(random, applicationFaultKinds), ...allowed.filter(() => random.chance(0.2))];
-    const [endMs, meanMs] = [startMs + random.integer(5000, 15_000), pick(random, [700, 1500, 3000])];
+    const endMs = startMs + random.integer(5000, 15_000);
+    const meanMs = pick(random, [700, 1500, 3000]);
     for (let atMs = startMs; atMs < endMs; atMs += random.integer(0, 2 * meanMs))
       add(kinds, atMs, pick(random, [50, 300, 1500, 4000, 1.5 * ttlMs]) + random.integer(0, 500));
   }

@@ -220,7 +220,8 @@ class Stream extends EventEmitter {
 
 /** Returns the part of a socket that the diagnosis uses to tell a stopped process from a paused or unreachable one. */
 function probe(deployment: Deployment, client: Process, server: Host, port: number): EventEmitter {
-  const [up, down] = [wire(deployment, client.host, server), wire(deployment, server, client.host)];
+  const up = wire(deployment, client.host, server);
+  const down = wire(deployment, server, client.host);
   const socket = new EventEmitter();
   const emit = (event: string, error?: Error) =>
     down(() => client.isAlive && client.host.later(0, () => socket.emit(event, error)));

@@ -227,7 +227,8 @@ class LogReader {
 
   /** Checks that the log has all batches before a number. */
   checkLength(nextBatch: number): void {
-    const [last, found] = [this.#segments.at(-1), this.#nextBatch ?? 1];
+    const last = this.#segments.at(-1);
+    const found = this.#nextBatch ?? 1;
     if (found >= nextBatch) return;
     const expected = `batch ${found}, because ${logEndPath} counts ${nextBatch - 1} durable batches`;
     const rest = this.#tornTail === undefined ? 'the end of the log' : 'an incomplete batch';

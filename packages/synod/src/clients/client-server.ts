@@ -245,7 +245,10 @@ function newestOfBusiestAddress(sockets: Iterable<Socket>): Socket | undefined {
     const address = addressKey(socket.remoteAddress);
     const count = (counts.get(address) ?? 0) + 1;
     counts.set(address, count);
-    if (count >= most) [most, newest] = [count, socket];
+    if (count >= most) {
+      most = count;
+      newest = socket;
+    }
   }
   return newest;
 }

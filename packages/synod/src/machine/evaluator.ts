@@ -289,7 +289,8 @@ export class Evaluator {
     const { partBytes = 512 * 1024 } = this.#parts;
     const entries: Entry[] = [];
     for (let start = 0; start < body.length; start += partBytes) {
-      const [previous, end] = [this.#head, start + partBytes];
+      const previous = this.#head;
+      const end = start + partBytes;
       this.#head = this.#nextId++;
       entries.push({
         previous,

@@ -74,8 +74,10 @@ export class HandlerGuard {
    */
   run(isSuspect: boolean, work: () => boolean): boolean {
     const { clock, directory } = this.#node.platform;
-    const [step, limitMs] = [this.#announced?.run, limitMsOf(this.#node)];
-    [this.#isSuspect, this.#startMs] = [isSuspect, clock.now()];
+    const step = this.#announced?.run;
+    const limitMs = limitMsOf(this.#node);
+    this.#isSuspect = isSuspect;
+    this.#startMs = clock.now();
     this.#writesRuns = isSuspect && this.#bans.needsCurrentRun;
     try {
       const isLimited = isSuspect ? step !== undefined : this.#bans.isLeaderLost;
@@ -167,7 +169,8 @@ export class HandlerGuard {
 
   #announce(): void {
     if (!this.isReady || this.#announced === this.#needed) return;
-    [this.#announced, this.#needed] = [this.#needed, undefined];
+    this.#announced = this.#needed;
+    this.#needed = undefined;
     void this.#waitFor(this.#bans.announce(this.#announced));
   }
 

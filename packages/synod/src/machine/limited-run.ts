@@ -21,7 +21,8 @@ const limitMsMin = 500;
 /** The fastest allocation that is expected. */
 const bytesPerMs = 2 * 2 ** 20;
 /** Bounds of the memory that counts as free. V8 ends the process when one array reaches 1 GiB. */
-const [roomBytesMin, roomBytesMax] = [2 ** 26, 2 ** 30];
+const roomBytesMin = 2 ** 26;
+const roomBytesMax = 2 ** 30;
 let context: Context | undefined;
 
 /** Returns the time for which code of the application may block a node, in milliseconds. */
@@ -43,7 +44,8 @@ export function runLimited<Value>(
   // Node.js aborts the process if the thread gets no file descriptors: it needs five, and the rest is for other threads.
   if (directory === undefined || tryDescriptors(16, directory) !== undefined)
     return { value: withoutExit(nameOf, work) };
-  const [freeBytes, limitMs] = [freeMemory(), limitMsOf(node)];
+  const freeBytes = freeMemory();
+  const limitMs = limitMsOf(node);
   const roomBytes = Math.min(Math.max(roomBytesMin, freeBytes), roomBytesMax);
   const timeoutMs = Math.ceil(ms ?? Math.min(limitMs, roomBytes / bytesPerMs));
   // An interrupted `AsyncLocalStorage.run` leaves its store in the current scope.
@@ -83,7 +85,8 @@ function catchingRejections<Value>(nameOf: () => string, run: () => Value): Valu
 
 function runFor<Value>(timeout: number, work: () => Value): Value | undefined {
   context ??= createContext();
-  const [sandbox, asyncId] = [Object.assign(context, { work }), executionAsyncId()];
+  const sandbox = Object.assign(context, { work });
+  const asyncId = executionAsyncId();
   try {
     // The outer transaction restores the globals that the inner ones replace.
     return new Transaction().run({}, () =>

@@ -37,8 +37,11 @@ export function encodeEntry({ previous, id, label, isFirst, isLast, part }: Entr
 export function decodeEntry(bytes: Uint8Array): Omit<Entry, 'label'> & { readonly label: Uint8Array } {
   const reader = new ByteReader(bytes);
   if (reader.u8() !== format) throw otherFormat('the log');
-  const [previous, id, label] = [reader.varint(), reader.varint(), reader.bytes()];
-  const [isFirst, isLast] = [reader.boolean(), reader.boolean()];
+  const previous = reader.varint();
+  const id = reader.varint();
+  const label = reader.bytes();
+  const isFirst = reader.boolean();
+  const isLast = reader.boolean();
   return { previous, id, label, isFirst, isLast, part: bytes.subarray(reader.position) };
 }
 

@@ -264,7 +264,8 @@ export function readOutcomes(
   for (const request of last === undefined ? (requests?.values() ?? []) : [requests?.get(last)]) {
     const answers = request?.[1] ?? [];
     for (let at = 0; at < answers.length; at += 2) {
-      const [number, value] = [Number(answers[at]), answers[at + 1]];
+      const number = Number(answers[at]);
+      const value = answers[at + 1];
       report(
         Math.abs(number),
         number > 0 ? { result: value } : outcomeOf(data, (value ?? askAgain) as Answer),

@@ -26,8 +26,10 @@ interface TimerData {
 }
 
 /** Delays of a timer whose handler threw, and of one that is postponed, in milliseconds. Both double each time. */
-const [retryMs, retryMsMax] = [100, 10_000];
-const [postponedMs, postponedMsMax] = [30_000, 60 * 60_000];
+const retryMs = 100;
+const retryMsMax = 10_000;
+const postponedMs = 30_000;
+const postponedMsMax = 60 * 60_000;
 
 /**
  * The timers of one working view. They fire by due time, then in the order in which they were started. The entries of

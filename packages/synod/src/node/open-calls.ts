@@ -265,7 +265,8 @@ export class OpenCalls {
       if (call === undefined) continue;
       if (bytes + call.bytes > batchBytesMax) {
         this.#sendBatch(this.#session, batch);
-        [batch, bytes] = [[], 0];
+        batch = [];
+        bytes = 0;
       }
       batch.push(call);
       bytes += call.bytes;

@@ -78,7 +78,8 @@ export class Proposer {
     if (!this.#isLeading) throw this.#notLeader();
     if (this.#waitingBytes > waitingBytesMax)
       throw new OverloadedError(`${this.#jobs.length} requests wait for the leader's handlers`);
-    const [bytes, done] = [size + overheadBytes, deferred<Proposed>()];
+    const bytes = size + overheadBytes;
+    const done = deferred<Proposed>();
     this.#waitingBytes += bytes;
     this.#jobs.push({ request, bytes, freesSpace, done, entries: [], isComplete: false, isPartial: false });
     if (this.#view === undefined) void this.#openView(false);
@@ -162,7 +163,8 @@ export class Proposer {
 
   #propose(view: Evaluator, job: Job, entry: Entry): void {
     const { freesSpace, isComplete } = job;
-    const [bytes, isFinal] = [entry.part.length + overheadBytes, isComplete && entry.isLast];
+    const bytes = entry.part.length + overheadBytes;
+    const isFinal = isComplete && entry.isLast;
     if (isFinal) this.#take(job);
     job.isPartial ||= !isComplete;
     this.#inFlightBytes += bytes;

@@ -171,10 +171,16 @@ export class ChangeWriter {
     for (const element of list) {
       const origin = this.#origins?.get(element);
       const isMoved = isContainer(element) && removed?.has(element) === true;
-      let [from, position] = [source, isMoved ? removed?.get(element) : undefined];
-      if (origin?.parent && Array.isArray(origin.parent.container) && this.#isSame(origin.container, element))
-        [from, position] = [origin.parent, Number(this.#keyIn(origin.parent, origin))];
-      else if (source && !isMoved && element !== undefined) {
+      let from = source;
+      let position = isMoved ? removed?.get(element) : undefined;
+      if (
+        origin?.parent &&
+        Array.isArray(origin.parent.container) &&
+        this.#isSame(origin.container, element)
+      ) {
+        from = origin.parent;
+        position = Number(this.#keyIn(origin.parent, origin));
+      } else if (source && !isMoved && element !== undefined) {
         for (let at = expected; at < expected + lookahead && position === undefined; at++)
           if (this.#isSame(this.#childAt(source, at), element)) position = at;
         if (!isContainer(element)) position ??= (removed ?? this.#indexOf(source)).get(element);
@@ -196,7 +202,8 @@ export class ChangeWriter {
     const source = sample?.parent && !Array.isArray(sample.parent.container) ? sample.parent : replaced;
     const pieces: Piece[] = [];
     for (const key of keys) {
-      const [value, position] = [valueAt(keyed, key), source && this.#indexOf(source).get(key)];
+      const value = valueAt(keyed, key);
+      const position = source && this.#indexOf(source).get(key);
       const parent = position === undefined ? undefined : source;
       if (parent && this.#isSame(this.#childAt(parent, key), value))
         this.#extendRun(pieces, parent, Number(position), false);
@@ -206,7 +213,8 @@ export class ChangeWriter {
   }
 
   #extendRun(pieces: Piece[], source: Place, position: number, isMoved: boolean): void {
-    const [number, last] = [this.#numberOf(source), pieces.at(-1)];
+    const number = this.#numberOf(source);
+    const last = pieces.at(-1);
     if (last?.length === 4 && last[0] === number && last[1] + last[2] === position && last[3] === isMoved)
       last[2]++;
     else pieces.push([number, position, 1, isMoved]);
@@ -217,7 +225,8 @@ export class ChangeWriter {
     if (!isContainer(old) || !isContainer(value)) return isSameValue(old, value);
     if (typeOf(old) !== typeOf(value)) return false;
     const current = this.#tree.current(old);
-    const [members, others] = [membersOf(current), membersOf(value)];
+    const members = membersOf(current);
+    const others = membersOf(value);
     const isSameMember = (member: unknown, at: number) =>
       Array.isArray(value)
         ? this.#isSame(member, others[at])
@@ -245,7 +254,8 @@ function sharedEnds(old: unknown, value: unknown): [number, string | Uint8Array,
   const areTexts = typeof old === 'string' && typeof value === 'string';
   if (!areTexts && !(old instanceof Uint8Array && value instanceof Uint8Array)) return undefined;
   const most = Math.min(old.length, value.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < most && old[head] === value[head]) head++;
   while (head + tail < most && old.at(-1 - tail) === value.at(-1 - tail)) tail++;
   // Half of a surrogate pair cannot be encoded.

@@ -58,7 +58,8 @@ export type Piece =
 export function applyChanges(tree: StateTree, root: Keyed, tokens: readonly unknown[]): void {
   const opened: unknown[] = [root];
   const built: unknown[] = [];
-  let [at, taken] = [0, 0];
+  let at = 0;
+  let taken = 0;
   const next = <Token>() => tokens[at++] as Token;
   while (at < tokens.length) {
     const operation = next();

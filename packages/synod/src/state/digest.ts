@@ -112,7 +112,8 @@ export function beforeSplice(
   const summary = Summarized.of(list);
   if (summary?.first === undefined) return;
   const slot = startOf(list) + position;
-  const [weight, growth] = [power(position), added.length - count];
+  const weight = power(position);
+  const growth = added.length - count;
   const others = modulo(
     (summary.sum >>> 0) - times(weight, adoptAll(undefined, 0, list.slice(slot, slot + count))),
   );

@@ -136,7 +136,9 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
         this.#replaced = (this.#replaced ?? new Map()).set(key, original);
     });
-    const [base, tail, start] = [this.base, this.#tail.map(stored), this.#start];
+    const base = this.base;
+    const tail = this.#tail.map(stored);
+    const start = this.#start;
     const changes: Change[] = [];
     const splice = (position: number, count: number, value: readonly unknown[]) => {
       if (count + value.length > 0)
@@ -145,9 +147,12 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     for (const [slot, element] of this.#replaced ?? [])
       if (slot >= this.#from && slot < this.#to) splice(slot - start, 1, [stored(element)]);
     // The last elements may have been moved into the tail only because something before them has changed.
-    let [end, kept] = [base.length, tail.length];
-    while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1]))
-      [end, kept] = [end - 1, kept - 1];
+    let end = base.length;
+    let kept = tail.length;
+    while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1])) {
+      end = end - 1;
+      kept = kept - 1;
+    }
     splice(this.#to - start, end - this.#to, tail.slice(0, kept));
     splice(0, this.#from - start, []);
     return changes;
@@ -219,7 +224,8 @@ const fastMethods = new Map<string | symbol, unknown>(
 
 /** The default order of `Array.prototype.sort`. */
 function byText(left: unknown, right: unknown): number {
-  const [first, second] = [String(left), String(right)];
+  const first = String(left);
+  const second = String(right);
   if (first === second) return 0;
   return first < second ? -1 : 1;
 }

@@ -7,7 +7,8 @@
  * @returns A function that restores the property, unless the application has replaced it too.
  */
 export function replaceGlobal(owner: object, name: string, replacement: unknown): () => void {
-  const [original, isOwn] = [Reflect.get(owner, name), Object.hasOwn(owner, name)];
+  const original = Reflect.get(owner, name);
+  const isOwn = Object.hasOwn(owner, name);
   try {
     Reflect.set(owner, name, replacement);
   } catch {

@@ -100,7 +100,8 @@ export function* writeState(root: Keyed, capture: Capture): Generator<Uint8Array
     const piece = new Uint8Array(4 + body.length);
     new DataView(piece.buffer).setUint32(0, body.length, true);
     piece.set(body, 4);
-    [tokens, bytes] = [[], 0];
+    tokens = [];
+    bytes = 0;
     yield piece;
   }
 }

@@ -187,7 +187,8 @@ let isCloning = false;
 
 /** Replaces `structuredClone`, which refuses proxies, while some work runs. Several handlers can share one call. */
 export function cloningDrafts<Value>(work: () => Value): Value {
-  const [native, wasCloning] = [globalThis.structuredClone, isCloning];
+  const native = globalThis.structuredClone;
+  const wasCloning = isCloning;
   isCloning = true;
   const clone: typeof native = (value, options) => {
     try {

@@ -10,7 +10,8 @@ import { MachineNode } from '../../src/node/machine-node.js';
 
 /** Creates the cluster. Its nodes are stopped when the test ends. */
 export function manualCluster(engine: EngineKind, founders: readonly string[]) {
-  const [clock, network] = [new ManualClock(), new MemoryNetwork()];
+  const clock = new ManualClock();
+  const network = new MemoryNetwork();
   const storages = new Map<string, MemoryNodeStorage>();
   const space = { isFull: false, reserveLeft: 1, retry: () => Promise.resolve() };
   return {

@@ -151,7 +151,8 @@ export class ProcessCluster {
   /** Opens the proxy of a node, stores its options, and returns its address. */
   async #configure(id: string, options: object): Promise<string> {
     const host = '127.0.0.1';
-    const [port, proxyPort] = [await reservePorts(), await reservePorts()];
+    const port = await reservePorts();
+    const proxyPort = await reservePorts();
     const proxy = createServer({ noDelay: true }, (incoming) => {
       const outgoing = connect({ host, port, noDelay: true });
       const origin = () => this.#origins.get(incoming.remotePort);

@@ -94,7 +94,9 @@ async function opening() {
 
 /** Breaks all connections of two clusters and a client, and refuses one step of the new ones. The argument is the first of eight ports. */
 async function sockets() {
-  const [connections, servers, nodes] = [[], [], []];
+  const connections = [];
+  const servers = [];
+  const nodes = [];
   interceptSockets();
   observe(net.Socket.prototype, 'connect', (socket) => connections.push(socket));
   observe(net.Server.prototype, 'listen', (server) => servers.push(server));
@@ -107,7 +109,8 @@ async function sockets() {
   const recover = (each) => write(each).catch((error) => expectTyped(error) ?? recover(each));
   await Promise.all(nodes.map(recover));
   for (const step of ['socket', 'dns', 'connect', 'options', 'read', 'write']) {
-    [refuses, refusals] = [(name) => name.startsWith(`${step}.`), 0];
+    refuses = (name) => name.startsWith(`${step}.`);
+    refusals = 0;
     for (const socket of connections.splice(0)) socket.destroy();
     for (const server of servers.filter(({ listening }) => listening)) {
       // A refused accept, and then a connection to each port.

@@ -10,10 +10,8 @@ import type { Request } from '../../src/machine/requests.js';
 
 /** Creates both. `state` and the listener belong to the follower. */
 export function replicas(machine: Machine<unknown, unknown>, listener?: MachineListener) {
-  const [leader, state] = [
-    new MachineState(machine),
-    new MachineState(machine, new ReplicatedMachine(listener)),
-  ];
+  const leader = new MachineState(machine);
+  const state = new MachineState(machine, new ReplicatedMachine(listener));
   const view = new Evaluator({ ...leader, timerFailed: () => undefined }, 2 ** 47);
   const submit = (request: Request) => {
     const { entries, outcome } = view.evaluate(request, { nowMs: 1000, uptimeMs: 1000 });

@@ -14,7 +14,9 @@ export interface MetricDefinition {
   readonly panel?: string;
 }
 
-const [counter, gauge, histogram] = [ofType('counter'), ofType('gauge'), ofType('histogram')];
+const counter = ofType('counter');
+const gauge = ofType('gauge');
+const histogram = ofType('histogram');
 
 const consensus = {
   synod_node_running: gauge('Whether the node takes part in the cluster.'),

@@ -115,7 +115,9 @@ export class LinkMonitor {
   /** Records the counters of the connection. */
   read(stats: PeerStats | undefined): void {
     if (stats?.connected !== true) return;
-    const [before, atMs, bytes] = [this.#reading, performance.now(), stats.socketBytesRead];
+    const before = this.#reading;
+    const atMs = performance.now();
+    const bytes = stats.socketBytesRead;
     this.#reading = { atMs, bytes };
     this.#flow = before && {
       receivedBytesPerSecond: Math.round((1000 * (bytes - before.bytes)) / (atMs - before.atMs)),

@@ -4,7 +4,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessMonitor } from './process-monitor.js';
 
 it.runIf(process.platform === 'linux')('rarely reads the control group, unless a tick is late', () => {
-  let [nowMs, throttled] = [0, 0];
+  let nowMs = 0;
+  let throttled = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ active: 0, idle: 0, utilization: 0 });
   const read = vi

@@ -70,7 +70,8 @@ export class ProcessMonitor {
     const now = this.now();
     const last = this.#ticks.at(-1) ?? now;
     if (this.#ticks.push(now) > limits.recentMs / 2 / tickMs) this.#ticks.shift();
-    const [lateMs, activeMs] = [now.lateMs - last.lateMs, now.activeMs - last.activeMs];
+    const lateMs = now.lateMs - last.lateMs;
+    const activeMs = now.activeMs - last.activeMs;
     this.meter.add(lateMs, now.atMs);
     while (now.atMs - (this.#delays[0]?.atMs ?? now.atMs) > delaysKeptMs) this.#delays.shift();
     const isDelayed = lateMs > lateMsMin || activeMs > limits.occupied * tickMs;
@@ -128,7 +129,8 @@ function readCounters(cpuStatFile: string | undefined): Counters {
 
 /** Returns what accounts for a delay between two readings. */
 function delayOf(before: Counters, after: Counters, ms: number): Delay {
-  const [runMs, waitMs] = [after.runMs - before.runMs, after.waitMs - before.waitMs];
+  const runMs = after.runMs - before.runMs;
+  const waitMs = after.waitMs - before.waitMs;
   if (after.throttled > before.throttled && ms < 4 * (runMs + waitMs) + limits.stallMs) return 'throttled';
   if (runMs + waitMs < ms / 2) return after.pageFaults - before.pageFaults > 10 ? 'paging' : 'stopped';
   return waitMs > 3 * runMs ? 'starved' : 'busy';

@@ -107,6 +107,7 @@ function meanOf({ totalMs, count }: Second): number {
 
 /** Returns whether another such second is to be expected: the next is not overdue by half of their mean distance. */
 function isDue(seconds: readonly Second[], nowMs: number): boolean {
-  const [firstMs, lastMs] = [seconds[0]?.atMs ?? 0, seconds.at(-1)?.atMs ?? 0];
+  const firstMs = seconds[0]?.atMs ?? 0;
+  const lastMs = seconds.at(-1)?.atMs ?? 0;
   return nowMs - lastMs < Math.max(limits.recentMs, (1.5 * (lastMs - firstMs)) / (seconds.length - 1));
 }

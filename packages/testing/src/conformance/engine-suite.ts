@@ -130,7 +130,8 @@ const effectCases: EngineCases = {
 /** Cases about fingerprints, ticks and decoding. */
 const inputCases: EngineCases = {
   'has equal fingerprints for equal histories only': (engine) => {
-    const [left, right] = [clusterWithLeader(engine), clusterWithLeader(engine)];
+    const left = clusterWithLeader(engine);
+    const right = clusterWithLeader(engine);
     assert(digestOf(left) === digestOf(right), 'equal histories lead to equal fingerprints');
     const inputs: readonly EngineInput<EngineMessage>[] = [
       { type: 'propose', commands: [{ proposal: 1, data: Uint8Array.of(1) }] },

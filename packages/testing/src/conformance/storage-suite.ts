@@ -373,7 +373,8 @@ const registerCases: StorageCases = {
   },
 
   'replaces the incarnation of a peer durably': async (trial) => {
-    const [first, second] = ['1'.repeat(32), '2'.repeat(32)];
+    const first = '1'.repeat(32);
+    const second = '2'.repeat(32);
     await trial.storage.incarnations.record('n2', first);
     await trial.storage.incarnations.record('n2', second, first);
     await trial.reopen();

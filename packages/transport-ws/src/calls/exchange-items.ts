@@ -108,7 +108,8 @@ function readBody(tag: number, id: number, reader: ByteReader): ExchangeItem {
   if (tag === itemTag.reply) return { type: 'reply', id, payload: reader.raw(reader.remaining) };
   if (tag === itemTag.failure) return { type: 'failure', id, failure: readFailure(reader) };
   if (tag === itemTag.cancel) return { type: 'cancel', id };
-  const [method, remainingMs] = [readName(reader), reader.varint()];
+  const method = readName(reader);
+  const remainingMs = reader.varint();
   return { type: 'call', id, method, remainingMs, payload: reader.raw(reader.remaining) };
 }
 

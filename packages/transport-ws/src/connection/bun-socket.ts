@@ -10,7 +10,8 @@ export const isBun = 'bun' in process.versions;
 
 /** Makes a WebSocket of Bun behave as the transport expects. */
 export function adaptBunSocket(socket: WebSocket): PeerSocket {
-  const [on, terminate] = [socket.on.bind(socket), socket.terminate.bind(socket)];
+  const on = socket.on.bind(socket);
+  const terminate = socket.terminate.bind(socket);
   const adapted = Object.assign(socket, {
     controlFrames: 0,
     // Bun prints a warning for a listener of `upgrade`, which it never emits.

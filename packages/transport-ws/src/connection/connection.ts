@@ -387,7 +387,9 @@ export function startHeartbeat(clock: Clock, ownMs: number, peerMs: number, call
     sent(): void {
       sentMs = clock.now();
       if (isStopped || sentMs - startMs < periodMs / 2 || callbacks.bytesReceived() === bytesSeen) return;
-      [startMs, bytesSeen, silentPeriods] = [sentMs, callbacks.bytesReceived(), 0];
+      startMs = sentMs;
+      bytesSeen = callbacks.bytesReceived();
+      silentPeriods = 0;
       cancel();
       cancel = clock.after(periodMs * (1 + jitterShare), endPeriod);
     },

@@ -186,7 +186,8 @@ function readHello(reader: ByteReader): Hello {
   const wantedId = reader.string();
   const incarnation = reader.string();
   const nonce = reader.bytes().slice();
-  const [epoch, address] = [asDetail(reader.string()), asDetail(reader.string())];
+  const epoch = asDetail(reader.string());
+  const address = asDetail(reader.string());
   if (least > greatest) throw new DecodeError(`the version range ${least} to ${greatest} is empty`);
   if (!isNodeId(id) || !isNodeId(wantedId)) throw new DecodeError('the hello contains an invalid node id');
   if (!isIncarnation(incarnation)) throw new DecodeError('the hello contains an invalid incarnation');

@@ -294,7 +294,8 @@ function checkHello(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefin
  * authentication.
  */
 function checkToken(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefined {
-  const [ours, theirs] = [terms.authentication !== undefined, hello.nonce.length > 0];
+  const ours = terms.authentication !== undefined;
+  const theirs = hello.nonce.length > 0;
   if (ours === theirs) return undefined;
   const [withToken, withoutToken] = ours ? [terms.id, hello.id] : [hello.id, terms.id];
   return {

@@ -20,7 +20,8 @@ export async function compareEtcdClients(options: BenchOptions): Promise<Row[][]
   const { Etcd3 }: typeof etcd3 = createRequire(path.join(directory, 'package.json'))('etcd3');
   // The server is another process, so its processor time is not counted.
   const cluster = await EtcdCluster.start('raft', { size: 1, data: options.directory });
-  const [theirs, client] = [new Etcd3({ hosts: cluster.urls }), connect(cluster.urls)];
+  const theirs = new Etcd3({ hosts: cluster.urls });
+  const client = connect(cluster.urls);
   const ours = client.keys('', 'bytes');
   const value = Buffer.alloc(256, 'v');
   const job = (inFlight: number, theirCall: () => PromiseLike<unknown>, ourCall: () => Promise<unknown>) => ({

@@ -7,7 +7,8 @@ function bugsOf(product: 'store' | 'machine') {
   return bugsIn<typeof synod>('synod', 'index.ts', (changed) => ({ synod: changed }), { product });
 }
 
-const [inStore, inMachine] = [bugsOf('store'), bugsOf('machine')];
+const inStore = bugsOf('store');
+const inMachine = bugsOf('machine');
 
 const bugs: readonly PlantedBug[] = [
   inStore('holder-told-late', 'gives a lease up only after the store has expired it', {

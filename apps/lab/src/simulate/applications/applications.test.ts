@@ -89,7 +89,8 @@ it('no write of a client fails when the disk of its member is full', async () =>
 });
 
 it('hides the real process id, which would make runs differ', async () => {
-  const [real, seen] = [process.pid, new Set<number>()];
+  const real = process.pid;
+  const seen = new Set<number>();
   const application = ({ stopping }: { stopping: Promise<unknown> }) =>
     stopping.then(() => seen.add(process.pid));
   await runApplications(scriptOf('store', []), { engine: 'raft', createApplication: () => application });

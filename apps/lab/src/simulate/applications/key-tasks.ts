@@ -51,7 +51,8 @@ export function useKeys(tasks: Tasks, client: Client, writes: Writes): void {
       );
   };
   tasks.repeat(500, async () => {
-    const [name, write] = [pick(tasks.random, names), writes.next()];
+    const name = pick(tasks.random, names);
+    const write = writes.next();
     const kind = pick(tasks.random, ['get', 'put', 'put', 'txn', 'update', 'update', 'delete'] as const);
     if (kind === 'get') return await read(name);
     if (kind === 'delete') return await tasks.call(kind, (limits) => keys.delete(name, limits));
@@ -113,7 +114,8 @@ export function mirrorKeys(tasks: Tasks, client: Client): void {
   const { history } = tasks.stage.deployment;
   const isCurrent = tasks.duty('its mirror is up to date');
   let mirror: Mirror<Written> | undefined;
-  let [revision, openedMs] = [0, 0];
+  let revision = 0;
+  let openedMs = 0;
   tasks.repeat(300, async () => {
     if (mirror === undefined) {
       mirror = (await tasks.call('mirror', (limits) => client.keys<Written>(prefix).mirror(limits))).value;

@@ -113,7 +113,8 @@ class TrueList {
 
   /** Returns the number for the next call of a process. */
   next(process: object): number {
-    const [write, caller] = [this.writes.next(), this.#ofProcess.get(process) ?? { last: 0 }];
+    const write = this.writes.next();
+    const caller = this.#ofProcess.get(process) ?? { last: 0 };
     this.#ofProcess.set(process, caller);
     this.#callers.set(write, caller);
     return write;
@@ -166,7 +167,8 @@ function append(tasks: Tasks, node: ListNode, list: TrueList): void {
   tasks.repeat(700, call);
   tasks.repeat(1500, () => Promise.all([call(), call(), tasks.pause(2).then(call)]));
   tasks.repeat(1000, async () => {
-    const [from, { length }] = [Math.max(0, list.checked - 3), list.items];
+    const from = Math.max(0, list.checked - 3);
+    const { length } = list.items;
     const { value } = await tasks.call('read', (limits) =>
       node.read((state) => state.list.slice(from), limits),
     );

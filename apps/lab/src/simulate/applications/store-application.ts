@@ -21,10 +21,12 @@ export function storeApplication(stage: Stage, { embed, connect }: typeof synod)
     const store = host.isNode ? await embed(deployment.storeOptions(host)) : undefined;
     if (store !== undefined) deployment.opened(process, store);
     const client = store?.client ?? connect(deployment.endpointsOf(host));
-    const [tasks, checked] = [new Tasks(stage, process), holders.watch(process, client)];
+    const tasks = new Tasks(stage, process);
+    const checked = holders.watch(process, client);
     for (const start of enabled) start(tasks, checked);
     if (store !== undefined && probesNodes) {
-      const [keys, limits] = [client.keys('probe/'), { timeoutMs: 1500 }];
+      const keys = client.keys('probe/');
+      const limits = { timeoutMs: 1500 };
       const probes = { read: () => keys.get(host.id, limits), write: () => keys.put(host.id, 0, limits) };
       void progress.watchNode(process, store, probes);
     }

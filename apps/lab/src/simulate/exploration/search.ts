@@ -82,7 +82,8 @@ export function explore<State, Action>(
   const visited = new VisitedStates();
   let counterexample: Counterexample<Action> | undefined;
   let unreached = model.sometimes ?? [];
-  let [transitions, depth] = [0, 0];
+  let transitions = 0;
+  let depth = 0;
   let following: State[] = [];
   const progress = () => ({ uniqueStates: visited.size, transitions, depth });
 

@@ -100,7 +100,8 @@ it('phase-2 quorums of two nodes wait only for the fastest follower', async () =
 
 it.each([10, 40])('a commit takes one round trip and one sync if messages take %d ms', (delayMs) => {
   const timing = { electionTicks: 10, heartbeatTicks: 2 };
-  const [raft, paxos] = [raftSubject(), paxosSubject()];
+  const raft = raftSubject();
+  const paxos = paxosSubject();
   const createRaft: typeof raft.engine.create = (start) => createRaftEngine({ ...timing, ...start });
   const createPaxos: typeof paxos.engine.create = (start) => createMultiPaxosEngine({ ...timing, ...start });
   for (const { medianMs } of [

@@ -79,7 +79,8 @@ export class EtcdWorkload extends StoreWorkload {
 
   async #useKey(client: Client): Promise<void> {
     const { random, nowMs } = client;
-    const [key, value] = [pick(random, keys), `${++this.#written}`];
+    const key = pick(random, keys);
+    const value = `${++this.#written}`;
     // Commands are also submitted directly, because etcd's write path would hide a wrong `effect` of the node.
     const type = pick(random, ['get', 'get', 'put', 'put', client.phase === 'healthy' ? 'put' : 'submit']);
     const input = type === 'get' ? ({ type, key } as const) : ({ type: 'put', key, value } as const);

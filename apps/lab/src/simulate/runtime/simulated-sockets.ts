@@ -76,7 +76,8 @@ class SimulatedSockets implements SocketProvider {
         },
         onPayload: (peer, payload) => {
           const reader = new ByteReader(payload);
-          const [number, bytes] = [reader.u32(), reader.raw(reader.remaining)];
+          const number = reader.u32();
+          const bytes = reader.raw(reader.remaining);
           if (bytes[0] === packet.connect) onSocket(this.#add(peer, number), peer);
           this.#sockets.get(number)?.receive(bytes);
         },

@@ -60,8 +60,10 @@ function hasConflict(sorted: readonly Write[]): boolean {
   for (const write of sorted) {
     const other = write.owner === furthest?.owner ? second : furthest;
     if (write.isPut && other !== undefined && contains(other, write.first)) return true;
-    if (endsAfter(write, furthest)) [furthest, second] = [write, other];
-    else if (write.owner !== furthest?.owner && endsAfter(write, second)) second = write;
+    if (endsAfter(write, furthest)) {
+      furthest = write;
+      second = other;
+    } else if (write.owner !== furthest?.owner && endsAfter(write, second)) second = write;
   }
   return false;
 }

@@ -6,8 +6,10 @@ test('behaves like a Map, also for an iterator that is used between the changes'
   const step = fc.tuple(fc.constantFrom('set', 'set', 'delete', 'next'), fc.bigInt(-2n, 11n));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
-      const [map, model] = [new LargeMap<number>(3), new Map<bigint, number>()];
-      const [iterator, expected] = [map[Symbol.iterator](), model.values()];
+      const map = new LargeMap<number>(3);
+      const model = new Map<bigint, number>();
+      const iterator = map[Symbol.iterator]();
+      const expected = model.values();
       for (const [value, [action, key]] of steps.entries()) {
         if (action === 'set') for (const each of [map, model]) each.set(key, value);
         else if (action === 'delete') expect(map.delete(key)).toBe(model.delete(key));
@@ -26,7 +28,8 @@ test('a long list of the values is not affected by later changes, whether or not
   );
   fc.assert(
     fc.property(fc.array(change, { maxLength: 20, size: 'max' }), (changes) => {
-      const [map, model] = [new LargeMap<number>(1500), new Map<bigint, number>()];
+      const map = new LargeMap<number>(1500);
+      const model = new Map<bigint, number>();
       for (let key = 0; key < 4499; key++) for (const each of [map, model]) each.set(BigInt(key), key);
       const lists = [[map.values(), [...model.values()]]];
       for (const [action, key] of changes) {

@@ -195,7 +195,8 @@ function* decodeSnapshot(store: KeyValueStore): Decoder<KeyValueStore> {
       version.end();
     }
   }
-  const [stored, actual] = [record.string(), digest.digest()];
+  const stored = record.string();
+  const actual = digest.digest();
   record.end();
   if (stored !== actual)
     throw new DecodeError(

@@ -227,7 +227,8 @@ export class Segment {
   }
 
   #resizeTable(rows: number): void {
-    const [wide, narrow] = [this.#wide, this.#narrow];
+    const wide = this.#wide;
+    const narrow = this.#narrow;
     this.#wide = new Float64Array(rows * wideColumns);
     this.#wide.set(wide.subarray(0, this.#wide.length));
     this.#narrow = new Uint32Array(rows * narrowColumns);

@@ -171,7 +171,8 @@ export class VersionLog {
   #rewrite(sparse: Segment, onRemove: (position: Position) => void): number {
     const sources = [sparse];
     if (keptBytes(sparse) > 0) {
-      const [left, right] = [this.#sealed(this.#reclaimFrom - 1), this.#sealed(this.#reclaimFrom + 1)];
+      const left = this.#sealed(this.#reclaimFrom - 1);
+      const right = this.#sealed(this.#reclaimFrom + 1);
       if (right !== undefined && keptBytes(...sources, right) <= segmentBytes) sources.push(right);
       if (left !== undefined && keptBytes(...sources, left) <= segmentBytes / 2) {
         sources.unshift(left);

@@ -55,7 +55,8 @@ export async function runBackups(
 async function listBackups(directory: string, prefix: string): Promise<{ file: string; atMs: number }[]> {
   const backups = [];
   for (const name of (await fs.readdir(directory)).filter((each) => each.startsWith(prefix)).sort()) {
-    const [file, time] = [path.join(directory, name), name.slice(prefix.length)];
+    const file = path.join(directory, name);
+    const time = name.slice(prefix.length);
     if (name.endsWith(partialSuffix)) await fs.rm(file, { force: true });
     if (timeInName.test(time)) backups.push({ file, atMs: Date.parse(time.replace(timeInName, '$1:$2:$3')) });
   }

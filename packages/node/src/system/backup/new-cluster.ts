@@ -245,7 +245,8 @@ async function staged(
   prepare: ((unfinished: string) => Promise<void>) | undefined,
 ): Promise<void> {
   const staging = path.join(directory, stagingName);
-  const [unfinished, finished] = [path.join(staging, 'unfinished'), path.join(staging, 'finished')];
+  const unfinished = path.join(staging, 'unfinished');
+  const finished = path.join(staging, 'finished');
   await createDirectory(staging);
   await useWalDirectory(staging, async () => {
     try {
