@@ -1,6 +1,6 @@
 /** Exit codes of the program, for scripts and supervisors. They are part of the public interface. */
-import { isSynodError, StateMachineError } from '@synod/core';
-import { causes, describeCauses, lostDiskExitCode } from '@synod/telemetry/internal';
+import { isSynodError } from '@synod/core';
+import { causes, lostDiskExitCode } from '@synod/telemetry/internal';
 
 /** Success. */
 export const exitOk = 0;
@@ -46,12 +46,4 @@ export function exitCodeOf(error: unknown): number {
     if (code !== undefined) return code;
   }
   return exitFailed;
-}
-
-/** Formats an error for people: its code and message, followed by each cause that adds information. */
-export function describeError(error: unknown): string {
-  for (const link of causes(error))
-    if (link instanceof StateMachineError && link.method === 'apply')
-      return `${describeCauses(error)}\n  to skip the command, start all nodes with: --skip-commands ${link.at.index}@${link.at.term}`;
-  return describeCauses(error);
 }

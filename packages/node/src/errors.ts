@@ -152,27 +152,6 @@ function replacement(id: NodeId): string {
   return `remove it from the cluster and add a node with a new id and an empty directory ("synod member replace ${id} NEW")`;
 }
 
-/**
- * `skipCommands` names a command that the stored snapshot already covers, and that was not listed when the snapshot was
- * stored. The state may therefore contain its effect. Code `SKIP_TOO_LATE`. Nothing was changed.
- */
-export class SkipTooLateError extends SynodError {
-  /** Index of the command. */
-  readonly index: LogIndex;
-
-  /** @param snapshotIndex - Last index that the snapshot covers. */
-  constructor(index: LogIndex, snapshotIndex: LogIndex) {
-    super({
-      code: 'SKIP_TOO_LATE',
-      message:
-        `the command at index ${index} cannot be skipped, because the snapshot of this node already covers all commands ` +
-        `up to index ${snapshotIndex}: start this node without this entry of skipCommands (--skip-commands). If its state ` +
-        'then differs from that of the other nodes, the error STATE_DIVERGED names the repair',
-    });
-    this.index = index;
-  }
-}
-
 /** The node stopped after an error that made it unsafe to continue. The cause is the original error. */
 export class ReplicaFailedError extends SynodError {
   /** Description of the failure. */

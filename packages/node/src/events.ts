@@ -18,8 +18,6 @@ export type RuntimeEvent =
     }
   /** The state machine applied the entries `from` to `to`, both included. */
   | { readonly type: 'applied'; readonly from: LogIndex; readonly to: LogIndex }
-  /** A command was skipped because of the option `skipCommands`. */
-  | { readonly type: 'commandSkipped'; readonly at: LogPosition; readonly bytes: number }
   /** A snapshot of the state machine was started. */
   | { readonly type: 'snapshotStarted'; readonly at: LogPosition }
   /** The snapshot is durable. */

@@ -28,7 +28,6 @@ export {
   OverloadedError,
   PeersMismatchError,
   ReplicaFailedError,
-  SkipTooLateError,
   StateDivergedError,
   TimedOutError,
 } from './errors.js';

@@ -142,5 +142,5 @@ function explain(loop: NodeLoop, ofEngine: string): string {
   if (loop.applier.isRestoring) return 'the state machine is being restored from a snapshot';
   const { failure } = loop.taker;
   const grows = failure === undefined ? '' : `the log grows because the last snapshot failed: ${failure}; `;
-  return loop.skips.waitsFor ?? grows + ofEngine;
+  return grows + ofEngine;
 }

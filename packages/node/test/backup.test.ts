@@ -90,11 +90,11 @@ describe.each(['raft', 'paxos'] as const)('on %s', (engine) => {
   });
 });
 
-it('a recovery applies no command that is skipped or follows a gap in the log', async () => {
+it('a recovery applies no command that follows a gap in the log', async () => {
   const machine = new Counter();
   const directory = await survivor('paxos', [1, 2, 3, 5]);
-  await recoverQuorum({ directory, machine, skipCommands: [{ index: 2, term: 1025 }] });
-  expect(machine.total).toBe(4);
+  await recoverQuorum({ directory, machine });
+  expect(machine.total).toBe(6);
 });
 
 describe('a new cluster', () => {

@@ -158,35 +158,6 @@ describe.each(engineNames)('with %s', (engine) => {
     await nodes.eventually(() => fresh.node.propose(add(1)));
     await stop([fresh]);
   });
-
-  it('a command that a snapshot covers cannot be skipped any more', async () => {
-    const { restart, pass, write, read, follower } = await startCluster(engine, { snapshotEntries: 1 });
-    const { index, term } = await write();
-    await pass(0.5);
-    await expect(restart(follower, { skipCommands: [{ index, term }] })).rejects.toMatchObject({
-      code: 'SKIP_TOO_LATE',
-      index,
-    });
-    await restart(follower);
-    await pass(1);
-    expect(await read(follower)).toBe(2);
-  });
-
-  it('a replica whose snapshot contains a command that the majority skips stops answering at once', async () => {
-    const { restart, pass, leader, write, read, follower, other } = await startCluster(engine);
-    const { id } = leader();
-    await restart(follower, { snapshotEntries: 1 });
-    const { index, term } = await write();
-    await pass(1);
-    await restart(follower);
-    await Promise.all([id, other].map((each) => restart(each, { skipCommands: [{ index, term }] })));
-    await pass(5);
-    expect([await read(id), await read(follower)]).toEqual([1, 'STATE_DIVERGED']);
-    // The option may stay after a snapshot has covered the command.
-    await restart(id, { skipCommands: [{ index, term }], snapshotEntries: 1 });
-    await pass(5);
-    await restart(id, { skipCommands: [{ index, term }] });
-  });
 });
 
 it('the only voter keeps running when a peer refuses its incarnation', async () => {

@@ -16,7 +16,7 @@ import type { TestEngine } from './engines.js';
 export interface TestSettings
   extends Pick<
     NodeOptions<unknown>,
-    'founders' | 'limits' | 'skipCommands' | 'snapshotEntries' | 'snapshotBytes' | 'onEvent' | 'evaluate'
+    'founders' | 'limits' | 'snapshotEntries' | 'snapshotBytes' | 'onEvent' | 'evaluate'
   > {
   readonly tickMs?: number;
   /** Gives the platform addresses, so that a founder waits this long for an existing cluster. */

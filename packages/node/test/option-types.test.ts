@@ -25,7 +25,6 @@ it.each([
   [{ platform: platform({ defer: 5 }) }, /defer is 5/],
   [{ onEvent: 'x' }, /onEvent is "x"/],
   [{ limits: 5 }, /limits is 5/],
-  [{ skipCommands: 5 }, /skipCommands is 5: it must be an array/],
   [machine({ digest: async () => Promise.reject(new Error('late')) }), /digest\(\) .* a promise: it must/],
   [machine({ settings: { words: 'x'.repeat(5_000_000) } }), /settings of the state machine take/],
   [machine({ settings: { words: {} } }), /setting words of the state machine is an object/],

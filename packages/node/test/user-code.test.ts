@@ -16,7 +16,7 @@ describe('a command on which the state machine throws', () => {
     const { node, events } = await openSolo({ counter });
     await node.propose(add(1));
     const message =
-      /apply\(\) threw on the command at index 2 \(term 1, 1 bytes\): division by zero.*skipCommands: \[\{ index: 2, term: 1 \}\]/s;
+      /apply\(\) threw on the command at index 2 \(term 1, 1 bytes\): division by zero.*Fix apply\(\) and restart all nodes/s;
     await expect(node.propose(add(13))).rejects.toMatchObject({
       code: 'REPLICA_FAILED',
       effect: 'unknown',

@@ -1,23 +1,21 @@
 /**
  * Checks how the runtime calls the state machines: all replicas apply the same commands in order, each
- * command once; a command is skipped by all replicas or by none; and no method is called after `close()`.
+ * command once, and no method is called after `close()`.
  * Also makes state machines throw on chosen commands.
  */
 import {
   compareBytes,
   type LogIndex,
-  type LogPosition,
   type NodeId,
   type StateMachine,
   type StateMachineRestore,
 } from '@synod/core';
 import type { RuntimeRule } from './world.js';
 
-/** Commands that the replicas have applied or skipped. */
+/** Commands that the replicas have applied. */
 export class AppliedCommands {
   readonly #commands = new Map<LogIndex, Uint8Array>();
   readonly #applied = new Set<LogIndex>();
-  readonly #skipped = new Set<LogIndex>();
 
   /**
    * Records the command that a replica is about to apply. Returns whether the other replicas have the same one at this
@@ -29,21 +27,14 @@ export class AppliedCommands {
     return known === undefined || compareBytes(known, command) === 0;
   }
 
-  /** Records that a replica has applied a command. Returns `false` if another replica has skipped it. */
-  applied(index: LogIndex): boolean {
+  /** Records that a replica has applied a command. */
+  applied(index: LogIndex): void {
     this.#applied.add(index);
-    return !this.#skipped.has(index);
   }
 
   /** Returns whether any replica has applied the command at an index. */
   wasApplied(index: LogIndex): boolean {
     return this.#applied.has(index);
-  }
-
-  /** Records that a replica has skipped a command. Returns `false` if another replica has applied it. */
-  skipped(index: LogIndex): boolean {
-    this.#skipped.add(index);
-    return !this.#applied.has(index);
   }
 }
 
@@ -88,8 +79,7 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
       fail('equal commands', `${node} applies a different command at index ${index} than the other replicas`);
     if (throwsAt(index)) throw new Error('an injected state machine failure');
     const result = this.#machine.apply(index, command);
-    if (!commands.applied(index))
-      fail('equal commands', `${node} applies the command at index ${index}, which another replica skips`);
+    commands.applied(index);
     return result;
   }
 
@@ -121,40 +111,35 @@ export class WatchedStateMachine<Result> implements StateMachine<Result> {
   }
 }
 
-/** On which nodes a state machine throws on a command, and whether an operator skips the command by mistake. */
-export type ThrowReason = 'everywhere' | 'once' | 'once, skipped by mistake';
+/** On which nodes a state machine throws on a command. */
+export type ThrowReason = 'everywhere' | 'once';
 
 interface ThrowingCommand {
   readonly index: LogIndex;
   /** The only node that throws; `undefined` for all. */
   readonly node: NodeId | undefined;
-  readonly isSkippedByMistake: boolean;
   hasThrown: boolean;
 }
 
 /**
  * All commands of a cluster on which state machines throw, and the reaction of the operators. If a command throws on
- * every replica, even after a restart, all nodes are restarted with `skipCommands`. If it throws once on one replica, as
- * when memory runs out, that node is restarted without skipping the command. If an operator makes this node skip the
- * command by mistake, the node must refuse.
+ * every replica, all nodes are restarted with a fixed state machine. If it throws once on one replica, as when memory
+ * runs out, that node is only restarted.
  */
 export class ThrowingCommands {
-  /** Whether the members may have changed. A node that is a majority by itself could then skip a command alone. */
-  haveMembersChanged = false;
   #commands: ThrowingCommand[] = [];
-  /** The commands that every replica skips. */
-  readonly skips: LogPosition[] = [];
+  /** The commands on which a state machine that is created now no longer throws. */
+  readonly fixed = new Set<LogIndex>();
 
   /**
    * Makes state machines throw on a command.
    *
    * @param node - The node that throws, only once; `undefined` if all nodes always throw.
-   * @param isSkippedByMistake - Whether an operator then makes this node skip the command.
    */
-  add(index: LogIndex, node?: NodeId, isSkippedByMistake = false): void {
+  add(index: LogIndex, node?: NodeId): void {
     // At most one fault for each command, so that the cause of an exception is unambiguous.
     if (this.#find(index) !== undefined) return;
-    this.#commands.push({ index, node, isSkippedByMistake, hasThrown: false });
+    this.#commands.push({ index, node, hasThrown: false });
   }
 
   /** Cancels the faults of the commands that have not thrown yet. */
@@ -175,13 +160,7 @@ export class ThrowingCommands {
   reasonOf(index: LogIndex): ThrowReason | undefined {
     const command = this.#find(index);
     if (command?.hasThrown !== true) return undefined;
-    if (command.node === undefined) return 'everywhere';
-    return command.isSkippedByMistake ? 'once, skipped by mistake' : 'once';
-  }
-
-  /** Makes every replica that is opened from now on skip a command. */
-  skip(at: LogPosition): void {
-    if (!this.skips.some(({ index }) => index === at.index)) this.skips.push(at);
+    return command.node === undefined ? 'everywhere' : 'once';
   }
 
   #find(index: LogIndex): ThrowingCommand | undefined {

@@ -41,7 +41,7 @@ export async function changeMembers(
   if (changes.length === 0) return;
   const change = pick(random, changes);
   world.log(node.id, () => `OPERATOR ${change}`);
-  cluster.throwing.haveMembersChanged = true;
+  cluster.haveMembersChanged = true;
   const added = change === 'add' || change === 'replace' ? pick(random, outside) : undefined;
   // A change for which a member is stopped excludes all others, because together they could leave no quorum.
   const isExclusive = change === 'move' || (!cluster.isChanging && random.chance(0.5));

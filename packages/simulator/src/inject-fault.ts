@@ -82,10 +82,7 @@ const injections: Readonly<Record<RuntimeFaultKind, Inject>> = {
     const index = leader.status().engine.lastIndex + random.integer(1, 20);
     // The index may already be applied, because a deposed leader can be far behind the other nodes.
     if (cluster.commands.wasApplied(index)) return;
-    if (random.chance(0.5)) return cluster.throwing.add(index);
-    // If this node were a majority by itself, it could skip a command that no other node skips.
-    const isSafe = cluster.options.founders.length > 2;
-    cluster.throwing.add(index, node.id, isSafe && random.chance(0.5));
+    cluster.throwing.add(index, random.chance(0.5) ? undefined : node.id);
   },
   timing: changeTiming,
   brokenSnapshot: breakSnapshot,

@@ -27,6 +27,7 @@ export class RuntimeCluster implements Surroundings {
   readonly workload: RuntimeWorkload;
   commands = new AppliedCommands();
   readonly throwing = new ThrowingCommands();
+  haveMembersChanged = false;
   /** The founding members, followed by the spare nodes. */
   readonly nodes: readonly RuntimeNode[];
   readonly founders: readonly RuntimeNode[];

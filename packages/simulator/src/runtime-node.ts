@@ -28,6 +28,8 @@ export interface Surroundings {
   readonly workload: RuntimeWorkload;
   readonly commands: AppliedCommands;
   readonly throwing: ThrowingCommands;
+  /** Whether the members may have changed. */
+  readonly haveMembersChanged: boolean;
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
   /** Absent if nodes reach each other by their ids, as in memory. */
@@ -94,10 +96,6 @@ export class RuntimeNode {
   readonly #transferListeners: ((sender: NodeId) => void)[] = [];
   /** The latest membership that this process has reported. */
   #announced: Omit<MembershipStatus, 'commitIndex'> | undefined;
-  /** Command that an operator has mistakenly told this node to skip. */
-  #wrongSkip: LogPosition | undefined;
-  /** Commands that the operator does not list for this node, because its snapshot covered them first. */
-  readonly #unlisted = new Set<unknown>();
   #timing: ClusterOptions['timing'] | undefined;
   /** Whether the node's disk will be briefly full when the next snapshot arrives. */
   #isFullAtSnapshot = false;
@@ -178,9 +176,8 @@ export class RuntimeNode {
     machine.resume();
     machine.diskFactor = 1;
     freeDisk(this.#ownDisk.drive);
-    if (this.isMisconfigured || this.#timing !== timing || this.#wrongSkip !== undefined) this.crash();
+    if (this.isMisconfigured || this.#timing !== timing) this.crash();
     this.isMisconfigured = false;
-    this.#wrongSkip = undefined;
     this.#isFullAtSnapshot = isTuned && this.#random.chance(0.3);
     if (this.isDown && machine.disk !== this.#ownDisk) machine.insert(this.#ownDisk);
     await this.start();
@@ -262,14 +259,13 @@ export class RuntimeNode {
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
     const { limits, snapshotEntries, snapshotBytes } = drawReplicaOptions(random, options);
-    const { stateMachine, skipCommands, opened } = this.#createMachine();
+    const { stateMachine, opened } = this.#createMachine();
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
     const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
     const node = await (subject.openNode ?? openNode)({
       id,
       platform,
       machine: stateMachine,
-      skipCommands,
       founders: wrong.founders ?? founders,
       snapshotEntries,
       retainedEntries: pick(random, [5, 100]),
@@ -344,23 +340,22 @@ export class RuntimeNode {
   #createMachine() {
     const { workload, commands, throwing, world } = this.#cluster;
     const machine = workload.createMachine();
+    const fixed = new Set(throwing.fixed);
     let own: ClusterNode<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
       // As the only member of its own cluster, the node applies different commands from those of the main cluster.
       commands: this.isAlone ? new AppliedCommands() : commands,
       isClosed: () => (this.state !== 'up' || this.open?.node !== own) && own?.state === 'closed',
-      throwsAt: (index) => throwing.throwsAt(index, this.id),
+      throwsAt: (index) => !fixed.has(index) && throwing.throwsAt(index, this.id),
       fail: (rule, message) => world.fail(rule, message),
     });
-    const skipCommands = throwing.skips.filter(({ index }) => !this.#unlisted.has(index));
-    if (this.#wrongSkip !== undefined) skipCommands.push(this.#wrongSkip);
     const opened = (node: ClusterNode<unknown>) => {
       own = node;
       this.open = { node, machine, calls: 0 };
       return machine;
     };
-    return { stateMachine, skipCommands, opened };
+    return { stateMachine, opened };
   }
 
   /**
@@ -381,8 +376,7 @@ export class RuntimeNode {
     // Only these errors tell the operator which option is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     if (this.isMisconfigured && code === 'INCARNATION_LOST') return world.reach('empty disk refused');
-    if (code === 'SKIP_TOO_LATE' && isSynodError(error) && 'index' in error) this.#unlisted.add(error.index);
-    else if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
+    if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
     else if (rule === 'nodes start' && (code === 'STORAGE_FULL' || code === 'JOIN_FAILED'))
       world.reach(code === 'JOIN_FAILED' ? 'join repeated' : 'start prevented by the disk');
     else if (!isExplained) world.fail(rule, `${this.id} stops: ${describeError(error)}`);
@@ -390,8 +384,8 @@ export class RuntimeNode {
   }
 
   /**
-   * Reacts as an operator if a state machine has thrown, or the node refuses to skip a command. If every node throws on
-   * the same command, all nodes then skip that command. Returns whether an injected fault explains the error.
+   * Reacts as an operator if a state machine has thrown. If every node throws on
+   * the same command, a fix is deployed. Returns whether an injected fault explains the error.
    */
   #handleThrow(error: unknown): boolean {
     const { world, throwing } = this.#cluster;
@@ -399,13 +393,7 @@ export class RuntimeNode {
     const reason = at === undefined ? undefined : throwing.reasonOf(at.index);
     if (at !== undefined && reason !== undefined) {
       world.reach(`state machine threw ${reason}`);
-      if (reason === 'everywhere') throwing.skip(at);
-      else if (reason === 'once, skipped by mistake' && !throwing.haveMembersChanged) this.#wrongSkip = at;
-      return true;
-    }
-    if (this.#wrongSkip !== undefined && isSynodError(error) && error.code === 'REPLICA_FAILED') {
-      world.reach('wrong skip refused');
-      this.#wrongSkip = undefined;
+      if (reason === 'everywhere') throwing.fixed.add(at.index);
       return true;
     }
     if (at !== undefined && error instanceof Error)
@@ -414,13 +402,13 @@ export class RuntimeNode {
   }
 
   #onEvent({ event }: NodeEvent): void {
-    const { world, commands, throwing } = this.#cluster;
+    const { world, haveMembersChanged } = this.#cluster;
     world.reach(event.type);
     const { open } = this;
     if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
     if (event.type === 'membershipChanged')
       this.#announced = { membership: event.membership, membershipIndex: event.index };
-    if (event.type === 'commitAdvanced' && throwing.haveMembersChanged) {
+    if (event.type === 'commitAdvanced' && haveMembersChanged) {
       // A node that announces a new address can lead and commit before `openNode` has returned.
       const announced = this.#announced;
       const status = open?.node.status().engine ?? (announced && { commitIndex: event.to, ...announced });
@@ -430,11 +418,6 @@ export class RuntimeNode {
       if (this.#isFullAtSnapshot) this.#fillDiskBriefly();
       for (const wake of this.#transferListeners.splice(0)) wake(event.peer);
     }
-    if (event.type === 'commandSkipped' && !commands.skipped(event.at.index))
-      world.fail(
-        'equal commands',
-        `${this.id} skips the command at ${event.at.index}, which another replica has applied`,
-      );
     if (event.type === 'snapshotFailed' && isMachineFailure(event.cause))
       world.fail('state machine contract', `${this.id}: ${event.reason}`);
     if (!quietEvents.includes(event.type)) world.log(this.id, () => eventText(event));

@@ -41,7 +41,7 @@ export type RuntimeRule =
   | 'equal states'
   /** Every state machine applies commands in ascending order, each once. */
   | 'commands in order'
-  /** All replicas apply the same command at an index, or all skip it. */
+  /** All replicas apply the same command at an index. */
   | 'equal commands'
   /** The runtime does not change a state machine after `close()`. */
   | 'no calls after close'

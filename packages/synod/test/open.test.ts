@@ -112,7 +112,6 @@ it('wrong options are refused with an error that names them', async () => {
   await expect(opened({ engine: 'paxos' })).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
   await expect(opened({ peers: { n2: 'ws://127.0.0.1:1' } })).rejects.toThrow(/peers has no address for n1/);
   await expect(opened({ peers: { n1: 'localhost' } })).rejects.toThrow(/must have the form ws:\/\/host:port/);
-  await expect(opened({ skipCommands: [{ index: 999, term: 1 }] })).rejects.toThrow(/would lose all later/);
   await expect(opened({ directory: '' })).rejects.toThrow(/directory is missing/);
   // The directory is free again after each failure.
   await opened({});

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
 import { ownerOnly } from '@synod/core/toolkit';
 import {
+  describeCauses,
   type FeedEvent,
   formatJson,
   formatText,
@@ -12,7 +13,7 @@ import {
   logLineOf,
 } from '@synod/telemetry/internal';
 import type { Flags } from '../config/flags.js';
-import { describeError } from '../exit-codes.js';
+
 import { printLine } from './terminal.js';
 
 /** Layouts of a line. Those of `synod etcd` are etcd's. */
@@ -60,7 +61,7 @@ function openOutput(name: string): (line: string) => void {
   try {
     descriptor = fs.openSync(name, 'a', ownerOnly.file);
   } catch (error) {
-    throw new InvalidArgumentError(`--log-outputs cannot be opened: ${describeError(error)}`);
+    throw new InvalidArgumentError(`--log-outputs cannot be opened: ${describeCauses(error)}`);
   }
   return (line) => {
     try {

@@ -3,10 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { isSynodError } from '@synod/core';
 import { withAdvice } from '@synod/node/internal';
+import { describeCauses } from '@synod/telemetry/internal';
 import { type Flags, type NodeCommand, readFlags } from '../config/flags.js';
 import { lostDiskError } from '../config/lost-disk.js';
 import { directoryOf, readNodeOptions } from '../config/read-node-options.js';
-import { describeError } from '../exit-codes.js';
+
 import type { NodeReport } from '../local/node-process.js';
 import { type RunningNode, startNode } from '../node/node-host.js';
 import type { NodeOptions } from '../node/node-options.js';
@@ -39,7 +40,7 @@ export async function runNodeCommand(program: NodeCommand, args: readonly string
   limitHeapGrowth();
   await runNode(flags, new NodeLog(flags)).catch((thrown: unknown) => {
     const error = withAdvice(thrown, { program, directory: directoryOf(flags) });
-    report({ type: 'failed', message: describeError(error) });
+    report({ type: 'failed', message: describeCauses(error) });
     throw error;
   });
 }
@@ -91,7 +92,7 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
     );
   if (flags.program === 'node' && options.names === undefined) {
     // Such a member does not call `publish`, which would apply the setting.
-    const warn = (error: unknown) => log.say('warn', id, 'keepsHistoryFailed', describeError(error));
+    const warn = (error: unknown) => log.say('warn', id, 'keepsHistoryFailed', describeCauses(error));
     if (settings.keepsHistory) node.host.opened().server.ready().catch(warn);
     return await corruption;
   }

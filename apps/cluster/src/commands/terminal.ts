@@ -2,8 +2,7 @@
 
 import * as fs from 'node:fs';
 import { isSynodError, SynodError } from '@synod/core';
-import { type EventFeed, noticeOf } from '@synod/telemetry/internal';
-import { describeError } from '../exit-codes.js';
+import { describeCauses, type EventFeed, noticeOf } from '@synod/telemetry/internal';
 
 /** Text styles: for important and less important text, for success and for failure. */
 export type Paint = Record<'bold' | 'dim' | 'green' | 'red', (text: string) => string>;
@@ -57,7 +56,7 @@ export function printNotices(events: EventFeed, from: string): void {
 export function printError(error: unknown): void {
   const unknown = isSynodError(error) && error.effect === 'unknown' && error.code !== 'OUTCOME_UNKNOWN';
   const tail = unknown ? ' (it may have taken effect)' : '';
-  process.stderr.write(`${paintFor(process.stderr).red('error')} ${describeError(error)}${tail}\n`);
+  process.stderr.write(`${paintFor(process.stderr).red('error')} ${describeCauses(error)}${tail}\n`);
 }
 
 /** Creates an error that has only a code and a message. */

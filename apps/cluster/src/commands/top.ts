@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseIntegerText } from '@synod/core/toolkit';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
-import { formatBytes, formatDuration } from '@synod/telemetry/internal';
+import { describeCauses, formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
-import { describeError } from '../exit-codes.js';
+
 import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { readDiagnosis } from './explain.js';
 import { shutdownRequested } from './shutdown-signal.js';
@@ -62,7 +62,7 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
         lines = linesOf(next, last);
         last = next;
       } catch (error) {
-        lines = [`no answer: ${describeError(error)}`, '', 'The last answer was:', ...linesOf(last, last)];
+        lines = [`no answer: ${describeCauses(error)}`, '', 'The last answer was:', ...linesOf(last, last)];
       }
     }
   };

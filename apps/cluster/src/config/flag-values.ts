@@ -1,5 +1,5 @@
 /** Converts the text of a flag, a variable or a key of the configuration file to the type of its setting. */
-import { InvalidArgumentError, type LogPosition } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/toolkit';
 import type { JwtSettings, Setting } from '@synod/node';
 import { readSecurityFile } from '../security/security-files.js';
@@ -30,7 +30,6 @@ export function parseFlagValue({ type, range, etcdSyntax }: Setting, value: Flag
   if (syntax === 'count' && text === '0') return undefined;
   if (syntax === 'quota' && /^-\d+$/.test(text)) return Number.MAX_SAFE_INTEGER;
   if (syntax === 'word') return etcdWords[text] ?? text;
-  if (type === 'positions') return text.split(',').map((item) => parsePosition(item, subject));
   // A variable of the shell that is not set must not switch a protection off.
   if (text.trim() === '') throw new InvalidArgumentError(`${subject} is empty: it must be ${range}`);
   if (type === 'integer') return Number.isNaN(Number(text)) ? text : Number(text);
@@ -74,14 +73,6 @@ export function parseDurationMs({ text, subject }: Pick<FlagValue, 'text' | 'sub
     );
   return Math.ceil(
     parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitsMs[unit] ?? 0), 0),
-  );
-}
-
-function parsePosition(text: string, subject: string): LogPosition {
-  const [, index, term] = /^(\d+)@(\d+)$/.exec(text) ?? [];
-  if (index !== undefined && term !== undefined) return { index: Number(index), term: Number(term) };
-  throw new InvalidArgumentError(
-    `${subject} contains ${JSON.stringify(text)}: it must be INDEX@TERM, such as 1207@3, as in the error message of the node`,
   );
 }
 

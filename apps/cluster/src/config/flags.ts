@@ -7,7 +7,8 @@ import { InvalidArgumentError } from '@synod/core';
 import { nearestName } from '@synod/core/toolkit';
 import type { ProgramSettings, SettingName } from '@synod/node';
 import { kebabCase, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
-import { describeError } from '../exit-codes.js';
+import { describeCauses } from '@synod/telemetry/internal';
+
 import { canonicalFlag, fileSections, otherFlags, translateOtherFlags } from './etcd-flags.js';
 import { type FlagValue, offerValue, parseFlagValue } from './flag-values.js';
 
@@ -201,7 +202,7 @@ async function readYaml(file: string): Promise<unknown> {
     });
     return document.toJS();
   } catch (error) {
-    return refuse(`--config-file cannot be read: ${describeError(error)}`);
+    return refuse(`--config-file cannot be read: ${describeCauses(error)}`);
   }
 }
 

@@ -4,9 +4,10 @@ import { parseNodeId } from '@synod/core/toolkit';
 import { urlOf } from '@synod/etcd-server/internal/http';
 import type { MemberList, NodeUrls } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
+import { describeCauses } from '@synod/telemetry/internal';
 import { type HostPort, isWildcard, parseNodeAddresses, parseUrl, type Scheme } from '../addresses.js';
 import { RestClient } from '../api/rest-client.js';
-import { describeError } from '../exit-codes.js';
+
 import type { NodeOptions } from '../node/node-options.js';
 import { transportTls } from '../security/peer-tls.js';
 import { type PeerSecurity, readClientSecurity, type SecurityFlags } from '../security/security-options.js';
@@ -118,7 +119,7 @@ export async function describePeer(
     if (error instanceof SynodError) throw error;
     throw new SynodError({
       code: 'NODE_UNREACHABLE',
-      message: `${address}: ${describeError(error)}`,
+      message: `${address}: ${describeCauses(error)}`,
       retryable: true,
     });
   });

@@ -17,8 +17,9 @@ import type { SavedMembers } from '@synod/node';
 import { seedNode } from '@synod/node/backup';
 import { firstNumberAfter } from '@synod/node/internal';
 import { readMemberFile, writeMemberFile } from '@synod/node/system';
+import { describeCauses } from '@synod/telemetry/internal';
 import { isWildcard } from '../addresses.js';
-import { describeError } from '../exit-codes.js';
+
 import type { PeerSecurity } from '../security/security-options.js';
 import type { Flags } from './flags.js';
 import { describePeer, type NodeMembers, type NodePorts } from './join-cluster.js';
@@ -186,7 +187,7 @@ async function findAddedMember(
     const id = newest && idAt(newest, ownUrls);
     if (newest !== undefined && id !== undefined) return { ...newest, id };
     const failures = answers.flatMap((answer, at) =>
-      answer.status === 'rejected' ? [`${otherUrls[at]}: ${describeError(answer.reason)}`] : [],
+      answer.status === 'rejected' ? [`${otherUrls[at]}: ${describeCauses(answer.reason)}`] : [],
     );
     problem =
       newest === undefined

@@ -13,7 +13,8 @@ import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-s
 import type { SettingName } from '@synod/node';
 import { isLoopback } from '@synod/node/system';
 import { createDirectory } from '@synod/storage-wal';
-import { describeError } from '../exit-codes.js';
+import { describeCauses } from '@synod/telemetry/internal';
+
 import { isValidForHost } from '../security/peer-tls.js';
 import { readTlsFiles, readTokens, type TlsFiles } from '../security/security-files.js';
 import type { PeerSecurity } from '../security/security-options.js';
@@ -143,7 +144,7 @@ async function readSecurity(
   try {
     createSecureContext(tls);
   } catch (error) {
-    throw new InvalidArgumentError(`${certFlag} and ${keyFlag} cannot be used: ${describeError(error)}`);
+    throw new InvalidArgumentError(`${certFlag} and ${keyFlag} cannot be used: ${describeCauses(error)}`);
   }
   return { tokens, tls, policy: await readPolicy(flags, side), isUnverified: isGenerated };
 }

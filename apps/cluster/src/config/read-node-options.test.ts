@@ -269,7 +269,7 @@ test.each([
   [`${founder} --client-listen 80 --token-file=`, '--token-file is empty'],
   [`${founder} --client-listen 80 --peer-crl-file crl.pem`, 'cannot be used with --id'],
   ['--election-ticks 40', '--election-timeout-ms'],
-  ['--skip-command 1@1', 'similar flag is --skip-commands'],
+  ['--backup-kept 1', 'similar flag is --backups-kept'],
   [
     '--election-timeout 200 --heartbeat-ms 100',
     '--election-timeout is 200: it must be at least 3 times --heartbeat-ms',

@@ -38,7 +38,6 @@ function sampleOf(name: SettingName, program?: Program): readonly [unknown, stri
   const { type, range } = settingTable.program[name];
   const fallback = parseSettings({}, 'program', program && { program })[name];
   if (name === 'backupDirectory') return [path.join(root, 'backups'), path.join(root, 'backups')];
-  if (type === 'positions') return [[{ index: 1207, term: 3 }], '1207@3'];
   if (type === 'list') return [['http://a:1', 'http://b:1'], 'http://a:1,http://b:1'];
   if (type === 'jwt')
     return [
@@ -113,8 +112,6 @@ describe.each([
       // It has no directory and no TLS.
       const settings: typeof sample =
         host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
-      // `open` refuses it, because each entry of a machine builds on the one before.
-      if (host === 'open') settings.skipCommands = [];
       // A node in memory writes no backups.
       const given = program === undefined ? { ...settings, ...noBackups } : settings;
       const { backupDirectory, backupIntervalMs, backupsKept } = parseSettings(given, 'store');

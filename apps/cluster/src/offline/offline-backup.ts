@@ -14,7 +14,8 @@ import { KvStateMachine, MemberNames } from '@synod/etcd-server/internal';
 import { type BackupHeader, type BackupSummary, backupBytes, writeBackupFile } from '@synod/node/backup';
 import { describeKind, epochsDiffer, readMachineKind, storeKind } from '@synod/node/internal';
 import { readWal, useWalDirectory, type WalContents } from '@synod/storage-wal';
-import { describeError } from '../exit-codes.js';
+import { describeCauses } from '@synod/telemetry/internal';
+
 import { readClusterIdentity } from '../local/cluster-directory.js';
 import { engineChoices } from './engines.js';
 import { type CommittedLog, findCommittedLog } from './in-memory-election.js';
@@ -150,7 +151,7 @@ async function withDisks<Value>(
       disk = { ...node, id: contents.identity.node?.id ?? node.id, contents, mayVote: true };
     } catch (error) {
       if (nodes.length + locked.length === 1) throw error;
-      unreadable.set(node.id, describeError(error));
+      unreadable.set(node.id, describeCauses(error));
     }
     if (disk !== undefined && locked.some(({ id }) => id === disk?.id)) {
       unreadable.set(node.id, `${node.directory} is a copy of the disk of ${disk.id}`);

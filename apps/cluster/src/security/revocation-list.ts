@@ -6,7 +6,8 @@ import type { X509Certificate } from 'node:crypto';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import { CertificateList, type RevokedCertificate } from '@peculiar/asn1-x509';
 import { InvalidArgumentError } from '@synod/core';
-import { describeError } from '../exit-codes.js';
+import { describeCauses } from '@synod/telemetry/internal';
+
 import { readSecurityFile } from './security-files.js';
 
 /**
@@ -29,7 +30,7 @@ export function followRevocationList(
       if (!current.equals(bytes)) revoked = serialNumbersIn(current, option);
       bytes = current;
     } catch (error) {
-      return describeError(error);
+      return describeCauses(error);
     }
     for (let link: X509Certificate | undefined = certificate; link; link = link.issuerCertificate)
       if (revoked.has(normalized(link.serialNumber)))
@@ -48,7 +49,7 @@ function serialNumbersIn(bytes: Buffer, option: string): ReadonlySet<string> {
     );
   } catch (error) {
     throw new InvalidArgumentError(
-      `${option} is not a certificate revocation list in PEM or DER: ${describeError(error)}`,
+      `${option} is not a certificate revocation list in PEM or DER: ${describeCauses(error)}`,
     );
   }
 }

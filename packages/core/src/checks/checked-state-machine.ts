@@ -198,8 +198,7 @@ function applyFailure({ index, term, data }: Entry, cause: unknown): StateMachin
     at: { index, term },
     problem: `apply() threw on the command at index ${index} (term ${term}, ${data.length} bytes): ${describeThrown(cause)}`,
     advice:
-      'Every node stops at this command, even after a restart. Fix apply() and restart all nodes, ' +
-      `or skip the command on all nodes: skipCommands: [{ index: ${index}, term: ${term} }]`,
+      'Every node stops at this command, even after a restart. Fix apply() and restart all nodes, or restore a backup',
     cause,
   });
 }

@@ -192,13 +192,6 @@ export class Proposals<Result> {
     call.resolve({ index, term, result });
   }
 
-  /** Rejects the proposal of a skipped command, if this node proposed it. */
-  commandSkipped({ proposal, index }: Entry): void {
-    if (proposal === undefined) return;
-    const message = `the command at index ${index} was skipped because of skipCommands: it never takes effect`;
-    this.#calls.take(proposal)?.reject(new SynodError({ code: 'SKIPPED', message }));
-  }
-
   /** Resolves the proposal of an applied membership change, if this node proposed it. */
   changeApplied({ proposal, index, term }: Entry): void {
     if (proposal === undefined) return;

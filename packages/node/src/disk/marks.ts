@@ -12,8 +12,6 @@
  * | `disowned` | the processes of this node whose writes this storage is known to lack |
  * | `seeded-epoch` | the beginning of the epoch, if the storage was given a state before its first start |
  * | `diverged` | the index at which the state differed |
- * | `skipped` | the commands that were listed in `skipCommands` before a snapshot covered them |
- * | `decided` | the commands that a majority has agreed to skip |
  */
 import { isSynodError } from '@synod/core';
 import type { LoopCore } from '../loop/loop-core.js';

@@ -54,5 +54,4 @@ export interface ApplyProgress {
   readonly total: { readonly entries: number; readonly bytes: number };
   readonly isReadable: boolean;
   readonly longCommand: Promise<void> | undefined;
-  hasApplied(index: LogIndex): boolean;
 }

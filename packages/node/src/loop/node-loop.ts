@@ -63,7 +63,6 @@ import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import { Applier } from '../state/applier.js';
 import { Divergence } from '../state/divergence.js';
-import { SkipAgreement } from '../state/skip-agreement.js';
 import { readStateMessage, StateCheck } from '../state/state-check.js';
 import { guarded } from '../system/listener-warning.js';
 import type { LoopCore } from './loop-core.js';
@@ -105,7 +104,6 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
   readonly reads: Reads;
   readonly leaderWaits: LeaderWaits;
   readonly applier: Applier<Result>;
-  readonly skips: SkipAgreement;
   readonly stateCheck: StateCheck;
   readonly divergence: Divergence;
   readonly snapshots: SnapshotStore;
@@ -191,10 +189,9 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.reads = new Reads(limits, tickMs, clock);
     this.leaderWaits = new LeaderWaits(this.id, limits, tickMs, clock);
     this.applier = new Applier(this, node.machine, node.foundingMembership);
-    this.skips = new SkipAgreement(this, node.skips);
     this.stateCheck = new StateCheck(this);
     this.divergence = new Divergence(this, node.snapshot?.index ?? 0);
-    this.snapshots = new SnapshotStore(storage, node.snapshot, platform.scheduler, this.skips.recorded);
+    this.snapshots = new SnapshotStore(storage, node.snapshot, platform.scheduler);
     this.taker = new SnapshotTaker(this, node.machine, node.snapshotInterval);
     this.scrubber = new SnapshotScrubber(this);
     this.sender = new SnapshotSender(this);
@@ -420,7 +417,6 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.scrubber.tick();
     this.sender.tick();
     this.receiver.tick();
-    this.skips.tick();
     this.progress.tick();
     // Retries a failed snapshot, or starts one that became due while the previous one was being written.
     this.taker.takeIfDue();
@@ -461,14 +457,12 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
         return this.#drop(from, 'too many bytes arrived while the disk was busy');
     }
     if (kind === payloadKinds.messages) this.#receiveMessages(from, payload);
-    else if (kind === payloadKinds.skip) this.skips.receive(from, payload);
     else this.#receiveSnapshotMessage(from, new ByteReader(payload));
   }
 
   #receiveMessages(from: NodeId, payload: Uint8Array): void {
     const { codec } = this;
     const { space } = this.storage;
-    this.skips.heardFrom(from);
     // The payload is copied once for all messages, because the engine keeps views of their entries. `slice()` cannot be
     // used: for a `Buffer` it shares the memory.
     const reader = new ByteReader(new Uint8Array(payload));
@@ -524,7 +518,6 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.writeCounts.save();
     this.sender.peerDown(peer);
     this.receiver.peerDown(peer);
-    this.skips.peerDown(peer);
     this.reportUnreachable(peer);
   }
 

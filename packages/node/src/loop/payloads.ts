@@ -13,8 +13,6 @@ export const payloadKinds = {
   snapshotResume: 5,
   snapshotRestart: 6,
   snapshotSeal: 7,
-  /** See `skip-agreement.ts`. */
-  skip: 8,
   /** See `state-check.ts`. */
   state: 9,
   /** See `identity-messages.ts`. */

@@ -4,7 +4,6 @@ import {
   createMembership,
   type EngineMessage,
   type LogIdentity,
-  type LogPosition,
   type Membership,
   type MessageCodec,
   type NodeId,
@@ -28,7 +27,6 @@ import {
 import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../limits.js';
 import { idleTicksOf, type NodeOptions, type TimedSettings } from '../node-options.js';
 import type { SnapshotInterval } from '../snapshots/snapshot-taker.js';
-import { resolveSkips } from '../state/skip-agreement.js';
 import { digestOf } from '../state/state-check.js';
 
 /** What the loop of a node starts from. It holds no entries, so that the engine alone decides when they are freed. */
@@ -49,8 +47,6 @@ export interface RecoveredNode<Result> {
   readonly electionMs: number;
   readonly limits: Limits;
   readonly sharedSettings: SharedSettings;
-  /** Commands that are not passed to the state machine. */
-  readonly skips: readonly LogPosition[];
   /** Identity that the first save must add to the storage. */
   readonly identityToRecord: LogIdentity | undefined;
   /** Number of ticks to wait before the engine starts. */
@@ -61,7 +57,7 @@ export interface RecoveredNode<Result> {
  * Recovers a node.
  *
  * @throws IdentityMismatchError or PeersMismatchError when the storage does not match the options; DataLostError or
- * IncarnationLostError when an earlier run has found that it lacks acknowledged data; SkipTooLateError; and
+ * IncarnationLostError when an earlier run has found that it lacks acknowledged data; and
  * InvalidArgumentError when the limits do not fit together.
  */
 export function recoverNode<Result>(
@@ -121,7 +117,6 @@ export function recoverNode<Result>(
     electionMs: tickMs * electionTicks,
     limits,
     sharedSettings: sharedSettings(engine.status(), tickMs, options.machine, sizes),
-    skips: resolveSkips(settings.skipCommands, marks, recovered.snapshot?.index ?? 0),
     identityToRecord: identityToRecord(recovered.identity, logIdentity),
     leaseTicks: ticksToWait(recovered.identity, logIdentity, tickMs),
   };

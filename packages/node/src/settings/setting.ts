@@ -1,12 +1,11 @@
 /** One row of the table of settings, and the types that a setting can have. */
-import { InvalidArgumentError, type LogPosition } from '@synod/core';
+import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
   parseArray,
   parseChoice,
   parseInteger,
   parseKnown,
-  parseObject,
   parseString,
 } from '@synod/core/toolkit';
 
@@ -45,7 +44,7 @@ export interface SettingDetails<Value> {
 /** A setting. */
 export interface Setting<Value = unknown> extends SettingDetails<Value> {
   /** Determines how the value is written in a flag. */
-  readonly type: 'integer' | 'boolean' | 'text' | 'list' | 'positions' | 'jwt';
+  readonly type: 'integer' | 'boolean' | 'text' | 'list' | 'jwt';
   /** The allowed values, for the help and the reference. */
   readonly range: string;
   /** The general default. */
@@ -116,16 +115,6 @@ export function list(item: string, details?: SettingDetails<readonly string[]>):
   const parse = (value: unknown, subject: string) =>
     parseArray(value as unknown[], subject).map((each) => parseString(each, `an element of ${subject}`));
   return { type: 'list', range: `${item},…`, default: [], parse, ...details };
-}
-
-/** A list of log positions. */
-export function positions(): Setting<readonly LogPosition[]> {
-  const parse = (value: unknown, subject: string) =>
-    parseArray(value as LogPosition[], subject).map((each) => ({
-      index: parseInteger(parseObject(each, `an element of ${subject}`).index, `index in ${subject}`, 1),
-      term: parseInteger(each.term, `term in ${subject}`, 0),
-    }));
-  return { type: 'positions', range: 'INDEX@TERM,…', default: [], parse };
 }
 
 /** Method and keys of JSON Web Tokens. The store checks that they fit together. */

@@ -6,17 +6,7 @@
  * and the reference. A default may depend only on rows above it.
  */
 import { timerDelayMsMax } from '@synod/core/toolkit';
-import {
-  type BaseSettings,
-  boolean,
-  choice,
-  integer,
-  jwt,
-  list,
-  matching,
-  positions,
-  text,
-} from './setting.js';
+import { type BaseSettings, boolean, choice, integer, jwt, list, matching, text } from './setting.js';
 
 const mebibyte = 2 ** 20;
 /** The program allows for etcd's election timeout, although its own is shorter, because elections use pre-vote. */
@@ -63,11 +53,6 @@ export const nodeSettings = {
   snapshotBytes: integer(64 * mebibyte, [1]),
   /** Number of log entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
   retainedEntries: integer(5000, [0], { etcd: 'snapshot-catchup-entries' }),
-  /**
-   * Committed commands that are not applied, because the state machine fails on them. Copy the position from that error,
-   * and use the same list on all nodes.
-   */
-  skipCommands: positions(),
   /** Directory to which this node writes backups at an interval. It belongs on another disk than the data. */
   backupDirectory: text('DIR'),
   /** Time between two backups in the backup directory, in milliseconds. */

@@ -14,21 +14,16 @@ export class SnapshotStore {
   readonly #storage: Pick<NodeStorage, 'openSnapshot'>;
   readonly #scheduler: Scheduler;
   #newestIndex: LogIndex;
-  #commits: Promise<unknown>;
+  #commits: Promise<unknown> = Promise.resolve();
   /** Whether the newest snapshot cannot be read. Another one through the same index may then replace it. */
   isDamaged = false;
 
-  /**
-   * @param newest - The snapshot that the storage recovered, if any.
-   * @param ready - No snapshot is committed before this promise has resolved.
-   */
+  /** @param newest - The snapshot that the storage recovered, if any. */
   constructor(
     storage: Pick<NodeStorage, 'openSnapshot'>,
     newest: SnapshotMeta | undefined,
     scheduler: Scheduler,
-    ready = Promise.resolve(),
   ) {
-    this.#commits = ready;
     this.#storage = storage;
     this.#newestIndex = newest?.index ?? 0;
     this.#scheduler = scheduler;

@@ -6,7 +6,6 @@
 import {
   ByteReader,
   type Entry,
-  InvalidArgumentError,
   type LogIndex,
   type Membership,
   readMembership,
@@ -19,13 +18,11 @@ import type { Proposals } from '../calls/proposals.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import type { Divergence } from './divergence.js';
-import type { SkipAgreement } from './skip-agreement.js';
 import type { StateCheck } from './state-check.js';
 
 interface Loop<Result> extends LoopCore {
   readonly proposals: Proposals<Result>;
   readonly stateCheck: StateCheck;
-  readonly skips: SkipAgreement;
   readonly divergence: Divergence;
   readonly taker: SnapshotTaker;
 }
@@ -44,10 +41,6 @@ interface LongCommand<Result> {
 export class Applier<Result> {
   readonly #loop: Loop<Result>;
   readonly #machine: CheckedStateMachine<Result>;
-  /** Index of the last restored snapshot; 0 if the state machine started empty. */
-  #restoredIndex: LogIndex = 0;
-  /** Index of the last listed command that was reached. */
-  #skipIndex: LogIndex = 0;
   readonly #queue: ApplyItem[] = [];
   /** Whether the state machine is being restored from a snapshot. */
   isRestoring = false;
@@ -62,7 +55,7 @@ export class Applier<Result> {
   #index: LogIndex = 0;
   #term: Term = 0;
   #membership: Membership;
-  /** Number of entries that were applied or skipped here, and the bytes of their data. */
+  /** Number of entries that were applied here, and the bytes of their data. */
   readonly total = { entries: 0, bytes: 0 };
 
   constructor(loop: Loop<Result>, machine: CheckedStateMachine<Result>, membership: Membership) {
@@ -89,11 +82,6 @@ export class Applier<Result> {
   /** While a command is applied in steps, a promise for its end. The next command begins in a later turn. */
   get longCommand(): Promise<void> | undefined {
     return this.#long?.ended.promise;
-  }
-
-  /** Returns whether the entry at an index was applied here individually, and not as part of a restored snapshot. */
-  hasApplied(index: LogIndex): boolean {
-    return index > this.#restoredIndex && index <= this.#index;
   }
 
   /**
@@ -161,7 +149,6 @@ export class Applier<Result> {
       const { entries } = item;
       for (let entry = entries[item.next]; entry !== undefined; entry = entries[item.next]) {
         if (left === 0) return true;
-        if (this.#mustWaitToSkip(entry)) return this.#preferSnapshot();
         // End the slice after a command that began in an earlier one. Reads and snapshots could otherwise wait for as
         // long as such commands follow each other.
         left = this.#long === undefined ? left - 1 : 0;
@@ -185,9 +172,7 @@ export class Applier<Result> {
       this.#loop.proposals.coveredBySnapshot(entry);
       return true;
     }
-    if (this.#skipIndex === entry.index) {
-      this.#skipCommand(entry);
-    } else if (entry.kind === 'command') {
+    if (entry.kind === 'command') {
       if (!this.#applyCommand(entry, hasTime)) return false;
     } else if (entry.kind === 'membership') {
       this.#membership = readMembership(new ByteReader(entry.data));
@@ -247,36 +232,6 @@ export class Applier<Result> {
     loop.taker.takeIfDue();
   }
 
-  #skipCommand(entry: Entry): void {
-    const { index, term, data } = entry;
-    const { proposals, events, digest, divergence } = this.#loop;
-    proposals.commandSkipped(entry);
-    events.emit({ type: 'commandSkipped', at: { index, term }, bytes: data.length });
-    // Without a digest, no comparison can confirm a state that diverged because this command was applied.
-    if (digest === undefined && divergence.error?.index === index) divergence.end();
-  }
-
-  /** Returns whether a command is to be skipped but the other nodes have not agreed yet. */
-  #mustWaitToSkip({ index, term, kind }: Entry): boolean {
-    const skippedTerm = this.#loop.skips.termAt(index);
-    if (skippedTerm === undefined || index <= this.#index) return false;
-    if (skippedTerm !== term || kind !== 'command') {
-      throw new InvalidArgumentError(
-        `skipCommands names the command at index ${index} of term ${skippedTerm}, but that entry is a ${kind} of ` +
-          `term ${term}: use the index and term from the error message about the command`,
-      );
-    }
-    this.#skipIndex = index;
-    return !this.#loop.skips.maySkip(index, this.#membership);
-  }
-
-  /** Moves a queued snapshot to the front, because it covers the command that waits. Returns whether there is one. */
-  #preferSnapshot(): boolean {
-    const position = this.#queue.findIndex(({ type }) => type === 'install');
-    if (position >= 0) this.#queue.unshift(...this.#queue.splice(position, 1));
-    return position >= 0;
-  }
-
   /** Restores the state machine from the stored snapshot, which may be newer than the requested one. */
   async #restore(meta: SnapshotMeta): Promise<void> {
     if (meta.index <= this.#index) return;
@@ -287,7 +242,6 @@ export class Applier<Result> {
     const { index, term, membership } = await taker.restore(meta);
     this.isRestoring = false;
     this.#index = index;
-    this.#restoredIndex = index;
     this.#term = term;
     this.#membership = membership;
     stateCheck.restored(index);

@@ -42,10 +42,12 @@ export class Divergence {
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** Continues a divergence from before the restart. */
+  /** Continues a divergence from before the restart, until a comparison has confirmed the state. */
   recover(): void {
     const mark = this.#loop.marks.get(markName);
-    if (mark !== undefined) void this.suspect(Number(mark) || 0);
+    if (mark === undefined) return;
+    this.needsComparison = true;
+    void this.#begin(Number(mark) || 0);
   }
 
   /** Handles a comparison in which the states of some members differed. */
@@ -54,12 +56,6 @@ export class Divergence {
     if (!differing.includes(this.#loop.id)) return emit();
     // A listener may end the process, so the mark must be durable first.
     void this.#begin(index).then(() => this.error !== undefined && emit());
-  }
-
-  /** Counts this node as diverged until a comparison, which it asks for now, has confirmed its state. */
-  suspect(index: LogIndex): Promise<void> {
-    this.needsComparison = true;
-    return this.#begin(index);
   }
 
   /** Must be called when the snapshot through an index has replaced the state. */

@@ -1,6 +1,5 @@
 /** Implements `open`: a machine on the real disk and network. */
 
-import { InvalidArgumentError } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
   applicationOptionNames,
@@ -39,8 +38,6 @@ export async function openMachine<State, Commands, Views>(
 ): Promise<Node<State, Commands>> {
   const others = ['machine', ...applicationOptionNames, 'serve', 'connectionsMax'];
   const settings = parseSettings(options, 'node', { program: 'library', others });
-  if (settings.skipCommands.length > 0)
-    throw new InvalidArgumentError('skipCommands would lose all later changes of a machine: remove it');
   const { machine, serve, id, monitoring } = options;
   const given = { connectionsMax: options.connectionsMax };
   const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });

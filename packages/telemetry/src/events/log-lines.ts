@@ -82,7 +82,6 @@ const sentences: Sentences = {
   tornTailCut: ['warn', 'removed {bytes} bytes of an unacknowledged write from {file}'],
   snapshotSendStarted: ['info', 'sends a snapshot of {bytes} bytes to {peer}'],
   snapshotInstalled: ['info', 'installed the snapshot at index {at.index} from {from}'],
-  commandSkipped: ['warn', 'skipped the command at index {at.index}'],
   recordingStarted: ['info', 'records its steps in {directory}'],
   recordingPaused: ['warn', 'the recording is paused and will be retried: {reason}'],
   recordingStopped: ['warn', 'the recording has stopped: {reason}'],

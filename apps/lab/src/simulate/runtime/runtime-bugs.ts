@@ -107,11 +107,6 @@ const bugs: readonly PlantedBug[] = [
     from: 'call.resolve({ index, term, result });',
     to: 'if (this.#calls.size === 0) call.resolve({ index, term, result });',
   }),
-  inNode('skipped-alone', 'skips a command without asking the other nodes', {
-    file: 'node/state/skip-agreement.ts',
-    from: "if (vote !== 'won') return;",
-    to: "if (vote === 'lost') return;",
-  }),
   inNode('query-error-escapes', 'lets the exception of a query end the process', {
     file: 'node/calls/reads.ts',
     from: 'resolve(answerOf(query));\n        } catch (error) {\n          reject(error);',
@@ -271,7 +266,6 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'empty-disk-accepted': ['emptyDisk'],
   'transfer-failure-unreported': ['brokenSnapshot'],
   'restored-after-close': ['restart'],
-  'skipped-alone': ['throwingCommand'],
   'frame-too-long': ['kill', 'isolate', 'pause', 'slowDisk'],
   'payload-too-long': ['members'],
   'snapshot-taken-late': ['slowDisk', 'slowDisk', 'slowDisk', 'slowDisk', 'kill', 'kill', 'isolate'],

@@ -106,20 +106,6 @@ describe('the real runtime in virtual time', () => {
     expect((await runRuntimeOn(script, engine)).finding).toBeUndefined();
   });
 
-  it('recovers if one node is told to skip a command that the snapshots of the others cover', async () => {
-    const faults = ['throwingCommand', 'kill', 'isolate'] as const;
-    let isReached = false;
-    const log = (line: string) => {
-      isReached ||= line.includes('cover the command at index');
-    };
-    for (let seed = 1309; seed <= 1700 && !isReached; seed++) {
-      const script = drawRuntimeScript(seed, { durationMs: 8000, nodes: 3, faults });
-      if (script.faults.length === 0) continue;
-      expect((await runRuntimeOn(script, 'raft', { log })).finding, `seed ${seed}`).toBeUndefined();
-    }
-    expect(isReached).toBe(true);
-  }, 120_000);
-
   it('completes a snapshot transfer that has lost many chunks, once the loss ends', async () => {
     const script = drawRuntimeScript(102_424, { faults: allRuntimeFaults });
     expect((await runRuntimeOn(script, 'paxos')).finding).toBeUndefined();

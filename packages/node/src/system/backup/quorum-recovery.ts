@@ -41,8 +41,6 @@ export interface RecoveryOptions {
   readonly machine?: (StateMachine<unknown> & BackupHooks) | undefined;
   /** All nodes that still have their data. The recovery is refused if they are a quorum. Default: only this node. */
   readonly survivors?: readonly NodeId[] | undefined;
-  /** The setting of this name, if the node has it. */
-  readonly skipCommands?: readonly LogPosition[] | undefined;
 }
 
 /** What the node had before a recovery. */
@@ -68,12 +66,12 @@ export interface Recovery {
  * SynodError `STATE_DIVERGED` when the state of the node is known to be wrong; and the errors of `openWalDirectory`.
  */
 export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptions): Promise<Recovery> {
-  const { directory } = parseKnown(options, 'options', ['directory', 'machine', 'survivors', 'skipCommands']);
+  const { directory } = parseKnown(options, 'options', ['directory', 'machine', 'survivors']);
   return await limitTask({ what: 'recoverQuorum', directory }, limits, (signal) => recover(options, signal));
 }
 
 async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<Recovery> {
-  const { directory, machine, survivors, skipCommands = [] } = options;
+  const { directory, machine, survivors } = options;
   // Opening the storage would create a new data directory at a mistyped path.
   if (!(await exists(path.join(parseString(directory, 'directory'), 'wal'))))
     throw new InvalidArgumentError(
@@ -101,13 +99,11 @@ async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<R
     checkSurvivors(recovery, parseArray(survivors ?? [identity.id], 'survivors'));
     if (machine === undefined) return recovery;
     checkKind(directory, await readMachineKind(directory), machine.machineKind);
-    const isSkipped = (entry: Entry) =>
-      skipCommands.some((skip) => skip.index === entry.index && skip.term === entry.term);
     const checked = new CheckedStateMachine(machine);
     const { snapshot } = recovered;
     if (snapshot)
       await new SnapshotStore(storage, snapshot, systemScheduler).restore(checked, snapshot, () => true);
-    for (const entry of entries) if (entry.kind === 'command' && !isSkipped(entry)) checked.apply(entry);
+    for (const entry of entries) if (entry.kind === 'command') checked.apply(entry);
     signal.throwIfAborted();
     await beginEpoch(directory, storage, machine, recovery);
     return recovery;
@@ -159,9 +155,8 @@ async function beginEpoch(
   );
   if (identity) await incarnations.admit({ ...identity, epoch: nextEpoch(identity.epoch) });
   await storeSnapshot(storage, { index, term: logEnd.term, membership }, machine);
-  // What the node has noted about disks concerns the old epoch. The skipped commands may still be in its settings.
-  for (const name of [...(marks?.keys() ?? [])])
-    if (name !== 'skipped') await incarnations.mark?.(name, undefined);
+  // What the node has noted about disks concerns the old epoch.
+  for (const name of [...(marks?.keys() ?? [])]) await incarnations.mark?.(name, undefined);
   const saved = await readMemberFile(directory);
   if (saved === undefined) return;
   await writeMemberFile(directory, {
