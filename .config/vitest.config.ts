@@ -41,6 +41,7 @@ const notNow = isLong
   ? []
   : [
       'apps/cluster/test/overwrites.test.ts',
+      'apps/lab/src/simulate/bugs/bug-search.test.ts',
       'apps/lab/test/client/{faults,jobs}.test.ts',
       'docs/test/frameworks.test.ts',
       'packages/balancer/test/nginx.e2e.test.ts',
@@ -163,6 +164,7 @@ export default defineConfig({
           // Fewer garbage collections in esbuild, which builds the planted bugs.
           env: { GOGC: '800' },
           include: simulations,
+          exclude: [...never, ...notNow],
         },
       },
       { extends: true, test: { name: 'smoke', ...processes, env: {}, include: smoke, exclude: never } },

@@ -17,27 +17,36 @@ export interface SearchResult {
   readonly cpuSeconds: number;
 }
 
-/** CPU time in seconds after which a search gives up. */
-const cpuSecondsMax = 60;
+/** When a search ends. */
+interface SearchGoal {
+  /** Only a violation of a matching rule counts. Default: any rule. */
+  readonly rule?: RegExp;
+  /** CPU time in seconds after which the search gives up. Default: 60. */
+  readonly cpuSecondsMax?: number;
+}
 
 /**
- * Searches for a bug.
+ * Searches for a bug, starting at seed 1.
  *
  * @param given - Options of the runs. Those of the bug take precedence.
  */
-export async function searchBug(bug: PlantedBug, given: RunOptions, firstSeed = 1): Promise<SearchResult> {
+export async function searchBug(
+  bug: PlantedBug,
+  given: RunOptions,
+  { rule = /./, cpuSecondsMax = 60 }: SearchGoal = {},
+): Promise<SearchResult> {
   const simulation = simulationFor({ ...given, ...bug.options });
   const parts = await bug.load();
   const before = process.cpuUsage();
-  for (let seed = firstSeed; ; seed++) {
+  for (let seed = 1; ; seed++) {
     const script = simulation.draw(seed);
     if (script.faults === 0 && bug.options?.faults !== undefined) continue;
     const run = await script.run(parts);
     // A run that also fails with the unmodified code does not count, because the planted bug did not cause the failure.
-    const isFound = run.result.rule !== undefined && (await script.run()).result.rule === undefined;
+    const isFound = rule.test(run.result.rule ?? '') && (await script.run()).result.rule === undefined;
     const spent = cpuSeconds(before);
     if (isFound || spent >= cpuSecondsMax)
-      return { bug, run: isFound ? run : undefined, seeds: seed - firstSeed + 1, cpuSeconds: spent };
+      return { bug, run: isFound ? run : undefined, seeds: seed, cpuSeconds: spent };
   }
 }
 

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import { applicationBugs } from '../applications/application-bugs.js';
+import { run as simulateCommand } from '../command.js';
 import { nodeBugs } from '../runtime/node-bugs.js';
 import { runtimeBugs } from '../runtime/runtime-bugs.js';
 import { bugBank } from './bug-bank.js';
 import { paxosBugs } from './paxos-bugs.js';
-import { loadChanged, type SourceChange } from './planted-bug.js';
+import { inRaft, loadChanged, type SourceChange } from './planted-bug.js';
 
 interface Build {
   readonly packageName: string;
@@ -35,4 +36,15 @@ it.each([
   }
   for (const { packageName, entry, changes } of builds)
     await expect(loadChanged(packageName, entry, changes)).resolves.toBeDefined();
+});
+
+it('a bug is refused if its text no longer exists in the source', async () => {
+  const gone = { file: 'raft/log.ts', from: 'no such text', to: '' };
+  await expect(inRaft('gone', '', gone).load()).rejects.toThrow(/exactly once/);
+});
+
+it('an unknown name is refused with a list of the bugs', async () => {
+  await expect(simulateCommand(['--runtime', '--bugs', 'misspelt'])).rejects.toThrow(
+    /unknown bug misspelt.*read-without-barrier/,
+  );
 });

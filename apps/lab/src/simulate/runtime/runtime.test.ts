@@ -1,7 +1,4 @@
-/**
- * Runs the real runtime, write-ahead log and key-value store in virtual time with faults: a short batch, and the search
- * for planted bugs.
- */
+/** Runs the real runtime, write-ahead log and key-value store in virtual time with faults. */
 
 import {
   drawRuntimeScript,
@@ -11,14 +8,7 @@ import {
   runRuntime,
 } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
-import { bugRow } from '../bugs/bug-search.js';
-import { searchNear } from '../bugs/known-seed.js';
-import { bugNamed } from '../bugs/planted-bug.js';
-import { run as simulateCommand } from '../command.js';
-import { runtimeBugs } from './runtime-bugs.js';
 import { allRuntimeFaults, subjectFor } from './runtime-simulation.js';
-
-const runtime = { runtime: true, engine: 'raft' } as const;
 
 function runRuntimeOn(script: RuntimeScript, engine: 'raft' | 'paxos', options: RuntimeRunOptions = {}) {
   return runRuntime(script, subjectFor({ engine }), options);
@@ -48,10 +38,9 @@ describe('the real runtime in virtual time', () => {
       'storageFull',
       'damaged storage refused',
     ]);
-    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
-      // A write is rarely torn among the other faults. Without them, seed 34 is known to tear one.
+    for (let seed = 1; seed <= 500 && missing.size > 0; seed++) {
+      // A write is rarely torn among the other faults.
       const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
-      if (lacksOnlyTears) seed = Math.max(seed, 34);
       const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
       const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
       const { finding, coverage } = await runRuntimeOn(script, 'raft');
@@ -125,41 +114,4 @@ describe('the real runtime in virtual time', () => {
     await runRuntimeOn(drawRuntimeScript(8, { durationMs: 1000 }), 'paxos');
     expect(await runRuntimeOn(script, 'raft')).toEqual(first);
   }, 60_000);
-});
-
-describe('bugs planted into the runtime', () => {
-  // Each search starts at the seed that is known to find the bug.
-  it.each([
-    ['read-without-barrier', 'history', 4],
-    ['close-called-definite', 'history', 16],
-    ['segment-not-named', 'nodes start', 4],
-    ['tail-cut-too-far', 'nodes start', 100],
-    ['tail-cut-at-damage', 'damage detected', 9],
-    ['held-write-overtaken', 'saves in order', 29],
-    ['damaged-node-votes', 'equal commands', 5],
-    ['other-epoch-believed', 'hosts keep running', 22],
-  ])(
-    '%s is found as a violation of: %s',
-    async (name, rule, seed) => {
-      const result = await searchNear(bugNamed(name, runtimeBugs), runtime, seed);
-      expect(result.run?.result.rule).toBe(rule);
-      expect(bugRow(result)).toContain(rule);
-    },
-    120_000,
-  );
-
-  it('an unknown name is refused', async () => {
-    await expect(simulateCommand(['--runtime', '--bugs', 'misspelt'])).rejects.toThrow(
-      'unknown bug misspelt',
-    );
-  });
-
-  it('a failing script is reduced while it violates the same rule', async () => {
-    const bug = bugNamed('read-without-barrier', runtimeBugs);
-    const { run } = await searchNear(bug, runtime, 4);
-    if (run === undefined) return expect.unreachable('the bug is found');
-    const smallest = await run.shrink(true);
-    expect(smallest.result.rule).toBe(run.result.rule);
-    expect(smallest.size.fault).toBeLessThan(run.size.fault);
-  }, 120_000);
 });
