@@ -102,7 +102,7 @@ function failure(module: TestModule, error: SerializedError | undefined, test?: 
   const long = process.env.SYNOD_LONG === undefined ? '' : 'SYNOD_LONG=1 ';
   const ofFile = `${long}npm run tool -- vitest ${module.relativeModuleId} --project ${module.project.name}`;
   // Tests of real processes share a cluster with the earlier tests of their file.
-  const alone = test === undefined || group === 'processes' ? '' : ` -t '${patternOf(test.name)}'`;
+  const alone = test === undefined || group !== 'tests' ? '' : ` -t '${patternOf(test.name)}'`;
   return { title: `${place}\n  ${firstLine(error)}`, command: withSeed ?? ofFile + alone };
 }
 

@@ -18,22 +18,30 @@ const checks = {
   docs: '@synod/docs#docs',
 };
 /** The projects of vitest.config.ts in each group of tests. */
-const groups = { tests: ['unit*', 'simulations', 'smoke'], processes: ['processes*'] };
+const groups = {
+  tests: ['unit*', 'simulations'],
+  smoke: ['smoke'],
+  essentials: ['processes', 'processes-paxos'],
+  processes: ['processes*'],
+};
 const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
 const quickChecks = [...checksOfSource, 'simulation'];
+const usualNames = [...quickChecks, 'tests', 'smoke'];
 
-const usage = `Usage: npm test -- [NAMES] [--all] [--long] [--force]
+const usage = `Usage: npm test -- [NAMES] [--ci] [--all] [--long] [--force]
 
 Without names, runs the checks and tests that need only Node.js:
-  ${[...quickChecks, 'tests'].join(', ')}
+  ${usualNames.join(', ')}
 
 Other names:
-  processes   the tests of real processes, browsers and other programs, and the check release
+  essentials  the most important tests of real processes, one at a time
+  processes   all tests of real processes, browsers and other programs, and the check release
   release     installs every package from a temporary registry and runs its examples
   docs        builds the documentation site
 
 Options:
-  --all       runs everything above, as CI does
+  --ci        adds release, docs and essentials: what every change must pass
+  --all       adds release, docs and processes
   --long      adds the tests that take minutes
   --force     ignores the cached results of builds and checks
 `;
@@ -51,7 +59,7 @@ if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('bui
   // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
   await Promise.all([runChecks(quickChecks, { lowPriority: true }), runTests('tests')]);
   await runChecks(['release', 'docs']);
-  await runTests('processes');
+  for (const group of ['smoke', 'essentials', 'processes']) await runTests(group);
 }
 report();
 
@@ -61,7 +69,7 @@ function readArguments() {
   try {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
-      options: { all: flag, long: flag, force: flag, help: flag },
+      options: { ci: flag, all: flag, long: flag, force: flag, help: flag },
     });
     if (values.help) {
       process.stdout.write(usage);
@@ -69,9 +77,11 @@ function readArguments() {
     }
     const unknown = positionals.find((name) => !known.includes(name));
     if (unknown !== undefined) throw new Error(`there is no check or group of tests called ${unknown}`);
-    if (values.all) return { names: known, options: values };
-    if (positionals.includes('processes')) positionals.push('release');
-    return { names: positionals.length > 0 ? positionals : [...quickChecks, 'tests'], options: values };
+    const chosen = positionals.length > 0 ? positionals : [...usualNames];
+    if (values.all) chosen.push('docs', 'processes');
+    else if (values.ci) chosen.push('docs', 'release', 'essentials');
+    if (chosen.includes('processes')) chosen.push('release');
+    return { names: chosen, options: values };
   } catch (error) {
     say(`${error.message}\n\n${usage}`);
     process.exit(2);
@@ -125,6 +135,7 @@ async function runTests(group) {
   const flags = ['--config=.config/vitest.config.ts', '--reporter=./.config/test-reporter.ts'];
   flags.push(...groups[group].map((project) => `--project=${project}`));
   const settings = { SYNOD_REPORT: JSON.stringify({ group, file, startedAt }) };
+  if (group === 'essentials') settings.SYNOD_ESSENTIALS = '1';
   if (!process.stdout.isTTY) settings.NO_COLOR = '1';
   const code = await pnpm(['exec', 'vitest', 'run', ...flags], settings);
   stopIfInterrupted(code);
@@ -152,8 +163,6 @@ function report() {
   for (const reason of new Set(skipped))
     console.log(`skipped ${skipped.filter((each) => each === reason).length}: ${reason}`);
   for (const { title, command } of failures) console.log(`FAILED: ${title}\n  repeat with: ${command}`);
-  console.log(
-    `${passed} passed, ${failures.length} failed${skipped.length > 0 ? `, ${skipped.length} skipped` : ''}`,
-  );
+  console.log(`${passed} passed, ${failures.length} failed`);
   process.exitCode = failures.length > 0 ? 1 : 0;
 }

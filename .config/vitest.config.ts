@@ -1,11 +1,10 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
 // the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
-import { readFileSync, statfsSync } from 'node:fs';
+import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { constantExports } from './constant-exports.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const sourceFirst = ['@synod/source', 'module', 'node', 'development|production'];
@@ -17,6 +16,18 @@ const wholePrograms = [
 ];
 /** One short path through each product. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
+/** The tests of real processes that every change must pass, in addition to the smoke tests. */
+const essentials = [
+  'apps/dashboard/test/demo.test.ts',
+  'apps/dashboard/test/real-cluster.test.ts',
+  'apps/cluster/test/backup.test.ts',
+  'apps/cluster/test/faults.test.ts',
+  'apps/lab/test/client/jobs.test.ts',
+  'apps/lab/test/etcd/etcdctl.test.ts',
+  'packages/etcd-server/test/embed.e2e.test.ts',
+  'packages/storage-wal/test/kill.e2e.test.ts',
+];
+const essentialsOnPaxos = ['apps/cluster/test/faults.test.ts'];
 const simulations = [
   'apps/lab/src/simulate/*/*.test.ts',
   'packages/raft/test/simulation/*.test.ts',
@@ -36,13 +47,15 @@ const countingTimers = [
 
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
+/** Set by `npm test -- essentials`: reduces the process tests to the essential ones. */
+const isEssential = process.env.SYNOD_ESSENTIALS !== undefined;
 const attacks = 'apps/lab/test/attacks.test.ts';
 const notNow = isLong
   ? []
   : [
       'apps/cluster/test/overwrites.test.ts',
       'apps/lab/src/simulate/bugs/bug-search.test.ts',
-      'apps/lab/test/client/{faults,jobs}.test.ts',
+      'apps/lab/test/client/faults.test.ts',
       'docs/test/frameworks.test.ts',
       'packages/balancer/test/nginx.e2e.test.ts',
     ];
@@ -82,18 +95,25 @@ const inProcess = {
     ...quiet,
   ],
 };
-/** Settings of the projects that start processes. Real clusters often wait, so more files than cores run at once. */
-const processes = {
+/** Settings of the projects that start processes: one file at a time, after all other tests, and on the disk. */
+const oneAtATime = {
   testTimeout: 120_000,
   hookTimeout: 120_000,
-  maxWorkers: 3,
-  setupFiles: [fileURLToPath(new URL('fair-processes.ts', import.meta.url))],
+  maxWorkers: 1,
   execArgv: quiet,
   sequence: { groupOrder: 1 },
+  env: {},
+};
+/** The same for all process tests together. Real clusters often wait, so more files than cores run at once. */
+const sideBySide = {
+  ...oneAtATime,
+  maxWorkers: 3,
+  sequence: { groupOrder: 2 },
   // Dozens of nodes sync at once, and a shared virtual disk can then stall all of them for seconds. A killed process
-  // leaves the same files in memory as on a disk. The other projects, and all with `--long`, use the disk.
+  // leaves the same files in memory as on a disk.
   env: !isLong && hasRoomInMemory() ? { TMPDIR: '/dev/shm' } : {},
 };
+const processes = isEssential ? oneAtATime : sideBySide;
 
 function hasRoomInMemory(): boolean {
   if (process.platform !== 'linux' || process.env.TMPDIR !== undefined) return false;
@@ -116,6 +136,8 @@ class SlowFilesFirst extends BaseSequencer {
   }
 }
 
+for (const file of essentials)
+  if (!existsSync(root + file)) throw new Error(`the essential test ${file} does not exist: update the list`);
 // Tests connect to no other machine, and loading additional certificates takes 100 ms in each process that they start.
 delete process.env.NODE_EXTRA_CA_CERTS;
 // For this process, which transforms every source file.
@@ -124,7 +146,6 @@ setFlagsFromString('--no-turbo-inlining');
 export default defineConfig({
   root,
   cacheDir: '.config/.cache/vite',
-  plugins: [constantExports],
   resolve: { conditions: sourceFirst },
   ssr: { resolve: { conditions: sourceFirst, externalConditions: sourceFirst } },
   test: {
@@ -167,13 +188,13 @@ export default defineConfig({
           exclude: [...never, ...notNow],
         },
       },
-      { extends: true, test: { name: 'smoke', ...processes, env: {}, include: smoke, exclude: never } },
+      { extends: true, test: { name: 'smoke', ...oneAtATime, include: smoke, exclude: never } },
       {
         extends: true,
         test: {
           name: 'processes',
           ...processes,
-          include: wholePrograms,
+          include: isEssential ? essentials : wholePrograms,
           exclude: [...never, ...smoke, ...simulations, ...notNow, attacks],
         },
       },
@@ -183,7 +204,7 @@ export default defineConfig({
           name: 'processes-paxos',
           ...processes,
           env: { ...processes.env, SYNOD_ENGINE: 'paxos' },
-          include: onBothEngines,
+          include: isEssential ? essentialsOnPaxos : onBothEngines,
         },
       },
       {
@@ -191,8 +212,8 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'processes-attacks',
-          ...processes,
-          sequence: { groupOrder: 2 },
+          ...oneAtATime,
+          sequence: { groupOrder: 3 },
           include: isLong ? [attacks] : [],
         },
       },

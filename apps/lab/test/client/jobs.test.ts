@@ -1,6 +1,7 @@
 /**
  * A schedule that runs every second and a share of 64 parts, on five real processes whose clocks are five seconds apart. The
- * processes are killed, paused, cut off and deployed, and servers fail too. It takes a minute, or `SYNOD_FAULT_SECONDS`.
+ * processes are killed, paused and deployed. With `--long` they are also cut off, and servers fail too, for a minute or
+ * `SYNOD_FAULT_SECONDS` on each kind of server.
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,15 +13,17 @@ import { type FaultyCluster, startFaultyCluster } from '../etcd/faulty-cluster.j
 import { range } from './target.js';
 import { reportsOf, type Worker, Workers } from './workers.js';
 
-const durationMs = 1000 * Number(process.env.SYNOD_FAULT_SECONDS ?? 60);
+const isLong = process.env.SYNOD_LONG !== undefined;
+const durationMs = 1000 * Number(process.env.SYNOD_FAULT_SECONDS ?? (isLong ? 60 : 0));
 const faultNames = ['kill', 'pause', 'deploy', 'partition', 'lostReplies', 'server'] as const;
+const faultsMin = isLong ? faultNames.length : 3;
 
-it.for(serverKinds)(
+it.for(isLong ? serverKinds : (['raft'] as const))(
   'a schedule and a share are correct under faults on %s',
   { timeout: durationMs + 300_000 },
   async (kind, context) => {
     if (kind === 'etcd') requireProgram(context, 'etcd', 'etcd-server');
-    const faulty = await startFaultyCluster(kind);
+    const faulty = await startFaultyCluster(kind, { fillsDisks: false });
     const client = connect(faulty.cluster.urls, { onWarning: () => {} });
     onTestFinished(() => client.close());
     const records = follow<{ nextAt: number; recent: RunStatus<number>[] }>(client, 'synod/schedules/');
@@ -28,11 +31,9 @@ it.for(serverKinds)(
     const workers = new Workers(faulty.cluster, 'job-process.mjs');
     for (const _ of range(5)) await startWorker(workers);
     let faults = 0;
-    for (
-      const endMs = performance.now() + durationMs;
-      performance.now() < endMs;
-      await sleep(randomInt(6000))
-    ) {
+    const endMs = performance.now() + durationMs;
+    while (faults < faultsMin || performance.now() < endMs) {
+      await sleep(randomInt(isLong ? 6000 : 1000));
       // Mostly the process that runs the job.
       const runner = `${records.at(-1)?.value.recent[0]?.process}:80`;
       const alive = [...workers.alive];
@@ -45,6 +46,7 @@ it.for(serverKinds)(
       const owned = [...workers.alive].map((worker) => reportsOf('owned', worker).at(-1)?.parts ?? []);
       expect(owned.map(({ length }) => length).sort()).toEqual([12, 13, 13, 13, 13]);
       expect(new Set(owned.flat()).size).toBe(64);
+      expect(new Set(writes.map(({ key }) => key)).size).toBe(64);
       expect(records.at(-1)?.value.nextAt).toBeGreaterThan(lastMs + 5000);
     });
     await workers.stop();
@@ -75,7 +77,7 @@ it.for(serverKinds)(
       if (value.token <= before.token) expect(value, `the writer of part ${key}`).toEqual(before);
       owners.set(key, value);
     }
-    expect([owners.size, fenced > 0]).toEqual([64, true]);
+    expect(fenced).toBeGreaterThan(0);
   },
 );
 

@@ -34,8 +34,11 @@ const dayMs = 86_400_000;
 /** The module to preload, which adds the offset in the file `SYNOD_CLOCK` to the wall clock. */
 export const steppedClock = new URL('../../../cluster/test/stepped-clock.mjs', import.meta.url);
 
-/** Starts a cluster that is stopped at the end of the test. */
-export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluster> {
+/** Starts a cluster that is stopped at the end of the test. To fill its disks, it keeps its files in memory. */
+export async function startFaultyCluster(
+  kind: ServerKind,
+  { fillsDisks = true } = {},
+): Promise<FaultyCluster> {
   const network = await ProxiedNetwork.open(ids);
   const disks: string[] = [];
   const unmount = () => Promise.all(disks.map((disk) => runCommand('umount', '--lazy', disk)));
@@ -45,10 +48,11 @@ export async function startFaultyCluster(kind: ServerKind): Promise<FaultyCluste
     prepare: async (place) => {
       if (kind === 'etcd') return await network.routeEtcd(place);
       await fs.mkdir(place.directory);
-      await runCommand('mount', '-t', 'tmpfs', '-o', diskSize, 'tmpfs', place.directory).then(
-        () => disks.push(place.directory),
-        () => {},
-      );
+      if (fillsDisks)
+        await runCommand('mount', '-t', 'tmpfs', '-o', diskSize, 'tmpfs', place.directory).then(
+          () => disks.push(place.directory),
+          () => {},
+        );
       return withSteppedClock(network.route(place));
     },
     cleanUp: unmount,
