@@ -11,5 +11,4 @@ allowBuilds:
   esbuild: true
   bufferutil: false
   protobufjs: false
-  lmdb: false
   msgpackr-extract: false

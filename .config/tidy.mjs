@@ -25,8 +25,6 @@ const allowedInPure = {
   'packages/balancer/src/default-random.ts': ['Math.random'],
   // Detects the native checksum function without importing it, and warns if it is faulty.
   'packages/integrity/src/crc32c-native.ts': ['globalThis', 'node:', 'emitWarning'],
-  // A separate entry point that keeps blocks in a file.
-  'packages/etcd-server/src/kv/lmdb.ts': ['node:', 'async', 'await'],
   // A separate entry point that starts processes and opens ports for tests.
   'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
   // The transport interface returns promises.

@@ -313,22 +313,6 @@ test('commands, offline too, and the gateway use the names of members, and pass 
   }
 });
 
-test('a node can change to --store lmdb at a restart', async () => {
-  const file = path.join(root, 'lmdb', 'store.mdb');
-  const flags = `--peer-auto-tls --snapshot-count 3 --data-dir ${path.dirname(file)}`;
-  const values = ['A', 'B', 'C', 'D'].map((letter) => letter.repeat(100_000));
-  const inMemory = await logged(startMember(15, flags));
-  for (const value of values) await post(15, 'kv/put', { key: 'YQ==', value });
-  await stop(inMemory);
-  const inFile = await logged(startMember(15, `${flags} --store lmdb`));
-  expect(await post(15, 'kv/range', { key: 'YQ==', revision: 3 })).toMatchObject({
-    kvs: [{ value: values[1] }],
-  });
-  expect((await fs.stat(file)).size).toBeGreaterThan(200_000);
-  await stop(inFile);
-  await expect(fs.stat(file)).rejects.toThrow('ENOENT');
-});
-
 test('a member that has missed the start of authentication does not serve REST requests', async () => {
   const numbers = [40, 41, 42];
   const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;

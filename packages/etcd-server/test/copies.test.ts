@@ -54,9 +54,9 @@ it.each([
 );
 
 it.skipIf(process.platform === 'win32').each([
-  ['memory', {}],
-  ['lmdb', { jwt }],
-] as const)('all files are for their owner only, and hold no secret (%s)', async (kind, settings) => {
+  ['simple tokens', {}],
+  ['JWT', { jwt }],
+] as const)('all files are for their owner only, and hold no secret (%s)', async (_, settings) => {
   const root = await temporaryDirectory('modes');
   const umask = process.umask(0);
   onTestFinished(() => void process.umask(umask));
@@ -65,7 +65,6 @@ it.skipIf(process.platform === 'win32').each([
     ...common,
     ...settings,
     directory,
-    store: kind,
     monitoring: { record: { directory: join(root, 'recordings') } },
   });
   const login = await enableAuthentication(store);
@@ -84,7 +83,7 @@ it.skipIf(process.platform === 'win32').each([
     }
     return names.join(' ');
   };
-  expect((await check()).includes('store.mdb')).toBe(kind === 'lmdb');
+  await check();
   await store.close();
   expect(await check()).toContain('recordings/');
 });

@@ -56,7 +56,7 @@ Each node is a process. The demo writes the key "greeting" and reads it back. It
 leader, run a cron job, share mailboxes and answer requests, whose results they send over UDP. All nodes record their
 steps, and you can inject faults. For your own data, use --bare.
 
-The settings of the store in "synod node --help", such as --store and --quota-bytes, are passed on to the nodes. In the
+The settings of the store in "synod node --help", such as --quota-bytes, are passed on to the nodes. In the
 names of certificates and tokens, {id} is replaced by the id of a node, or by gateway.
 
 Example:

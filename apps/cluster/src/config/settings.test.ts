@@ -109,9 +109,8 @@ describe.each([
 ] as const)('%s', (host, scope, program) => {
   it('passes every setting on', async () => {
     for (const sample of samplesOf(scope, program)) {
-      // It has no directory and no TLS.
-      const settings: typeof sample =
-        host === 'startEtcd' ? { ...sample, store: 'memory', commonNameAuth: false } : sample;
+      // It has no TLS.
+      const settings: typeof sample = host === 'startEtcd' ? { ...sample, commonNameAuth: false } : sample;
       // A node in memory writes no backups.
       const given = program === undefined ? { ...settings, ...noBackups } : settings;
       const { backupDirectory, backupIntervalMs, backupsKept } = parseSettings(given, 'store');

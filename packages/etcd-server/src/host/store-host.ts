@@ -1,15 +1,11 @@
-/** The host of the store: a node, etcd's services on it, and its client port. `embed`, `startEtcd` and the program use it. */
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeThrown, loadCode } from '@synod/core/toolkit';
+import type { NodeId } from '@synod/core';
 import { type ClusterNode, type NodeOptions, openNode, type StoreSettings } from '@synod/node';
 import { closePlatform, pickSettings, simulated, warn } from '@synod/node/internal';
 import type { TransportLimits } from '@synod/transport-ws';
 import { EtcdServer, type OpenStore } from '../etcd-server.js';
 import { startingError } from '../http/rest-errors.js';
 import { type KvResult, KvStateMachine } from '../kv/index.js';
-import { LmdbBlocks } from '../kv/lmdb.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { fitQuota, sizeLimits } from '../settings.js';
 import type { ClientPort } from './client-port.js';
@@ -39,9 +35,7 @@ export class StoreHost {
   /** `undefined` until the node is open, and after {@link StoreHost.stop}. */
   store: OpenStore | undefined;
   readonly #options: StoreHostOptions;
-  #blocks: LmdbBlocks | undefined;
   #portClosed: Promise<void> | undefined;
-  #blocksClosed: Promise<void> | undefined;
 
   constructor(options: StoreHostOptions) {
     const { observer, port } = options;
@@ -66,14 +60,10 @@ export class StoreHost {
     const { platform } = options;
     let node: ClusterNode<KvResult> | undefined;
     try {
-      this.#blocks = given.store === 'lmdb' ? await this.#openStoreFile(options) : undefined;
-      const machine = new KvStateMachine({ blocks: this.#blocks });
+      const machine = new KvStateMachine();
       simulated<(machine: KvStateMachine) => void>('watchStore')?.(machine);
       const warnOfQuota = (message: string) => this.#warn('quotaTooLarge', message);
-      // A store in a file may be larger than the memory.
-      const settings = this.#blocks
-        ? given
-        : { ...given, quotaBytes: fitQuota(given.quotaBytes, warnOfQuota) };
+      const settings = { ...given, quotaBytes: fitQuota(given.quotaBytes, warnOfQuota) };
       const hooks = await observer?.hooksFor(machine, options);
       const nodeOptions: NodeOptions<KvResult> = {
         ...pickSettings(settings, 'node'),
@@ -154,31 +144,7 @@ export class StoreHost {
       await Promise.all([stopped, this.#portClosed]);
     } finally {
       await this.#options.observer?.close();
-      this.#blocksClosed ??= this.#blocks?.close();
-      await this.#blocksClosed;
     }
-  }
-
-  /** Creates the LMDB file for values and history. The platform has locked the data directory. */
-  async #openStoreFile({ platform: { directory } }: HostedNode): Promise<LmdbBlocks> {
-    if (directory === undefined)
-      throw new InvalidArgumentError(
-        'store is lmdb, but this node has no data directory: use the store memory',
-      );
-    const missing = (error: unknown) => {
-      throw new InvalidArgumentError(
-        `the store lmdb needs the npm package lmdb: install it beside Synod (${describeThrown(error)})`,
-      );
-    };
-    // Bundlers accept a missing package only if its import has its own `catch`.
-    const lmdb = await loadCode('lmdb', () => import('lmdb').catch(missing));
-    const file = join(directory, 'store.mdb');
-    const onWriteError = (error: unknown) =>
-      this.#warn(
-        'storeFileFailed',
-        `${file} cannot be written, so new values stay in memory: ${describeThrown(error)}`,
-      );
-    return new LmdbBlocks(lmdb, { file, onWriteError });
   }
 
   /** The program prints its events. An application gets a warning of the process. */

@@ -1,6 +1,6 @@
 /**
  * The state machine of the store. Keys and values are binary, keys are sorted byte-wise, and every change gets a revision.
- * Uses no clock and no I/O; `lmdb.ts` can keep the values in a file.
+ * Uses no clock and no I/O.
  */
 export { encodeTransaction } from './commands/command.js';
 export {
@@ -27,4 +27,3 @@ export { type KvListener, type KvOptions, KvStateMachine } from './kv-state-mach
 export { kvLimits } from './limits.js';
 export type { KvContents } from './store/store-builder.js';
 export { hasOperation } from './store/transaction-plan.js';
-export type { BlockStore } from './versions/segment.js';

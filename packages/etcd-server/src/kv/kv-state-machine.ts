@@ -25,12 +25,9 @@ import { kvLimits } from './limits.js';
 import { KeyValueStore, reclaimStepBytes } from './store/key-value-store.js';
 import { digestOf, SnapshotReader, type State, snapshotOf } from './store/snapshot.js';
 import { type KvContents, StoreBuilder, setupRecords } from './store/store-builder.js';
-import { type BlockStore, memoryBlocks } from './versions/segment.js';
 
 /** Options of a store. */
 export interface KvOptions {
-  /** Where the versions are kept. Nodes of one cluster may use different kinds of block stores. Default: in memory. */
-  readonly blocks?: BlockStore | undefined;
   /** Lets tests reach `kvLimits.scannedKeysMax` with few keys. */
   readonly scannedKeysMax?: number;
 }
@@ -347,8 +344,8 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   }
 
   #emptyStore(): KeyValueStore {
-    const { blocks = memoryBlocks, scannedKeysMax = kvLimits.scannedKeysMax } = this.#options;
-    return new KeyValueStore(blocks, scannedKeysMax);
+    const { scannedKeysMax = kvLimits.scannedKeysMax } = this.#options;
+    return new KeyValueStore(scannedKeysMax);
   }
 
   #replace(store: KeyValueStore): void {

@@ -1,16 +1,14 @@
-/** Compares history, compaction, leases and alarms with the model, for each block store. */
+/** Compares history, compaction, leases and alarms with the model. */
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  type BlockStore,
   type Change,
   type ControlCommand,
   encodeTransaction,
   KvStateMachine,
   type Transaction,
 } from '../../src/kv/index.js';
-import { blockStores } from './support/block-stores.js';
 import { anyControl, anyTransaction, encodeControl, largePut } from './support/commands.js';
 import { joined, restoreFrom } from './support/machine.js';
 import { Model, text } from './support/model.js';
@@ -31,12 +29,11 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 120, size: 'max' },
 );
 
-describe.each(blockStores)('random commands with blocks in %s', (_, open) => {
+describe('random commands', () => {
   it('give the results and the history of the model, also after a restore of a snapshot that was read late', () => {
-    const blocks = open();
     fc.assert(
       fc.property(steps, fc.nat(), (all, position) => {
-        const run = new Run(blocks);
+        const run = new Run();
         const split = position % (all.length + 1);
         for (const step of all.slice(0, split)) run.apply(step);
         run.check(run.machine);
@@ -44,7 +41,7 @@ describe.each(blockStores)('random commands with blocks in %s', (_, open) => {
         const later = all.slice(split).map((step) => run.apply(step));
         run.check(run.machine);
 
-        const restored = new KvStateMachine({ blocks });
+        const restored = new KvStateMachine();
         restoreFrom(restored, joined(snapshot), 50_000);
         for (const [at, command] of later.entries()) restored.apply(split + at + 1, command);
         run.check(restored);
@@ -64,8 +61,8 @@ class Run {
   readonly #reported: unknown[] = [];
   #index = 0;
 
-  constructor(blocks: BlockStore) {
-    this.machine = new KvStateMachine({ blocks });
+  constructor() {
+    this.machine = new KvStateMachine();
     this.machine.subscribe({
       onChange: (revision, changes) => this.#reported.push([revision, changes.map(plainChange)]),
     });

@@ -1,13 +1,11 @@
 /** Long histories, the space that compactions free, and loading existing versions. */
 
-import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { DecodeError } from '@synod/core';
 import { finishSteps } from '@synod/core/toolkit';
-import * as lmdb from 'lmdb';
-import { describe, expect, it } from 'vitest';
-import { type BlockStore, type KvContents, KvStateMachine } from '../../src/kv/index.js';
-import { LmdbBlocks } from '../../src/kv/lmdb.js';
-import { blockStores, temporaryFile } from './support/block-stores.js';
+import { describe, expect, it, vi } from 'vitest';
+import { type KvContents, KvStateMachine } from '../../src/kv/index.js';
+import { columns } from '../../src/kv/versions/segment.js';
+import { VersionLog } from '../../src/kv/versions/version-log.js';
 import {
   encodeCompact,
   encodeDeleteRange,
@@ -19,28 +17,26 @@ import { TestStore } from './support/machine.js';
 
 const value = new Uint8Array(4000);
 
-/** Counts the blocks and bytes that were written and not released. */
-function counting(inner: BlockStore): BlockStore & { bytes: number; count: number } {
-  return {
-    bytes: 0,
-    count: 0,
-    write(bytes) {
-      const block = inner.write(bytes);
-      this.bytes += bytes.length;
-      this.count++;
-      const release = () => {
-        this.bytes -= bytes.length;
-        this.count--;
-        block.release?.();
-      };
-      return { read: block.read, release };
-    },
+const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0);
+
+/** Returns a store, and a function that lists the sizes of the sealed blocks that it holds. */
+function measuredStore() {
+  const append = vi.spyOn(VersionLog.prototype, 'append');
+  const store = new TestStore();
+  store.put('hot', '');
+  const log = append.mock.contexts[0] as VersionLog;
+  append.mockRestore();
+  const blockSizes = () => {
+    const positions = Array.from({ length: log.lastId }, (_, at) => log.locate(at + 1));
+    const segments = new Set(positions.flatMap((position) => position?.segment ?? []));
+    return [...segments].slice(0, -1).map((segment) => segment.get(segment.length - 1, columns.end));
   };
+  return { store, blockSizes };
 }
 
-describe.each(blockStores)('with blocks in %s', (_, open) => {
+describe('the version log', () => {
   it('a key with thousands of versions and tombstones can be read at old revisions', () => {
-    const store = new TestStore({ blocks: open() });
+    const store = new TestStore();
     const isDeleted = (revision: number) => revision % 5 === 0;
     for (let revision = 2; revision <= 4000; revision++) {
       if (isDeleted(revision)) store.delete({ key: 'a' });
@@ -56,25 +52,23 @@ describe.each(blockStores)('with blocks in %s', (_, open) => {
   });
 
   it('a large compaction frees its space in steps, which do not change the state', () => {
-    const blocks = counting(open());
-    const store = new TestStore({ blocks });
+    const { store, blockSizes } = measuredStore();
     for (let number = 0; number < 3000; number++) store.put(number % 2 === 0 ? 'hot' : `${number}`, value);
     const { machine } = store;
     store.apply(encodeCompact(machine.revision));
     const digest = machine.digest();
-    expect(blocks.bytes).toBeGreaterThan(7_000_000);
+    expect(sum(blockSizes())).toBeGreaterThan(7_000_000);
     while (machine.reclaim());
-    expect(blocks.bytes).toBeLessThan(6_100_000);
+    expect(sum(blockSizes())).toBeLessThan(6_100_000);
     expect([machine.digest(), machine.range({ key: '0', rangeEnd: 'z' }).kvs.length]).toEqual([digest, 1501]);
     store.delete({ key: '0', rangeEnd: 'z' });
     store.apply(encodeCompact(store.put('last', '').revision));
-    expect(blocks.bytes).toBe(0);
+    expect(sum(blockSizes())).toBe(0);
     expect(machine.stats().totalBytes).toBeLessThan(100);
   });
 
   it('the history limit bounds the space, also if each block contains a key that is never changed', () => {
-    const blocks = counting(open());
-    const store = new TestStore({ blocks });
+    const { store, blockSizes } = measuredStore();
     store.apply(encodeSetHistoryLimit(200_000));
     for (let number = 0; number < 1000; number++) {
       store.put('hot', value);
@@ -82,27 +76,8 @@ describe.each(blockStores)('with blocks in %s', (_, open) => {
     }
     expect(store.machine.stats().totalBytes).toBeGreaterThan(90_000);
     expect(store.machine.stats().totalBytes).toBeLessThan(220_000);
-    expect(blocks.count).toBeLessThan(8);
+    expect(blockSizes().length).toBeLessThan(8);
   });
-});
-
-it('the LMDB file replaces a damaged one, reuses freed space, and is removed at the end', async () => {
-  const file = temporaryFile();
-  writeFileSync(file, 'left by a crash');
-  const blocks = new LmdbBlocks(lmdb, { file });
-  for (let count = 0; count < 300; count++) blocks.write(new Uint8Array(65_000)).release?.();
-  expect(statSync(file).size).toBeLessThan(2_000_000);
-  await blocks.close();
-  expect(existsSync(file)).toBe(false);
-});
-
-it('blocks that LMDB cannot write stay in memory, and the failure is reported once', async () => {
-  const errors: unknown[] = [];
-  const blocks = new LmdbBlocks(lmdb, { file: temporaryFile(), onWriteError: (error) => errors.push(error) });
-  await blocks.close();
-  for (const byte of [1, 2])
-    expect(blocks.write(Uint8Array.of(0, byte)).read(1, 2)).toEqual(Uint8Array.of(byte));
-  expect(errors).toHaveLength(1);
 });
 
 it('queries refuse revisions that the store does not have', () => {

@@ -63,8 +63,6 @@ export const nodeSettings = {
 
 /** Settings of the key-value store. They may differ between nodes, and change at a restart. */
 export const storeSettings = {
-  /** Where values and history are kept. `lmdb` is for data that is larger than the memory, and needs the package `lmdb`. */
-  store: choice(['memory', 'lmdb']),
   /**
    * Size of the store with its history at which the alarm `NOSPACE` is raised, in bytes. 0 stands for 2 GiB, but for a
    * durable store in memory at most a quarter of the memory limit.

@@ -130,7 +130,7 @@ function oldGenerationBytes(): number {
 }
 
 /**
- * Returns the resident memory without mapped files, such as LMDB's, which the kernel can drop. If that cannot exceed
+ * Returns the resident memory without mapped files, which the kernel can drop. If that cannot exceed
  * `harmlessBytes`, returns an estimate instead of asking the kernel.
  */
 function residentBytes(harmlessBytes: number): number {

@@ -39,7 +39,6 @@ const notices: Sentences = {
     'the state of {differing} differs from that of the other nodes. "synod explain" shows the remedy',
   ],
   backupFailed: ['warn', 'a scheduled backup has failed: {reason}'],
-  storeFileFailed: ['warn', '{message}'],
   nodeMismatch: ['warn', '{message}'],
   peerCertificateRefused: ['warn', '{message}'],
   certificateExpires: ['warn', '{message}'],

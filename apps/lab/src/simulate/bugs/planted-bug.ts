@@ -127,7 +127,7 @@ export async function loadChanged<Module>(
     target: 'node20',
     conditions: ['@synod/source'],
     // Native modules cannot be bundled.
-    external: ['@node-rs/bcrypt', 'lmdb', 'msgpackr-extract'],
+    external: ['@node-rs/bcrypt', 'msgpackr-extract'],
     logLevel: 'silent',
     plugins: [changing(changes, applied)],
   });

@@ -9,7 +9,6 @@ import type { RefusalCode } from '../commands/refusal.js';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
 import { type KeyText, successorOf } from '../key-range.js';
-import type { BlockStore } from '../versions/segment.js';
 import { VersionedKeys } from '../versions/versioned-keys.js';
 import { LeaseTable } from './lease-table.js';
 import { hashOfText } from './state-digest.js';
@@ -30,7 +29,7 @@ export const reclaimStepBytes = 512 * 1024;
 
 /** Holds all data of a `KvStateMachine`. */
 export class KeyValueStore {
-  readonly keys: VersionedKeys;
+  readonly keys = new VersionedKeys();
   readonly leases = new LeaseTable();
   readonly metadata = new MetadataTable();
   /** Active alarms. Replaced, not modified. */
@@ -40,9 +39,8 @@ export class KeyValueStore {
   revision = firstRevision;
   readonly #scannedKeysMax: number;
 
-  constructor(blocks: BlockStore, scannedKeysMax: number) {
+  constructor(scannedKeysMax: number) {
     this.#scannedKeysMax = scannedKeysMax;
-    this.keys = new VersionedKeys(blocks);
   }
 
   /** Size of all kept versions, leases and metadata. The same on every node. */

@@ -1,6 +1,6 @@
 /** Executes range requests like etcd (RangeRequest): selects the range, then filters, sorts and applies the limit. */
 import { compareBytes, type Steps } from '@synod/core';
-import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/toolkit';
+import { addWork, listOf, sortInSteps } from '@synod/core/toolkit';
 import type { RangeResponse } from '../commands/result.js';
 import type { RangeRequest, RangeSort } from '../commands/transaction.js';
 import { intervalOf, isOneKey, successorOf, textOf } from '../key-range.js';
@@ -41,10 +41,6 @@ export function* executeRange(
     bytes += sizeAt(position);
     return isLarge(listed + found.length, bytes);
   });
-  for (const { segment } of isLazy ? found : []) {
-    segment.isShared = true;
-    if (isStepFull()) yield;
-  }
   const kvs = listOf(found.length, (index) => decode(found[index] as Position), isLazy);
   return { type: 'range', revision, kvs, more, count };
 }

@@ -5,32 +5,6 @@
  */
 import { ByteReader, ByteWriter } from '@synod/core';
 
-/**
- * Keeps immutable blocks of about 64 KiB. It need not be durable: after a restart, the store is rebuilt from the
- * replica's snapshot and log.
- */
-export interface BlockStore {
-  /**
-   * Stores a block.
-   *
-   * @param bytes - Never modified afterwards, so the block store may keep them.
-   */
-  write(bytes: Uint8Array): Block;
-}
-
-/** A stored block. Its space must be freed when it is released or garbage-collected. */
-export interface Block {
-  /** Returns the bytes from `start` (included) to `end` (excluded). They must stay valid after the block is freed. */
-  read(start: number, end: number): Uint8Array;
-  /** Frees the block. Not called for a block that a snapshot may still read, or that a restore has replaced. */
-  release?(): void;
-}
-
-/** Keeps blocks in memory, outside the JavaScript heap. */
-export const memoryBlocks: BlockStore = {
-  write: (bytes) => ({ read: (start, end) => bytes.subarray(start, end) }),
-};
-
 /** Columns of the table. */
 export const columns = {
   /** Number of the version in this node's log, ascending from 1. Not replicated. */
@@ -88,14 +62,12 @@ export class Segment {
   discardedBytes = 0;
   /** Whether some versions may be tombstones. */
   hasTombstones = false;
-  /** Whether a snapshot may read this segment. */
-  isShared = false;
   /** Lowest expiry of the versions that are not discarded. */
   #nextExpiry = Number.POSITIVE_INFINITY;
   #wide = new Float64Array(0);
   #narrow = new Uint32Array(0);
   readonly #writer: ByteWriter;
-  #block: Block | undefined;
+  #block: Uint8Array | undefined;
 
   /**
    * @param capacity - Initial size of the buffer in bytes.
@@ -135,16 +107,11 @@ export class Segment {
     this.hasTombstones ||= source.hasTombstones;
   }
 
-  /** Moves the bytes to a block store. Nothing may be appended afterwards. */
-  seal(blocks: BlockStore): void {
+  /** Frees the unused capacity. Nothing may be appended afterwards. */
+  seal(): void {
     const bytes = this.#writer.take();
-    this.#block = blocks.write(isNearlyFull(bytes.length, bytes.buffer.byteLength) ? bytes : bytes.slice());
+    this.#block = isNearlyFull(bytes.length, bytes.buffer.byteLength) ? bytes : bytes.slice();
     if (!isNearlyFull(this.length * narrowColumns, this.#narrow.length)) this.#resizeTable(this.length);
-  }
-
-  /** Frees the block, unless a snapshot may read it. */
-  release(): void {
-    if (!this.isShared) this.#block?.release?.();
   }
 
   get(row: number, column: Column): number {
@@ -162,21 +129,16 @@ export class Segment {
     return this.#readBlock(this.#startOf(row) + recordHeadBytes, this.get(row, columns.end));
   }
 
-  /**
-   * Returns the versions up to a row that a compaction at a revision keeps. Reads the block only once, and only
-   * if it has such a version.
-   */
+  /** Returns the versions up to a row that a compaction at a revision keeps. */
   readKept(lastRow: number, compactRevision: number): VersionRun[] {
     const runs: VersionRun[] = [];
-    let block: Uint8Array | undefined;
     for (let row = 0; row <= lastRow; row++) {
       const start = this.#startOf(row);
       const hashes: number[] = [];
       for (; row <= lastRow && this.get(row, columns.expiry) > compactRevision; row++)
         hashes.push(this.get(row, columns.ownHash) | 0);
       if (hashes.length === 0) continue;
-      block ??= this.#readBlock(0, this.get(lastRow, columns.end));
-      runs.push({ records: block.subarray(start, this.#startOf(row)), hashes });
+      runs.push({ records: this.#readBlock(start, this.#startOf(row)), hashes });
     }
     return runs;
   }
@@ -223,7 +185,7 @@ export class Segment {
   }
 
   #readBlock(start: number, end: number): Uint8Array {
-    return this.#block?.read(start, end) ?? this.#writer.view().subarray(start, end);
+    return (this.#block ?? this.#writer.view()).subarray(start, end);
   }
 
   #resizeTable(rows: number): void {

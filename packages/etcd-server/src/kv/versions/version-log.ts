@@ -6,7 +6,7 @@
  */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/core/toolkit';
-import { type BlockStore, type Column, columns, Segment, segmentBytes, type VersionRun } from './segment.js';
+import { type Column, columns, Segment, segmentBytes, type VersionRun } from './segment.js';
 
 /** Position of a version. Valid until space is reclaimed, or for as long as the log is pinned. */
 export interface Position {
@@ -30,17 +30,12 @@ export class VersionLog {
   bytes = 0;
   /** Size of the kept versions that a compaction can discard. */
   historyBytes = 0;
-  readonly #blocks: BlockStore;
   /** No segment is empty, and all but the last one are sealed. */
   readonly #segments: Segment[] = [];
   /** Index of the first segment that was not examined since the last compaction. */
   #reclaimFrom = Number.POSITIVE_INFINITY;
   /** The compact revision at the start of each piece of work that has pinned the log, oldest first. */
   readonly #pins: number[] = [];
-
-  constructor(blocks: BlockStore) {
-    this.#blocks = blocks;
-  }
 
   /** Whether {@link reclaim} may find anything. */
   get mayReclaim(): boolean {
@@ -51,7 +46,7 @@ export class VersionLog {
   append(encoded: Uint8Array, revision: number): Position {
     let segment = this.#segments.at(-1);
     if (segment === undefined || !segment.hasRoomFor(encoded)) {
-      segment?.seal(this.#blocks);
+      segment?.seal();
       segment = segment === undefined ? new Segment(0) : new Segment(segmentBytes, segment.length + 1);
       this.#segments.push(segment);
     }
@@ -105,12 +100,9 @@ export class VersionLog {
 
   /** Returns the versions that are kept now, as a log that compacting and reclaiming do not change. */
   view(): LogView {
-    const view = new VersionLog(this.#blocks);
+    const view = new VersionLog();
     view.compactRevision = this.compactRevision;
-    for (const segment of this.#segments) {
-      segment.isShared = true;
-      view.#segments.push(segment);
-    }
+    for (const segment of this.#segments) view.#segments.push(segment);
     return view;
   }
 
@@ -129,7 +121,6 @@ export class VersionLog {
   freeze(): Iterable<VersionRun> {
     const { lastId, compactRevision } = this;
     const segments = this.#segments.slice();
-    for (const segment of segments) segment.isShared = true;
     return { [Symbol.iterator]: () => keptRuns(segments, lastId, compactRevision) };
   }
 
@@ -187,9 +178,8 @@ export class VersionLog {
         else if (segment.hasTombstones) onRemove({ segment, row });
       }
       bytes += segment.hasTombstones ? segment.bytes : keptBytes(segment);
-      if (this.#pins.length === 0) segment.release();
     }
-    if (merged.length > 0) merged.seal(this.#blocks);
+    if (merged.length > 0) merged.seal();
     this.#segments.splice(this.#reclaimFrom, sources.length, ...(merged.length > 0 ? [merged] : []));
     return bytes;
   }

@@ -14,7 +14,7 @@ import {
 } from '../key-value.js';
 import { hashOf } from '../store/state-digest.js';
 import { KeyTree } from './key-tree.js';
-import { type BlockStore, columns } from './segment.js';
+import { columns } from './segment.js';
 import { type LogView, type Position, VersionLog } from './version-log.js';
 
 // Ids are divided into spans of this length. A version's `skip` is the key's last version in an earlier span.
@@ -31,7 +31,7 @@ const scratch = new ByteWriter();
  * compacted meanwhile, the read must pin the log.
  */
 export class VersionedKeys {
-  readonly log: VersionLog;
+  readonly log = new VersionLog();
   /** Total size of the existing keys and their values in bytes. */
   bytes = 0;
   /** Sum of the hashes of the existing keys. The sum does not depend on the history. */
@@ -42,10 +42,6 @@ export class VersionedKeys {
   /** The keys whose latest version is not a tombstone. Only this class changes the tree. */
   readonly existing = new KeyTree();
   readonly #deleted = new KeyTree();
-
-  constructor(blocks: BlockStore) {
-    this.log = new VersionLog(blocks);
-  }
 
   /** Number of existing keys. */
   get size(): number {
