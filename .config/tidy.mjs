@@ -9,16 +9,15 @@ import { root, workspaces } from './pm.mjs';
 const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability', 'simulator', 'testing'];
 /** The state machine of the store is pure, unlike the rest of its package. */
 const pureFolder = 'packages/etcd-server/src/kv/';
-/** The helpers of core that perform I/O. They are only for packages that are not pure. */
+/** The shared helpers that perform I/O. They are only for packages that are not pure. */
 const usingTheProcess = ['emitWarning', 'printLine', 'loadCode', 'limitTask', 'tryDescriptors'];
 /** Exceptions for files and folders of pure packages, each with its reason. */
 const allowedInPure = {
   // Reference implementations of the storage and transport interfaces, which return promises.
   'packages/core/src/memory/': ['async', 'await', 'Promise'],
-  // Helpers of the runtime, the log and the transport, which share no other package.
-  'packages/core/src/promises.ts': ['Promise'],
-  'packages/core/src/host-process.ts': ['node:', 'async', 'await', 'Promise'],
-  'packages/core/src/limit-task.ts': ['async', 'await', 'Promise', 'setTimeout', 'globalThis'],
+  // Helpers of integrity, the balancer and the transport, which share no other package.
+  'packages/core/src/deferred.ts': ['Promise'],
+  'packages/core/src/output.ts': ['Promise'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
   'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
   // Draws the seed for callers that pass none.
@@ -125,7 +124,8 @@ function checkFile(file) {
   if (!mayOpenParts.some((place) => file.startsWith(place))) checkOpensNoParts(file, source);
   if (/'node:fs/.test(text) && !mayCreateSharedFiles.some((place) => file.startsWith(place)))
     checkFileModes(file, source);
-  if (/^packages\/node\/src\/(?!system\/)/.test(file)) checkUsesPlatform(file, source);
+  if (/^packages\/node\/src\/(?!system\/|tasks\/(limit-task|load-code))/.test(file))
+    checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
     if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkPurity(file, source);
@@ -251,7 +251,7 @@ function checkFileModes(file, source) {
       report(
         file,
         lineOf(source, node.getStart()),
-        `${name} needs a mode from ownerOnly of @synod/core/toolkit`,
+        `${name} needs a mode from ownerOnly of @synod/storage-wal`,
       );
     return true;
   });

@@ -99,8 +99,10 @@ export const withoutDocstrings: Plugin = {
  * Puts modules that are always loaded, and all that they import, into one output file. By itself, esbuild writes a file
  * for each combination of entry points that share code, and Node.js needs most of a millisecond for each. So every entry
  * point and every target of `import()` is made to import these modules.
+ *
+ * @param except - An entry point that must load without them.
  */
-export function inOneFile(...modules: readonly string[]): EsbuildPlugin {
+export function inOneFile(modules: readonly string[], except?: string): EsbuildPlugin {
   const imports = modules.map((path) => `import ${JSON.stringify(resolve(path))};`).join('');
   return {
     name: 'in-one-file',
@@ -108,6 +110,7 @@ export function inOneFile(...modules: readonly string[]): EsbuildPlugin {
       build.onResolve({ filter: /./ }, async ({ path, kind, resolveDir }) => {
         if (kind !== 'entry-point' && kind !== 'dynamic-import') return undefined;
         const found = await build.resolve(path, { kind: 'import-statement', resolveDir });
+        if (except !== undefined && found.path === resolve(except)) return undefined;
         return found.namespace === 'file' ? { path: found.path, suffix: '?entry' } : undefined;
       });
       build.onLoad({ filter: /./ }, ({ path, suffix }) => {

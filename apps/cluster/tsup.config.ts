@@ -59,7 +59,7 @@ export default [
     entry: ['src/server.ts'],
     // The two builds run at the same time.
     clean: ['!**/*.d.ts', ...Object.keys(singleFiles).map((name) => `!${name}.js`)],
-    esbuildPlugins: [lazyDependencies, inOneFile('src/server.ts')],
+    esbuildPlugins: [lazyDependencies, inOneFile(['src/server.ts'])],
     // The gateway serves the dashboard from this package, so that one installed package is all a user needs.
     onSuccess: () => cp(here('../dashboard/dist'), here('dist/dashboard'), { recursive: true }),
   },

@@ -9,5 +9,5 @@ export default library({
     'memory/index': 'src/memory/index.ts',
     'recording/index': 'src/recording/index.ts',
   },
-  esbuildPlugins: [inOneFile('src/index.ts', 'src/toolkit.ts')],
+  esbuildPlugins: [inOneFile(['src/index.ts', 'src/toolkit.ts'])],
 });

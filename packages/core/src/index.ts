@@ -68,7 +68,6 @@ export {
   createMembership,
   type Member,
   type Membership,
-  memberAddressLengthMax,
   membersMax,
   nextMembership,
   readMembership,

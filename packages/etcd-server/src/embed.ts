@@ -1,7 +1,7 @@
 /** A durable store inside the application's own processes. */
 
-import { limitTask, loadCode } from '@synod/core/toolkit';
 import type { CallOptions } from '@synod/node';
+import { limitTask, loadCode } from '@synod/node/internal/tasks';
 import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
 
 /**

@@ -1,10 +1,10 @@
 /** Composes etcd's services on one node, and runs their periodic work. */
 
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import type { EtcdServices } from '@synod/etcd-client/wire';
 import type { ClusterNode, NodeEvent, SettingOptions, StoreSettings } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
+import { sleep } from '@synod/node/internal/tasks';
 import { etcdError } from './errors.js';
 import type { KvResult, KvStateMachine } from './kv/index.js';
 import { ClusterMembers, type NamedMember } from './members/cluster-members.js';

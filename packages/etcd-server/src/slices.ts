@@ -1,7 +1,7 @@
 /** Runs long work in the time that each turn of the event loop has for clients, so that heartbeats are not delayed. */
 import type { Steps } from '@synod/core';
-import { isStepFull, nextStep } from '@synod/core/toolkit';
 import type { Scheduler } from '@synod/node';
+import { isStepFull, nextStep } from '@synod/node/internal/tasks';
 
 /** Options of {@link inSlices}. */
 export interface SliceOptions {

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { InvalidArgumentError, type Membership, type NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { limitTask, parseInteger, parseString, sleep } from '@synod/core/toolkit';
+import { parseInteger, parseString } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
 import { createClient } from '@synod/etcd-client/wire';
 import {
@@ -15,6 +15,7 @@ import {
   type StoreSettings,
 } from '@synod/node';
 import { checkEffects, parseSettings } from '@synod/node/internal';
+import { limitTask, sleep } from '@synod/node/internal/tasks';
 import type { OpenStore } from './etcd-server.js';
 import type { ClientPort } from './host/client-port.js';
 import { directChannel } from './host/direct-channel.js';

@@ -11,9 +11,10 @@ import type {
   MessageCodec,
 } from '@synod/core';
 import type { SharedLimits } from '@synod/core/engine-parts';
-import { loadCode, parseChoice } from '@synod/core/toolkit';
+import { parseChoice } from '@synod/core/toolkit';
 import type { MultiPaxosMessage } from '@synod/paxos';
 import type { RaftMessage } from '@synod/raft';
+import { loadCode } from './tasks/load-code.js';
 
 /** An engine's factory and message codec. */
 export interface EngineChoice<Message extends EngineMessage> {

@@ -1,6 +1,6 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
-export { processTable } from '@synod/storage-wal';
+export { ownerOnly, processTable } from '@synod/storage-wal';
 export { limitCall } from './calls/limit-wait.js';
 export { isOverLimit } from './calls/retries.js';
 export { epochsDiffer, recoveriesOf } from './identity/epoch.js';

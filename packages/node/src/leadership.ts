@@ -1,8 +1,8 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
 import { majority, type NodeId, type Term, votersOf } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import type { NodeLoop } from './loop/node-loop.js';
 import type { NodeTiming } from './node-options.js';
+import { sleep } from './tasks/sleep.js';
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;

@@ -1,14 +1,6 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
 import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/core';
-import {
-  limitTask,
-  onAbort,
-  parseArray,
-  parseFunction,
-  parseFunctions,
-  parseObject,
-  typedSystemError,
-} from '@synod/core/toolkit';
+import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
@@ -22,6 +14,8 @@ import { answerJoin, checkSender, joinCluster } from './members/joining.js';
 import { Probes } from './members/probes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { closePlatform } from './platform.js';
+import { limitTask } from './tasks/limit-task.js';
+import { typedSystemError } from './tasks/system-errors.js';
 import { PeerProblems } from './waiting-report.js';
 
 /**

@@ -10,8 +10,8 @@ import {
   type Random,
   type StateMachine,
 } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import { type ClusterNode, type NodeEvent, openNode, type Platform, Scheduler } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, type ThrowingCommands, WatchedStateMachine } from './applied-commands.js';
 import { checkingOrder } from './checked-storage.js';

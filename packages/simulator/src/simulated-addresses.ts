@@ -1,7 +1,7 @@
 /** Addresses on the simulated network: which nodes can connect, and the requests that nodes send to an address. */
 import type { NodeId } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import type { JoinRequest, MemberList, PeerNetwork } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 import type { Machine } from './machine.js';
 import { NoAnswerError } from './runtime-subject.js';
 import type { SimulatedNetwork } from './simulated-network.js';

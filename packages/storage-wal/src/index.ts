@@ -23,6 +23,7 @@
 export { processTable } from './disk/directory-lock.js';
 export { createDirectory, nodeFileSystem } from './disk/node-file-system.js';
 export { openWalDirectory, useWalDirectory } from './disk/open-wal-directory.js';
+export { ownerOnly } from './disk/owner-only.js';
 export { StorageLockedError, StorageLostError } from './errors.js';
 export { inspectWal } from './inspect/inspect-wal.js';
 export type * from './inspect/inspection.js';

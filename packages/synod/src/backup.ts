@@ -1,15 +1,9 @@
 /** Checks and restores the backups of `embed` and `open`, and recovers their quorum. The code is loaded at the first use. */
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import {
-  type LimitedTask,
-  limitTask,
-  loadCode,
-  parseChoice,
-  parseKnown,
-  typedSystemError,
-} from '@synod/core/toolkit';
+import { parseChoice, parseKnown } from '@synod/core/toolkit';
 import type { CallOptions } from '@synod/node';
 import type { CreatedCluster, NewCluster, Recovery } from '@synod/node/backup';
+import { type LimitedTask, limitTask, loadCode, typedSystemError } from '@synod/node/internal/tasks';
 
 type Backups = typeof import('@synod/node/backup');
 

@@ -1,8 +1,8 @@
 /** Opens the store for locks, leaders and configuration. Its code is loaded at the first call. */
 
-import { limitTask, loadCode } from '@synod/core/toolkit';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '@synod/etcd-server';
 import type { CallOptions } from '@synod/node';
+import { limitTask, loadCode } from '@synod/node/internal/tasks';
 
 const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/internal/embed'));
 

@@ -1,7 +1,7 @@
 /** Opens a node that uses the real disk and network. Its code is loaded at the first call. */
 
-import { limitTask, loadCode } from '@synod/core/toolkit';
 import type { CallOptions } from '@synod/node';
+import { limitTask, loadCode } from '@synod/node/internal/tasks';
 import type { Node } from './node/node.js';
 import type { OpenOptions } from './node/open-machine.js';
 

@@ -1,4 +1,5 @@
 /** The built package loads only the packages that the application uses. */
+import { readFileSync } from 'node:fs';
 import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, expect, it } from 'vitest';
 
@@ -27,9 +28,15 @@ async function loadedBy(code: string): Promise<string[]> {
   return [...new Set(Array.from(names, ([, ours, other]) => String(ours ?? other)))].sort();
 }
 
-it('a client loads no code of a node', async () => {
-  const loaded = await loadedBy(`await synod.connect('127.0.0.1:1').close();`);
-  expect(loaded).toEqual(['balancer', 'core', 'croner', 'etcd-client', 'synod']);
+it('a client loads no code of a node, only the helpers with which `open` and `embed` would load it', async () => {
+  const code = `await synod.connect('127.0.0.1:1').close();`;
+  expect(await loadedBy(code)).toEqual(['balancer', 'core', 'croner', 'etcd-client', 'node', 'synod']);
+  const urls = (await filesLoadedBy(code)).match(/^file:.*\/packages\/node\/dist\/.*/gm) ?? [];
+  // The build names each source file in a comment.
+  const folders = urls.flatMap(
+    (url) => readFileSync(new URL(url), 'utf8').match(/(?<=^\/\/ src\/)[^/\n]+/gm) ?? [],
+  );
+  expect([...new Set(folders)]).toEqual(['tasks']);
 });
 
 it('a machine does not load the store', async () => {

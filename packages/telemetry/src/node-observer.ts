@@ -1,8 +1,9 @@
 /** Observes one node: collects its events and measurements, and derives status, metrics and diagnosis from them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, type NodeId, SynodError } from '@synod/core';
-import { loadCode, parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
+import { parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
+import { loadCode } from '@synod/node/internal/tasks';
 import type { ExplainDocument, Finding, StopDocument } from './documents/explain-documents.js';
 import { describeNode, describeSettings, systemOf } from './documents/node-status.js';
 import type {

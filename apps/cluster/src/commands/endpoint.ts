@@ -2,8 +2,8 @@
 
 import type { IncomingMessage } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
-import { parseIntegerText } from '@synod/core/toolkit';
 import type { EtcdEndpoint } from '@synod/etcd-server/internal';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { type Command, Option } from 'commander';
 import { parseUrl } from '../addresses.js';
 import { RestClient, type RestResult } from '../api/rest-client.js';

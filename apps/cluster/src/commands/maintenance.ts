@@ -1,8 +1,8 @@
 /** `synod alarm`, `compact`, `log-level` and `resync`: maintenance of a running cluster. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseIntegerText } from '@synod/core/toolkit';
 import type { AlarmsDocument } from '@synod/etcd-server/internal/http';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { ResyncDocument } from '@synod/telemetry';
 import { type LogThreshold, logLevels } from '@synod/telemetry/internal';
 import { Argument, type Command } from 'commander';

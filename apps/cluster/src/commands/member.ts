@@ -1,5 +1,7 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
-import { parseIntegerText, parseNodeId } from '@synod/core/toolkit';
+
+import { parseNodeId } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';

@@ -1,7 +1,7 @@
 /** The log of `synod node` and `synod etcd`. */
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
-import { ownerOnly } from '@synod/core/toolkit';
+import { ownerOnly } from '@synod/storage-wal';
 import {
   describeCauses,
   type FeedEvent,

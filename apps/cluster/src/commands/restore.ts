@@ -1,8 +1,9 @@
 /** `synod restore`: creates a new cluster from a backup, from a snapshot of etcd, or from a running etcd. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseChoice, parseIntegerText, parseNodeId } from '@synod/core/toolkit';
+import { parseChoice, parseNodeId } from '@synod/core/toolkit';
 import { copyFromEtcd, isEtcdSnapshot, KvStateMachine, readEtcdSnapshot } from '@synod/etcd-server/internal';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { createCluster, type InitialState, type NewCluster, readBackupHeader } from '@synod/node/backup';
 import { applicationKind } from '@synod/node/internal';
 import type { Command } from 'commander';

@@ -1,6 +1,6 @@
 /** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseIntegerText } from '@synod/core/toolkit';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
 import { describeCauses, formatBytes, formatDuration } from '@synod/telemetry/internal';
 import type { Command } from 'commander';

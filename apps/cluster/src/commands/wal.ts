@@ -2,8 +2,8 @@
 
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { parseIntegerText } from '@synod/core/toolkit';
 import { MemberNames } from '@synod/etcd-server/internal';
+import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
 import {

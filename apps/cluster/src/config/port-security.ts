@@ -8,11 +8,10 @@ import { isIP } from 'node:net';
 import * as path from 'node:path';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
-import { ownerOnly } from '@synod/core/toolkit';
 import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { isLoopback } from '@synod/node/system';
-import { createDirectory } from '@synod/storage-wal';
+import { createDirectory, ownerOnly } from '@synod/storage-wal';
 import { describeCauses } from '@synod/telemetry/internal';
 
 import { isValidForHost } from '../security/peer-tls.js';

@@ -5,7 +5,6 @@
 
 import type { ServerResponse } from 'node:http';
 import type { NodeId } from '@synod/core';
-import { parseIntegerText } from '@synod/core/toolkit';
 import {
   checkHost,
   gatewayConnections,
@@ -17,6 +16,7 @@ import {
   HttpServer,
   json,
   metricsAnswer,
+  parseIntegerText,
   RestError,
   reachableHost,
   route,

@@ -7,8 +7,7 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseIntegerText } from '@synod/core/toolkit';
-import { RestError, urlOf } from '@synod/etcd-server/internal/http';
+import { parseIntegerText, RestError, urlOf } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { settingTable } from '@synod/node/internal';
 import { parseHostPort, type Scheme } from '../addresses.js';

@@ -3,7 +3,7 @@
  * enforces the quota, alarms, permissions and size limits, and forwards writes to the leader.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { parseChoice, parseInteger, parseIntegerText } from '@synod/core/toolkit';
+import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import {
   type Backend,
   type Compare,
@@ -28,6 +28,7 @@ import {
   type HttpRequest,
   type HttpRoute,
   json,
+  parseIntegerText,
   RestError,
   readTimeoutMs,
   route,

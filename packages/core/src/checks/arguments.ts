@@ -105,11 +105,6 @@ export function parseInteger(
   );
 }
 
-/** Like {@link parseInteger}, for the text of a command line or a request. The error quotes a text that is no number. */
-export function parseIntegerText(text: unknown, subject: string, least: number, most?: number): number {
-  return parseInteger(Number.isNaN(Number(text)) ? text : Number(text), subject, least, most);
-}
-
 /**
  * Checks that a value is a function.
  *

@@ -11,7 +11,7 @@ export * from './checkpoint.js';
 export * from './engine-state.js';
 export * from './engine-status.js';
 export { checkInput, field } from './inputs.js';
-export * from './lease.js';
+export { isBoundByLease, Lease, type LeaseHolder, leaseTicksLeft } from './lease.js';
 export {
   type EffectiveMembership,
   encodeMembership,
@@ -33,7 +33,19 @@ export {
 } from './options.js';
 export * from './outbox.js';
 export * from './read-barriers.js';
-export * from './repair.js';
-export * from './requests.js';
+export { explainRepair, type Repair } from './repair.js';
+export {
+  explainPassive,
+  readByLeader,
+  reasonNotLeader,
+  reasonToRefuseCommand,
+  receiveReadAnswer,
+  refuseExcessRead,
+  refuseProposal,
+  refuseRead,
+  refuseReplacedThrough,
+  resolveReplaced,
+  tickForwardedReads,
+} from './requests.js';
 export * from './start.js';
 export * from './transfer.js';

@@ -16,7 +16,7 @@ export interface Member {
   /** `voter` counts in quorums; `learner` receives the log but has no vote. */
   readonly role: 'voter' | 'learner';
   /**
-   * Address of the member, in the form that the application chooses: at most {@link memberAddressLengthMax} characters.
+   * Address of the member, in the form that the application chooses: at most 1000 characters.
    * Engines store it with the member and do not read it. Absent when the application keeps addresses elsewhere.
    */
   readonly address?: string;
@@ -36,7 +36,7 @@ export interface Membership {
 }
 
 /** Maximum number of characters of a {@link Member.address}. */
-export const memberAddressLengthMax = 1_000;
+const memberAddressLengthMax = 1_000;
 
 /** Maximum number of members of a group. */
 export const membersMax = 1023;

@@ -1,6 +1,7 @@
 /** Hashes and verifies the passwords of users. */
-import { addressKey, loadCode, onAbort } from '@synod/core/toolkit';
+import { addressKey, onAbort } from '@synod/core/toolkit';
 import { type Call, RpcError, status } from '@synod/etcd-client/wire';
+import { loadCode } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';
 import type { User } from './accounts.js';
 

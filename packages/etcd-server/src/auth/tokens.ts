@@ -21,9 +21,10 @@ import {
   verify,
 } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, loadCode, parseChoice } from '@synod/core/toolkit';
+import { describeThrown, parseChoice } from '@synod/core/toolkit';
 import { RpcError, status } from '@synod/etcd-client/wire';
 import type { JwtSettings } from '@synod/node';
+import { loadCode } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import { type Accounts, accountChanges, type TokenKey, type User } from './accounts.js';

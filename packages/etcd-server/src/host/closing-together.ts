@@ -2,9 +2,10 @@
  * Keeps the majority while all processes of an application shut down at once. The work under a lock needs the store until it
  * has ended, so a node whose own client is closed stays while the client of another is still closing.
  */
-import { sleep } from '@synod/core/toolkit';
+
 import type { CloseOptions } from '@synod/etcd-client';
 import type { ClusterNode } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 
 const method = 'etcd.isClosing';
 /** Times in milliseconds: the default limit of the wait, the pause between two questions, and the limit of one. */

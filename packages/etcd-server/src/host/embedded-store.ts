@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, loadCode, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
 import { type ClusterNode, parseUrls } from '@synod/node';
@@ -19,6 +19,7 @@ import {
   warnOfLowMemory,
   withAdvice,
 } from '@synod/node/internal';
+import { loadCode } from '@synod/node/internal/tasks';
 import { isLoopback } from '@synod/node/system';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';

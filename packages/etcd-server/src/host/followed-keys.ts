@@ -1,6 +1,6 @@
 /** Keeps a summary of each key with a prefix. It reads them once, in slices, and then only those that change. */
 import type { Steps } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { type Change, intervalOf, type KeyValue, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 import type { Backend } from '../services/backend.js';

@@ -1,7 +1,7 @@
 /** What a node tells operators about the locks, schedules and shares of its clients. Each query limits its work. */
 import type { Steps } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
 import { JobOverview, type JobsDocument } from '@synod/etcd-client/wire';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '../kv/index.js';
 
 /** A query stops after this many bytes. Each key and each lease counts as some more. */

@@ -1,5 +1,5 @@
 /** Loads the code of the client port on demand, because most embedded nodes have none. */
-import { loadCode } from '@synod/core/toolkit';
+import { loadCode } from '@synod/node/internal/tasks';
 import type { ClientPort } from './client-port.js';
 
 let portClass: typeof ClientPort | undefined;

@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
+import { sleep } from '@synod/node/internal/tasks';
 import { encodeControl } from '../kv/index.js';
 import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
 

@@ -6,10 +6,9 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ownerOnly } from '@synod/core/toolkit';
 import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/wire';
 import type { ClusterNode } from '@synod/node';
-import { processTable } from '@synod/node/internal';
+import { ownerOnly, processTable } from '@synod/node/internal';
 import type { ProcessLeases } from './process-leases.js';
 
 /** An id has a fixed bit, the number of the process, and a counter. It is less than those of `process-leases.ts`. */

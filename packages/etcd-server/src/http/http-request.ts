@@ -1,6 +1,6 @@
 /** An HTTP request as handlers see it, with a size limit for its body. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
-import { parseChoice, parseIntegerText } from '@synod/core/toolkit';
+import { parseChoice, parseInteger } from '@synod/core/toolkit';
 import { parseJson, RestError } from './rest-errors.js';
 
 /** The parts of a request's target. They are not decoded or normalized. */
@@ -174,4 +174,9 @@ function contentLengthOf(incoming: IncomingMessage): number {
 function bodyTooLarge({ bodyBytesMax }: BodyBudget): RestError {
   const message = `the body is too long: at most ${bodyBytesMax} bytes are allowed`;
   return new RestError({ code: 'BODY_TOO_LARGE', message });
+}
+
+/** Like `parseInteger`, for the text of a command line or a request. The error quotes a text that is no number. */
+export function parseIntegerText(text: unknown, subject: string, least: number, most?: number): number {
+  return parseInteger(Number.isNaN(Number(text)) ? text : Number(text), subject, least, most);
 }

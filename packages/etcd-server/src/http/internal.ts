@@ -8,7 +8,7 @@ export {
 export type { DownloadLimits } from './downloads.js';
 export { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-stream.js';
 export * from './http-limits.js';
-export { type HttpRequest, readTimeoutMs } from './http-request.js';
+export { type HttpRequest, parseIntegerText, readTimeoutMs } from './http-request.js';
 export { HttpServer } from './http-server.js';
 export { type ListenAddress, ListenError, reachableHost, urlOf } from './listeners.js';
 export * from './operator-routes.js';

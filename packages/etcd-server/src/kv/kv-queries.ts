@@ -1,6 +1,7 @@
 /** The reads of keys, history and leases from the local state of a store. */
 import { ByteReader, type Bytes, InvalidArgumentError, type LogIndex, type Steps } from '@synod/core';
-import { finishSteps, invariant, listOf, parseInteger } from '@synod/core/toolkit';
+import { invariant, parseInteger } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { encodeTransaction } from './commands/command.js';
 import { CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Lease } from './commands/control-command.js';
@@ -8,6 +9,7 @@ import { CommandRefusedError, type RangeResponse, type TransactionResult } from 
 import type { RangeRequest, Transaction } from './commands/transaction.js';
 import { bytesOf, isOneKey, type KeyText, keyOf, keyOfText, textOf } from './key-range.js';
 import { type ByteSource, type KeyValue, type RevisionChanges, readKeyValue } from './key-value.js';
+import { listOf } from './long-lists.js';
 import type { KeyValueStore } from './store/key-value-store.js';
 import { queryLockKeys } from './store/lock-keys.js';
 import { executeRange, readOneKey } from './store/range-query.js';

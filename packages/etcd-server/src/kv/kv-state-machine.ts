@@ -10,7 +10,8 @@ import {
   type Steps,
   SynodError,
 } from '@synod/core';
-import { CallbackGuard, finishSteps, invariant, parseInteger } from '@synod/core/toolkit';
+import { CallbackGuard, invariant, parseInteger } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
 import type { Alarm, ControlCommand } from './commands/control-command.js';

@@ -19,9 +19,9 @@
  * if the previous leader can still report it; see `lease-handover.ts`.
  */
 import { ByteReader, ByteWriter, type Clock, isSynodError } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import type { StoreSettings } from '@synod/node';
 import { ConflictError, NotLeaderError, NotReadyError, TimedOutError } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 import type { LeaseCheckpoint } from '../kv/commands/control-command.js';
 import { encodeControl } from '../kv/index.js';
 import { LargeMap } from '../kv/store/large-map.js';

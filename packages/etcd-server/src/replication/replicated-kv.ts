@@ -15,10 +15,10 @@
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import { frozenMessage } from '@synod/etcd-client/wire';
 import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { firstNumberAfter } from '@synod/node/internal';
+import { sleep } from '@synod/node/internal/tasks';
 import {
   CommandRefusedError,
   type ControlCommand,

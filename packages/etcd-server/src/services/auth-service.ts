@@ -1,5 +1,5 @@
 /** The service `Auth`: logins, and the management of users and roles. */
-import { listOf } from '@synod/core/toolkit';
+
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import {
@@ -14,6 +14,7 @@ import {
 } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';
 import { encodeControl } from '../kv/index.js';
+import { listOf } from '../kv/long-lists.js';
 import { oneStep } from '../slices.js';
 import type { Backend } from './backend.js';
 

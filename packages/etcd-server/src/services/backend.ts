@@ -1,9 +1,9 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
 import { isSynodError, type Steps } from '@synod/core';
-import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Call, Wire } from '@synod/etcd-client/wire';
 import { type Scheduler, type StoreSettings, WorkQueue } from '@synod/node';
+import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { type Alarm, CommandRefusedError, type KvResult, type KvStateMachine } from '../kv/index.js';

@@ -1,11 +1,11 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
 import type { Steps } from '@synod/core';
-import { listOf } from '@synod/core/toolkit';
 import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
 import { anyUser, type Rule } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import { encodeControl, keyText } from '../kv/index.js';
+import { listOf } from '../kv/long-lists.js';
 import type { LeaseExpiry } from '../replication/lease-expiry.js';
 import { oneStep, visitInSteps } from '../slices.js';
 import type { Backend } from './backend.js';

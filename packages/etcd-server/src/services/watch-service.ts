@@ -1,7 +1,6 @@
 /** The service `Watch`: authorizes watches, and schedules the streams that have to catch up. */
 
 import type { Steps } from '@synod/core';
-import { isStepFull, sleep } from '@synod/core/toolkit';
 import {
   type Call,
   type EtcdServices,
@@ -11,6 +10,7 @@ import {
   type Wire,
 } from '@synod/etcd-client/wire';
 import { memoryShare } from '@synod/node/internal';
+import { isStepFull, sleep } from '@synod/node/internal/tasks';
 import { etcdError, toEtcdError } from '../errors.js';
 import { intervalOf } from '../kv/index.js';
 import { inSlices, startSteps, visitInSlices } from '../slices.js';

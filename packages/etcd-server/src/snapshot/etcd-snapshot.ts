@@ -3,8 +3,9 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, type Steps, SynodError } from '@synod/core';
-import { describeThrown, isStepFull, sortInSteps } from '@synod/core/toolkit';
+import { describeThrown } from '@synod/core/toolkit';
 import { decode, encode } from '@synod/etcd-client/wire';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { systemScheduler } from '@synod/node/system';
 import {
   Accounts,
@@ -16,6 +17,7 @@ import {
   type User,
 } from '../auth/accounts.js';
 import { type KeyValue, type KvContents, KvStateMachine, keyText, type Lease } from '../kv/index.js';
+import { sortInSteps } from '../kv/long-lists.js';
 import { inSlices, visitInSteps } from '../slices.js';
 import {
   BboltReader,

@@ -3,9 +3,9 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { ownerOnly } from '@synod/core/toolkit';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
 import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
+import { ownerOnly } from '@synod/node/internal';
 import type { KeyValue, KvStateMachine } from '../kv/index.js';
 import { readEtcdSnapshot } from './etcd-snapshot.js';
 

@@ -4,7 +4,7 @@
  * does not affect them. Those that do not fit into it are read from the history.
  */
 import type { Steps } from '@synod/core';
-import { addWork, isStepFull, listOf, sortInSteps } from '@synod/core/toolkit';
+import { addWork, isStepFull } from '@synod/node/internal/tasks';
 import {
   type Change,
   type KeyInterval,
@@ -12,6 +12,7 @@ import {
   keyText,
   type RevisionChanges,
 } from '../kv/index.js';
+import { listOf, sortInSteps } from '../kv/long-lists.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 
 /** Receives the changes of an interval of keys. */

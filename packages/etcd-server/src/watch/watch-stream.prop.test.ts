@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import type { Steps } from '@synod/core';
-import { finishSteps, nextStep } from '@synod/core/toolkit';
 import type { Wire } from '@synod/etcd-client/wire';
+import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { encodeCompact, encodeDeleteRange, encodePut } from '../../test/kv/support/encoders.js';

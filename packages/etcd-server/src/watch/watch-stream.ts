@@ -6,10 +6,11 @@
  */
 
 import type { Steps } from '@synod/core';
-import { finishSteps, isStepFull, listOf } from '@synod/core/toolkit';
 import type { Sink, Wire } from '@synod/etcd-client/wire';
+import { finishSteps, isStepFull } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';
 import type { Change, KeyInterval, KvStateMachine } from '../kv/index.js';
+import { listOf } from '../kv/long-lists.js';
 import { LargeMap } from '../kv/store/large-map.js';
 import { type BufferBudget, type Holder, tooManyResponses } from '../wire/buffer-budget.js';
 import { type ChangeFeed, IntervalIndex, type Subscriber } from './change-feed.js';

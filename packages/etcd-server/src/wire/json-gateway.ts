@@ -3,9 +3,9 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
-import { finishSteps } from '@synod/core/toolkit';
 import { encodedSize, type Method, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 import { runInOrder } from '@synod/node/internal';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';
 import { encodeJsonInSteps, type Pieces } from './large-messages.js';
 import { type Callers, type CallHost, hostFor, type Route, ServerCall } from './server-call.js';

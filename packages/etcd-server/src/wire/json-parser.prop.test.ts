@@ -1,4 +1,4 @@
-import { finishSteps } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { parseJsonInSteps } from './json-parser.js';

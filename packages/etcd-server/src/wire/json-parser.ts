@@ -3,8 +3,8 @@
  * of field names, and rounds the lease ids that clients send as numbers.
  */
 import type { Steps } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
 import { tooManyOperations } from '@synod/etcd-client/wire';
+import { isStepFull } from '@synod/node/internal/tasks';
 
 /** `JSON.parse` is faster, and takes about a millisecond at most for a text of this length. */
 const shortLengthMax = 4096;

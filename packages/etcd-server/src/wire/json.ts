@@ -2,7 +2,6 @@
  * The JSON encoding of messages in etcd's gateway: base64 for bytes, strings for 64-bit integers, no default values.
  */
 import type { Steps } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
 import {
   type Field,
   isOmitted,
@@ -13,6 +12,7 @@ import {
   setField,
   tooManyOperations,
 } from '@synod/etcd-client/wire';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { parseJsonInSteps } from './json-parser.js';
 
 /**

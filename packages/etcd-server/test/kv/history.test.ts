@@ -1,7 +1,7 @@
 /** Long histories, the space that compactions free, and loading existing versions. */
 
 import { DecodeError } from '@synod/core';
-import { finishSteps } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { describe, expect, it, vi } from 'vitest';
 import { type KvContents, KvStateMachine } from '../../src/kv/index.js';
 import { columns } from '../../src/kv/versions/segment.js';

@@ -1,4 +1,4 @@
-import { finishSteps, nextStep } from '@synod/core/toolkit';
+import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import { expect, it } from 'vitest';
 import { keyText } from '../../src/kv/index.js';
 import { encodeGrantLease, encodeRevokeLease } from './support/encoders.js';

@@ -1,5 +1,5 @@
 /** What servers need besides keys: tags, listeners and queries. */
-import { finishSteps } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, it } from 'vitest';
 import { encodeTagged, type Transaction } from '../../src/kv/index.js';
 import {

@@ -1,6 +1,6 @@
 /** Commands and reads that take many steps, and what happens between their steps. */
 import type { Steps } from '@synod/core';
-import { finishSteps, nextStep } from '@synod/core/toolkit';
+import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import { expect, it } from 'vitest';
 import {
   type Change,

@@ -1,7 +1,6 @@
 /** The encodings of all messages, compared with the message classes of protobuf.js. */
 import { deepStrictEqual } from 'node:assert';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
-import { finishSteps } from '@synod/core/toolkit';
 import {
   decode,
   encode,
@@ -14,6 +13,7 @@ import {
   messageType,
   setField,
 } from '@synod/etcd-client/wire';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, test } from 'vitest';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from '../../src/wire/json.js';
 import { encodeFrameInSteps, encodeJsonInSteps, Pieces } from '../../src/wire/large-messages.js';

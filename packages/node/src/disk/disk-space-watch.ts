@@ -5,10 +5,10 @@
  * space again, normal operation resumes.
  */
 import type { StorageSpace } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import { sleep } from '../tasks/sleep.js';
 
 interface Loop extends LoopCore {
   readonly taker: SnapshotTaker;

@@ -5,9 +5,10 @@
  */
 
 import { isSynodError, type LogIndex, type Member, type Membership, nextMembership } from '@synod/core';
-import { sameMembership, sleep } from '@synod/core/toolkit';
+import { sameMembership } from '@synod/core/toolkit';
 import { TimedOutError } from '../errors.js';
 import type { NodeLoop } from '../loop/node-loop.js';
+import { sleep } from '../tasks/sleep.js';
 
 /** Interval at which to check whether the learners have caught up, in milliseconds. */
 const retryMs = 50;

@@ -3,11 +3,12 @@
  * The platform delivers the request, and checks that its sender has the cluster's credentials.
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, parseArray, parseChoice, parseNodeId, sleep } from '@synod/core/toolkit';
+import { describeThrown, parseArray, parseChoice, parseNodeId } from '@synod/core/toolkit';
 import { stoppedCodes } from '../calls/peer-calls.js';
 import type { ClusterNode } from '../cluster-node.js';
 import { epochRefusal } from '../identity/epoch.js';
 import type { NodeOptions } from '../node-options.js';
+import { sleep } from '../tasks/sleep.js';
 import type { AddressBook } from './address-book.js';
 import type { JoinRequest, MemberList, Probe, RequestSender } from './member-request.js';
 

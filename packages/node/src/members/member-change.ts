@@ -13,9 +13,9 @@ import {
   type PeerHello,
   votersOf,
 } from '@synod/core';
-import { sleep } from '@synod/core/toolkit';
 import { NotLeaderError, NotReadyError } from '../errors.js';
 import type { NodeLoop } from '../loop/node-loop.js';
+import { sleep } from '../tasks/sleep.js';
 import { changeMembershipWhenCaughtUp } from './gradual-change.js';
 import type { MemberPlan } from './member-plan.js';
 

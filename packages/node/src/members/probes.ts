@@ -8,12 +8,13 @@
  * - Nodes of different epochs both report it.
  */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { parseNodeId, sleep } from '@synod/core/toolkit';
+import { parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { NotLeaderError } from '../errors.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
 import { listOf } from '../identity/stored-identity.js';
 import type { NodeLoop } from '../loop/node-loop.js';
+import { sleep } from '../tasks/sleep.js';
 import { describeRemoval } from '../waiting-report.js';
 import type { AddressBook } from './address-book.js';
 import { parseUrls } from './addresses.js';

@@ -13,10 +13,11 @@ import {
   type Steps,
   type Term,
 } from '@synod/core';
-import { type CheckedStateMachine, type Deferred, deferred, invariant, nextStep } from '@synod/core/toolkit';
+import { type CheckedStateMachine, type Deferred, deferred, invariant } from '@synod/core/toolkit';
 import type { Proposals } from '../calls/proposals.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import { nextStep } from '../tasks/steps.js';
 import type { Divergence } from './divergence.js';
 import type { StateCheck } from './state-check.js';
 

@@ -1,10 +1,10 @@
 /** Rewrites the errors of a node so that their advice names settings as the caller spells them. */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { typedSystemError } from '@synod/core/toolkit';
 import { TransportListenError } from '@synod/transport-ws';
 import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
+import { typedSystemError } from '../tasks/system-errors.js';
 import { UnprotectedNodeError } from './system-platform.js';
 
 /** How a node was started. */

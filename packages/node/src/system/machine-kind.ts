@@ -2,7 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { ownerOnly } from '@synod/core/toolkit';
+import { ownerOnly } from '@synod/storage-wal';
 
 /** Kind of the key-value store, which the program `synod` runs. */
 export const storeKind = 'kv';

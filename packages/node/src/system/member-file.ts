@@ -2,9 +2,11 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId } from '@synod/core';
-import { isShortage, ownerOnly, parseObject, typedSystemError } from '@synod/core/toolkit';
+import { parseObject } from '@synod/core/toolkit';
+import { ownerOnly } from '@synod/storage-wal';
 import type { SavedMembers } from '../members/addresses.js';
 import { isMemberList } from '../members/member-request.js';
+import { isShortage, typedSystemError } from '../tasks/system-errors.js';
 
 const name = 'members.json';
 

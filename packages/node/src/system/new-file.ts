@@ -6,8 +6,8 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
-import { ownerOnly, parseString } from '@synod/core/toolkit';
-import { nodeFileSystem } from '@synod/storage-wal';
+import { parseString } from '@synod/core/toolkit';
+import { nodeFileSystem, ownerOnly } from '@synod/storage-wal';
 
 /** Suffix of the file name while a file is being written. */
 export const partialSuffix = '.partial';

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
-import { describeValue, limitTask, loadCode, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import { describeValue, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, processTable, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
@@ -19,6 +19,9 @@ import type { CallOptions } from '../calls/call-table.js';
 import type { ClusterNode } from '../cluster-node.js';
 import { parseAddress } from '../members/addresses.js';
 import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
+import { limitTask } from '../tasks/limit-task.js';
+import { loadCode } from '../tasks/load-code.js';
+import { typedSystemError } from '../tasks/system-errors.js';
 import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 import { claimDirectory } from './machine-kind.js';

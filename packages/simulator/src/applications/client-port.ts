@@ -1,6 +1,5 @@
 /** The server's end of simulated gRPC connections. Calls reach the real services, through the real codec. */
 import type { Socket } from 'node:net';
-import { sleep } from '@synod/core/toolkit';
 import {
   type Call,
   decode,
@@ -16,6 +15,7 @@ import {
   type Unary,
 } from '@synod/etcd-client/wire';
 import type { SimulatePort } from '@synod/etcd-server/internal';
+import { sleep } from '@synod/node/internal/tasks';
 import type { Machine } from '../machine.js';
 
 type Protocols = Parameters<SimulatePort>[0];

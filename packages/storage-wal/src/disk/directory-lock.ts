@@ -22,8 +22,8 @@ import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ownerOnly } from '@synod/core/toolkit';
 import { hasCode, StorageLockedError } from '../errors.js';
+import { ownerOnly } from './owner-only.js';
 
 /** Time between two renewals of a lock, in milliseconds. */
 const renewEveryMs = 1000;

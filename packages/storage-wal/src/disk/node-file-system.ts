@@ -11,8 +11,9 @@ import {
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
-import { ownerOnly, parseString } from '@synod/core/toolkit';
+import { parseString } from '@synod/core/toolkit';
 import { hasCode, lacksDescriptors } from '../errors.js';
+import { ownerOnly } from './owner-only.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
 const descriptorWaitMs = 30_000;

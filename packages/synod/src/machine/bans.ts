@@ -10,9 +10,10 @@ import { constants, writeSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '@synod/core';
-import { ownerOnly, sleep } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/internal';
+import { sleep } from '@synod/node/internal/tasks';
+import { ownerOnly } from '@synod/storage-wal';
 
 /** A call, or a firing of a timer, that has stopped a leader. */
 export interface Ban {

@@ -6,9 +6,10 @@
 import { AsyncResource, executionAsyncId } from 'node:async_hooks';
 import v8 from 'node:v8';
 import { type Context, createContext, runInContext } from 'node:vm';
-import { describeThrown, tryDescriptors } from '@synod/core/toolkit';
+import { describeThrown } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { freeMemory, warn } from '@synod/node/internal';
+import { tryDescriptors } from '@synod/node/internal/tasks';
 import { resetEncoder } from '../state/codec.js';
 import { Transaction } from '../state/transaction.js';
 import { withoutExit } from './run-handler.js';

@@ -7,8 +7,9 @@
  * briefly after an election, so that clients can renew their locks (as etcd extends leases when a leader is elected).
  */
 import { AsyncResource } from 'node:async_hooks';
-import { describeThrown, onAbort, sleep } from '@synod/core/toolkit';
+import { describeThrown, onAbort } from '@synod/core/toolkit';
 import type { ClusterNode, Platform } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 import type { EvaluatorParts } from '../machine/evaluator.js';
 import type { Stamp } from '../machine/requests.js';
 import type { LeaderTask } from './node.js';

@@ -1,7 +1,7 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import { AsyncResource } from 'node:async_hooks';
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
-import { deferred, loadCode, onAbort, parseFunction } from '@synod/core/toolkit';
+import { deferred, onAbort, parseFunction } from '@synod/core/toolkit';
 import { parseCloseOptions } from '@synod/etcd-client/wire';
 import type { ApplicationNode, Members, MonitoringOptions } from '@synod/etcd-server/http';
 import {
@@ -16,6 +16,7 @@ import {
   openNode,
 } from '@synod/node';
 import { closePlatform, limitCall, warn, withAdvice } from '@synod/node/internal';
+import { loadCode } from '@synod/node/internal/tasks';
 import { ClientServer, type ServeOptions } from '../clients/client-server.js';
 import { HandlerGuard } from '../machine/handler-guard.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';

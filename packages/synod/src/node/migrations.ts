@@ -4,9 +4,10 @@
  * for a while, and the node takes the leadership back to propose its result. No other node tries while that process may
  * still hang or be down, so a faulty migration stops one node at a time.
  */
-import { describeThrown, sleep } from '@synod/core/toolkit';
+import { describeThrown } from '@synod/core/toolkit';
 import type { ClusterNode } from '@synod/node';
 import { warn } from '@synod/node/internal';
+import { sleep } from '@synod/node/internal/tasks';
 import { encodeBody } from '../machine/log-format.js';
 import type { MachineState } from '../machine/machine-state.js';
 import type { Request } from '../machine/requests.js';

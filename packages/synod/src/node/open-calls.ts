@@ -6,9 +6,10 @@
  */
 
 import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
-import { onAbort, sleep } from '@synod/core/toolkit';
+import { onAbort } from '@synod/core/toolkit';
 import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { isOverLimit } from '@synod/node/internal';
+import { sleep } from '@synod/node/internal/tasks';
 import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { errorOf, type Outcome } from '../machine/outcome.js';

@@ -1,7 +1,8 @@
 /** Evaluates the requests that reach the leader in their order, and keeps several of the resulting entries in flight. */
 import { isSynodError, type LogIndex, StorageFullError, SynodError } from '@synod/core';
-import { type Deferred, deferred, describeThrown, sleep } from '@synod/core/toolkit';
+import { type Deferred, deferred, describeThrown } from '@synod/core/toolkit';
 import { type ClusterNode, NotLeaderError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { sleep } from '@synod/node/internal/tasks';
 import { type Evaluation, Evaluator, type EvaluatorParts } from '../machine/evaluator.js';
 import { sliceMs } from '../machine/handler-guard.js';
 import { type Entry, encodeEntry } from '../machine/log-format.js';

@@ -9,7 +9,7 @@ import net from 'node:net';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError } from '@synod/core';
-import { loadCode } from '@synod/core/toolkit';
+import { loadCode } from '@synod/node/internal/tasks';
 import { connect, embed, machine, open, verifyBackup } from 'synod';
 
 const [directory, scenario, argument] = process.argv.slice(2);

@@ -12,9 +12,10 @@ import {
   wrapEngine,
 } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
-import { describeValue, isShortage, parseInteger, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import { describeValue, parseInteger, parseKnown } from '@synod/core/toolkit';
 import type { EngineChoice, NodeTiming } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
+import { isShortage, typedSystemError } from '@synod/node/internal/tasks';
 import { describeCauses } from '../events/causes.js';
 import { type Advice, adviceFor } from '../explain/advice.js';
 import {

@@ -9,7 +9,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { Incarnation, NodeId } from '@synod/core';
-import { ownerOnly } from '@synod/core/toolkit';
+import { ownerOnly } from '@synod/node/internal';
 
 /** Where and how much a node records. */
 export interface RecordOptions {

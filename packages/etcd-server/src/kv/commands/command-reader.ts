@@ -3,7 +3,7 @@
  * machine converts each decoding error to a refusal code, so an invalid command has the same result on every node.
  */
 import { ByteReader, DecodeError } from '@synod/core';
-import { finishSteps } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { readLease } from '../key-value.js';
 import { kvLimits } from '../limits.js';
 import {

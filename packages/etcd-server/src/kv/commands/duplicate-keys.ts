@@ -4,7 +4,7 @@
  * Deletions may overlap. Takes O(n log n) for each level of nesting.
  */
 import type { Steps } from '@synod/core';
-import { addWork, isStepFull } from '@synod/core/toolkit';
+import { addWork, isStepFull } from '@synod/node/internal/tasks';
 import { contains, intervalOf, type KeyInterval } from '../key-range.js';
 import type { Operation, Transaction } from './transaction.js';
 

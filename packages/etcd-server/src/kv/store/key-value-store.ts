@@ -3,7 +3,8 @@
  * so it cannot fail halfway. It runs in steps, and readers see its changes only once it has increased the revision.
  */
 import type { Steps } from '@synod/core';
-import { isStepFull, unreachable } from '@synod/core/toolkit';
+import { unreachable } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import type { Alarm, ControlCommand, MetadataEntry } from '../commands/control-command.js';
 import type { RefusalCode } from '../commands/refusal.js';
 import type { TransactionResult } from '../commands/result.js';

@@ -5,7 +5,7 @@
  * collide and make every lookup linear. It hashes other strings with a seed that is random for each process, except
  * that the hash of a string of more than 16,383 characters is its length. Limit the length or the number of those.
  */
-import { listOf } from '@synod/core/toolkit';
+import { listOf } from '../long-lists.js';
 
 /** A key that V8 hashes with its seed. */
 export type SeededKey = string & { readonly isSeeded: true };

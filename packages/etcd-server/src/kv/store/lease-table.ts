@@ -1,6 +1,7 @@
 /** Leases and their keys. The store has no clock: a server measures the time and proposes the revocation. */
 import type { Steps } from '@synod/core';
-import { invariant, isStepFull } from '@synod/core/toolkit';
+import { invariant } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import type { Lease, LeaseCheckpoint } from '../commands/control-command.js';
 import { type KeyText, successorOf } from '../key-range.js';
 import { KeyTree } from '../versions/key-tree.js';

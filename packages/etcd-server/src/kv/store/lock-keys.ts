@@ -1,10 +1,11 @@
 /** Finds the holders and waiters of a lock by their leases, so that data under the lock's name costs nothing. */
 import type { Steps } from '@synod/core';
-import { isStepFull, sortInSteps } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
 import { intervalOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
+import { sortInSteps } from '../long-lists.js';
 import type { KeyValueStore } from './key-value-store.js';
 import { matchesFilter, withoutValue } from './range-query.js';
 

@@ -1,10 +1,11 @@
 /** Executes range requests like etcd (RangeRequest): selects the range, then filters, sorts and applies the limit. */
 import { compareBytes, type Steps } from '@synod/core';
-import { addWork, listOf, sortInSteps } from '@synod/core/toolkit';
+import { addWork } from '@synod/node/internal/tasks';
 import type { RangeResponse } from '../commands/result.js';
 import type { RangeRequest, RangeSort } from '../commands/transaction.js';
 import { intervalOf, isOneKey, successorOf, textOf } from '../key-range.js';
 import type { KeyValue } from '../key-value.js';
+import { listOf, sortInSteps } from '../long-lists.js';
 import type { Position } from '../versions/version-log.js';
 import { isLarge, sizeAt, type VersionedKeys, versionAt } from '../versions/versioned-keys.js';
 

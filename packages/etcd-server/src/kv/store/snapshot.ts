@@ -17,7 +17,7 @@ import {
   type Fingerprint,
   type Steps,
 } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { readKeyValue } from '../key-value.js';
 import { kvLimits } from '../limits.js';
 import { type VersionRun, versionRecordKind, versionsOf } from '../versions/segment.js';

@@ -1,6 +1,6 @@
 /** Builds a store from existing versions, for snapshots and migrations. The input is not trusted. */
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
-import { finishSteps } from '@synod/core/toolkit';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { decodeCommand } from '../commands/command-reader.js';
 import { type Alarm, type ControlCommand, encodeControl, type Lease } from '../commands/control-command.js';
 import { type KeyText, textOf } from '../key-range.js';

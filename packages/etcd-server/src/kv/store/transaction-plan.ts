@@ -4,7 +4,7 @@
  */
 
 import { compareBytes, type Steps } from '@synod/core';
-import { addWork, isStepFull } from '@synod/core/toolkit';
+import { addWork, isStepFull } from '@synod/node/internal/tasks';
 import type { RefusalCode } from '../commands/refusal.js';
 import type {
   Compare,

@@ -1,6 +1,7 @@
 /** Executes the operations of a planned transaction, in steps. */
 import type { Bytes, Steps } from '@synod/core';
-import { invariant, isStepFull } from '@synod/core/toolkit';
+import { invariant } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import type {
   DeleteRangeResponse,
   OperationResponse,

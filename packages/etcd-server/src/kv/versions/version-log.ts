@@ -5,7 +5,7 @@
  * space at different times, so no result may depend on how much has been reclaimed.
  */
 import type { Steps } from '@synod/core';
-import { isStepFull } from '@synod/core/toolkit';
+import { isStepFull } from '@synod/node/internal/tasks';
 import { type Column, columns, Segment, segmentBytes, type VersionRun } from './segment.js';
 
 /** Position of a version. Valid until space is reclaimed, or for as long as the log is pinned. */

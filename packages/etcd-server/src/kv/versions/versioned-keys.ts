@@ -3,7 +3,8 @@
  * before it. Deleted keys have their own tree, so that they do not slow down reads of the current revision.
  */
 import { ByteReader, ByteWriter, type Steps } from '@synod/core';
-import { addWork, invariant, isStepFull, listOf } from '@synod/core/toolkit';
+import { invariant } from '@synod/core/toolkit';
+import { addWork, isStepFull } from '@synod/node/internal/tasks';
 import { type KeyInterval, type KeyText, keyOfText, textOf } from '../key-range.js';
 import {
   type Change,
@@ -12,6 +13,7 @@ import {
   readKeyValue,
   writeKeyValue,
 } from '../key-value.js';
+import { listOf } from '../long-lists.js';
 import { hashOf } from '../store/state-digest.js';
 import { KeyTree } from './key-tree.js';
 import { columns } from './segment.js';

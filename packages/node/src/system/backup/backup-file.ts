@@ -1,9 +1,10 @@
 /** Reads and writes backup files. */
 import * as fs from 'node:fs/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { limitTask, parseFunctions, parseString } from '@synod/core/toolkit';
+import { parseFunctions, parseString } from '@synod/core/toolkit';
 import type { CallOptions } from '../../calls/call-table.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
+import { limitTask } from '../../tasks/limit-task.js';
 import { checkKind } from '../machine-kind.js';
 import { writeNewFile } from '../new-file.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';

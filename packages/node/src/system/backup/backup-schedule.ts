@@ -6,7 +6,8 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeThrown, ownerOnly } from '@synod/core/toolkit';
+import { describeThrown } from '@synod/core/toolkit';
+import { ownerOnly } from '@synod/storage-wal';
 import type { ClusterNode } from '../../cluster-node.js';
 import type { BackupEvent, BackupSchedule } from '../../platform.js';
 import { partialSuffix } from '../new-file.js';

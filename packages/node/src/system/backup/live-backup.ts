@@ -1,10 +1,11 @@
 /** Takes a backup of a running node. */
 import { SynodError } from '@synod/core';
-import { parseFunctions, parseKnown, typedSystemError } from '@synod/core/toolkit';
+import { parseFunctions, parseKnown } from '@synod/core/toolkit';
 import type { CallOptions } from '../../calls/call-table.js';
 import { limitCall } from '../../calls/limit-wait.js';
 import type { ClusterNode } from '../../cluster-node.js';
 import type { CapturedState } from '../../state/backup-hooks.js';
+import { typedSystemError } from '../../tasks/system-errors.js';
 import { checkAbsent } from '../new-file.js';
 import { writeBackupFile } from './backup-file.js';
 import { type Backup, type BackupSummary, backupBytes } from './backup-format.js';

@@ -18,19 +18,18 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
+import { parseArray, parseChoice, parseKnown, parseNodeId, parseString } from '@synod/core/toolkit';
 import {
-  limitTask,
+  createDirectory,
+  openWalDirectory,
   ownerOnly,
-  parseArray,
-  parseChoice,
-  parseKnown,
-  parseNodeId,
-  parseString,
-} from '@synod/core/toolkit';
-import { createDirectory, openWalDirectory, useWalDirectory, type WalStorage } from '@synod/storage-wal';
+  useWalDirectory,
+  type WalStorage,
+} from '@synod/storage-wal';
 import type { CallOptions } from '../../calls/call-table.js';
 import { seededEpochMark } from '../../identity/epoch.js';
 import type { RestorableMachine } from '../../state/backup-hooks.js';
+import { limitTask } from '../../tasks/limit-task.js';
 import { writeMachineKind } from '../machine-kind.js';
 import { checkAbsent, exists, syncDirectory } from '../new-file.js';
 import { readBackup } from './backup-file.js';

@@ -20,11 +20,12 @@ import {
   type StateMachine,
   SynodError,
 } from '@synod/core';
-import { CheckedStateMachine, limitTask, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
+import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import type { CallOptions } from '../../calls/call-table.js';
 import { SnapshotStore } from '../../snapshots/snapshot-store.js';
 import type { BackupHooks } from '../../state/backup-hooks.js';
+import { limitTask } from '../../tasks/limit-task.js';
 import { checkKind, readMachineKind } from '../machine-kind.js';
 import { readMemberFile, writeMemberFile } from '../member-file.js';
 import { exists } from '../new-file.js';

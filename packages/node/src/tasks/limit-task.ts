@@ -1,12 +1,13 @@
-/**
- * Gives a start or a recovery a time limit and an abort signal. The time for importing the other packages counts too,
- * so this code is in the package that is loaded first.
- */
-import { type AbortSource, onAbort } from './abort-listeners.js';
-import { checkSignal, parseKnown, parseNumber } from './checks/arguments.js';
-import { type Clock, timerDelayMsMax } from './contracts/clock.js';
-import { type Effect, InvalidArgumentError, SynodError } from './errors.js';
-import { deferred } from './promises.js';
+/** Gives a start or a recovery a time limit and an abort signal. */
+import { type Clock, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
+import {
+  checkSignal,
+  deferred,
+  onAbort,
+  parseKnown,
+  parseNumber,
+  timerDelayMsMax,
+} from '@synod/core/toolkit';
 
 /** Describes the work of {@link limitTask}. */
 export interface LimitedTask {
@@ -22,20 +23,10 @@ export interface LimitedTask {
   readonly clock?: Pick<Clock, 'after'>;
 }
 
-/** `AbortSignal`, which this package's types lack. */
-export type TaskSignal =
-  typeof globalThis extends Record<'AbortSignal', Record<'prototype', infer Signal>>
-    ? Signal
-    : AbortSource & Record<'aborted' | 'reason', unknown>;
-
-declare const AbortController: new () => { readonly signal: TaskSignal; abort(reason: unknown): void };
-declare function setTimeout(callback: () => void, delayMs: number): unknown;
-declare function clearTimeout(timer: unknown): void;
-
 /** Time after its limit in which a task can release what it holds, or still succeed, in milliseconds. */
 const graceMs = 100;
 const limitNames = ['timeoutMs', 'signal'];
-const taskSignals = new WeakSet<TaskSignal>();
+const taskSignals = new WeakSet<AbortSignal>();
 /** The tasks that have outlasted their limits and still run, by directory. */
 const abandoned = new Map<string | undefined, Promise<unknown>>();
 
@@ -47,8 +38,8 @@ const abandoned = new Map<string | undefined, Promise<unknown>>();
  */
 export async function limitTask<Value>(
   { what, effect = 'unknown', options, directory = options?.directory, clock = { after } }: LimitedTask,
-  limits: { readonly timeoutMs?: number | undefined; readonly signal?: TaskSignal | undefined } = {},
-  work: (signal: TaskSignal) => Promise<Value>,
+  limits: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+  work: (signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
   for (const name of limitNames)
     if (name in Object(options))

@@ -1,6 +1,4 @@
-/** Promises for the packages around the engines: those that are settled from outside, and delays. */
-import { type AbortSource, onAbort } from './abort-listeners.js';
-import type { Clock } from './contracts/clock.js';
+/** Promises that are settled from outside. */
 
 /** A promise with the functions that settle it. */
 export interface Deferred<Value> {
@@ -20,25 +18,4 @@ export function deferred<Value = void>(): Deferred<Value> {
   });
   promise.catch(() => undefined);
   return { promise, resolve: settle.resolve, reject: settle.reject };
-}
-
-/**
- * Resolves after a delay on a clock, or as soon as a signal is aborted. Never rejects.
- *
- * @param delayMs - Milliseconds from now, at least 0.
- */
-export function sleep(
-  clock: Clock,
-  delayMs: number,
-  signal?: AbortSource & { readonly aborted: boolean },
-): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      cancel();
-      ignoreSignal();
-      resolve();
-    };
-    const ignoreSignal = onAbort(signal, end);
-    const cancel = clock.after(signal?.aborted === true ? 0 : delayMs, end);
-  });
 }

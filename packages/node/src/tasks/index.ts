@@ -1,0 +1,10 @@
+/**
+ * Time limits, delays, work in steps, and loading code on demand. This entry point loads nothing else of the node, so a
+ * product can use it to load the rest within a time limit. Not a public interface: it can change in any release.
+ */
+
+export { type LimitedTask, limitTask } from './limit-task.js';
+export { loadCode, tryDescriptors } from './load-code.js';
+export { sleep } from './sleep.js';
+export { addWork, finishSteps, isStepFull, nextStep } from './steps.js';
+export { isShortage, typedSystemError } from './system-errors.js';

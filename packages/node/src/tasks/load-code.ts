@@ -1,0 +1,44 @@
+/** Loads code on demand, without lasting harm if the process has no file descriptors left. */
+import { SynodError } from '@synod/core';
+import { isShortage, typedSystemError } from './system-errors.js';
+
+const loaded = new Set<string>();
+
+/**
+ * Runs a dynamic import only while file descriptors are free, because Node.js never repeats an import that has failed.
+ *
+ * @param what - Names the code. Once it is loaded, later calls with this name need no descriptors. Two packages must
+ * not share a name, because each has to find the code by itself.
+ * @param descriptors - How many files the import may open at once.
+ * @throws SynodError `SYSTEM_REFUSED`, which is retryable unless the descriptors ran out during the import.
+ */
+export async function loadCode<Module>(
+  what: string,
+  load: () => Promise<Module>,
+  descriptors = 32,
+): Promise<Module> {
+  const error = loaded.has(what) ? undefined : tryDescriptors(descriptors);
+  if (isShortage(error)) throw typedSystemError(error, what);
+  const module = await load().catch((cause: unknown) => {
+    // Node.js reports a package as missing if it cannot open its package.json.
+    if (!isShortage(cause) && !isShortage(tryDescriptors(descriptors))) throw cause;
+    const message = `${what} cannot be loaded (${Object(cause).message}): raise ulimit -n and restart the process, because Node.js remembers a failed import`;
+    throw new SynodError({ code: 'SYSTEM_REFUSED', message, cause });
+  });
+  loaded.add(what);
+  return module;
+}
+
+/** Opens a path, by default the null device, several times at once and closes it again. Returns the error, if any. */
+export function tryDescriptors(count: number, path?: string): unknown {
+  if (typeof process !== 'object' || process.getBuiltinModule === undefined || count === 0) return undefined;
+  try {
+    const fs = process.getBuiltinModule('node:fs');
+    const file = fs.openSync(path ?? (process.platform === 'win32' ? '\\\\.\\nul' : '/dev/null'), 'r');
+    const error = tryDescriptors(count - 1, path);
+    fs.closeSync(file);
+    return error;
+  } catch (error) {
+    return error;
+  }
+}

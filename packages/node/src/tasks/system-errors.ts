@@ -1,0 +1,31 @@
+/** Turns errors of the operating system into typed errors. */
+import { type Effect, isSynodError, SynodError } from '@synod/core';
+
+/** Returns whether the operating system has refused a call for lack of file descriptors or memory. */
+export function isShortage(error: unknown): boolean {
+  return ['EMFILE', 'ENFILE', 'ENOMEM'].includes(Object(error).code);
+}
+
+/**
+ * Converts an error of the operating system to a SynodError: `INVALID_ARGUMENT` for a path that is wrong or forbidden, and
+ * otherwise `SYSTEM_REFUSED`. Other errors are returned unchanged.
+ *
+ * @param subject - What could not be used.
+ * @param effect - Whether the failed operation may have changed something.
+ */
+export function typedSystemError<Thrown>(
+  cause: Thrown,
+  subject: string,
+  effect: Effect = 'none',
+): Thrown | SynodError {
+  const { code, message: reason } = Object(cause);
+  if (isSynodError(cause) || !/^(E[A-Z]+|ERR_ACCESS_DENIED)$/.test(code)) return cause;
+  const problem = `${subject} cannot be used (${reason})`;
+  if (/^(E(EXIST|NOTDIR|ISDIR|NOENT|ACCES|PERM|ROFS|LOOP|NAMETOOLONG)|ERR_ACCESS_DENIED)$/.test(code)) {
+    const message = `${problem}: use a directory that this user can write to`;
+    return new SynodError({ code: 'INVALID_ARGUMENT', message, effect, cause });
+  }
+  const advice = isShortage(cause) ? 'raise the limits of the process, such as ulimit -n' : 'check the disk';
+  const message = `${problem}: try again, or ${advice}`;
+  return new SynodError({ code: 'SYSTEM_REFUSED', message, effect, retryable: true, cause });
+}
