@@ -78,6 +78,9 @@ const mayOpenParts = [
 /** Clocks, timers and random sources that the node must take from its platform, so that a run can be repeated. */
 const platformSources =
   /^(Date|performance|process|crypto|globalThis|set(Timeout|Interval|Immediate)|system(Clock|Defer)|Math\.random|AbortSignal\.timeout|node:(timers|crypto|perf_hooks|process).*)$/;
+/** The places in the node that work with the real system, or before there is a platform. */
+const usesTheSystem =
+  /src\/(application|backup|certificates|directory|flood-control|process|system)\/|tasks\/(limit-task|load-code|system-clock)/;
 /** Functions of `node:fs` that can create a file or a directory. `mkdtemp` needs no mode, and copies would keep theirs. */
 const fileCreators =
   /^((fs|promises)\.)?(mkdir|writeFile|appendFile|createWriteStream|open|copyFile|cp)(Sync)?$/;
@@ -124,8 +127,7 @@ function checkFile(file) {
   if (!mayOpenParts.some((place) => file.startsWith(place))) checkOpensNoParts(file, source);
   if (/'node:fs/.test(text) && !mayCreateSharedFiles.some((place) => file.startsWith(place)))
     checkFileModes(file, source);
-  if (/^packages\/node\/src\/(?!system\/|tasks\/(limit-task|load-code))/.test(file))
-    checkUsesPlatform(file, source);
+  if (file.startsWith('packages/node/src/') && !usesTheSystem.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
     if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkPurity(file, source);

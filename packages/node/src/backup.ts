@@ -12,7 +12,7 @@
  * @module backup
  */
 
-export { type Chunks, readBackup, readBackupHeader, writeBackupFile } from './system/backup/backup-file.js';
+export { type Chunks, readBackup, readBackupHeader, writeBackupFile } from './backup/backup-file.js';
 export {
   type Backup,
   BackupDamagedError,
@@ -20,8 +20,8 @@ export {
   type BackupSummary,
   type BackupTrailer,
   backupBytes,
-} from './system/backup/backup-format.js';
-export { saveBackup, takeBackup } from './system/backup/live-backup.js';
+} from './backup/backup-format.js';
+export { saveBackup, takeBackup } from './backup/live-backup.js';
 export {
   type CreatedCluster,
   createCluster,
@@ -30,5 +30,5 @@ export {
   type RestoreOptions,
   restore,
   seedNode,
-} from './system/backup/new-cluster.js';
-export { type Recovery, type RecoveryOptions, recoverQuorum } from './system/backup/quorum-recovery.js';
+} from './backup/new-cluster.js';
+export { type Recovery, type RecoveryOptions, recoverQuorum } from './backup/quorum-recovery.js';

@@ -20,19 +20,19 @@ import type { PeerCalls } from './calls/peer-calls.js';
 import type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
 import { Retries } from './calls/retries.js';
-import { NotLeaderError, type StateDivergedError } from './errors.js';
-import type { NodeEvent } from './events.js';
-import { EarlyElections, handOver } from './leadership.js';
+import type { NodeUrls } from './contracts/addresses.js';
+import { NotLeaderError, type StateDivergedError } from './contracts/errors.js';
+import type { NodeEvent } from './contracts/events.js';
+import type { Platform } from './contracts/platform.js';
+import type { AddressBook } from './identity/address-book.js';
 import type { NodeLoop, NodeState } from './loop/node-loop.js';
-import type { AddressBook } from './members/address-book.js';
-import type { NodeUrls } from './members/addresses.js';
+import { EarlyElections, handOver } from './members/leadership.js';
 import { MemberService } from './members/member-service.js';
 import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
-import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './node-status.js';
-import type { Platform } from './platform.js';
 import type { NodeSettings } from './settings/settings.js';
-import { guarded } from './system/listener-warning.js';
-import { describeWaiting, type PeerProblems, waitingReport } from './waiting-report.js';
+import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './status/node-status.js';
+import { describeWaiting, type PeerProblems, waitingReport } from './status/waiting-report.js';
+import { guarded } from './tasks/listener-warning.js';
 
 /** Options of {@link ClusterNode.close}. */
 export interface CloseOptions {

@@ -11,8 +11,22 @@ export type { CallOptions } from './calls/call-table.js';
 export type { PeerCallHandler, PeerCalls } from './calls/peer-calls.js';
 export type { Applied, ChangeOptions, ProposeOptions, SubmitOptions } from './calls/proposals.js';
 export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
+export type {
+  CertificateEvent,
+  Certificates,
+  CertificatesInUse,
+  FileSource,
+  TlsMaterial,
+} from './certificates/certificates-in-use.js';
 export type { CloseOptions, ClusterNode } from './cluster-node.js';
-export { type EngineChoice, loadEngine } from './engines.js';
+export {
+  type KnownMembers,
+  type NodeUrls,
+  parseAddress,
+  parseUrls,
+  type SavedMembers,
+} from './contracts/addresses.js';
+export type { BackupHooks, CapturedState, RestorableMachine } from './contracts/backup-hooks.js';
 export {
   AbortedError,
   ClosedError,
@@ -30,19 +44,8 @@ export {
   ReplicaFailedError,
   StateDivergedError,
   TimedOutError,
-} from './errors.js';
-export type { NodeEvent, RuntimeEvent, WaitingEvent } from './events.js';
-export type { AdmissionStatus } from './identity/admission.js';
-export type { PeerMismatch } from './identity/peer-identities.js';
-export type { NodeLimits } from './limits.js';
-export type { NodeState } from './loop/node-loop.js';
-export {
-  type KnownMembers,
-  type NodeUrls,
-  parseAddress,
-  parseUrls,
-  type SavedMembers,
-} from './members/addresses.js';
+} from './contracts/errors.js';
+export type { NodeEvent, RuntimeEvent, WaitingEvent } from './contracts/events.js';
 export {
   type ClusterMember,
   isMemberList,
@@ -52,11 +55,7 @@ export {
   type Probe,
   parseMemberRequest,
   type RequestSender,
-} from './members/member-request.js';
-export type { MemberOptions, MemberService } from './members/member-service.js';
-export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
-export type { NodeCounters, NodeStatus } from './node-status.js';
-export { openNode } from './open-node.js';
+} from './contracts/member-request.js';
 export type {
   BackupEvent,
   BackupSchedule,
@@ -64,9 +63,16 @@ export type {
   PeerNetwork,
   Platform,
   PlatformEvent,
-} from './platform.js';
-export { memoryPlatform } from './platform.js';
-export { Scheduler, WorkQueue } from './scheduler.js';
+} from './contracts/platform.js';
+export { memoryPlatform } from './contracts/platform.js';
+export type { AdmissionStatus } from './identity/admission.js';
+export type { PeerMismatch } from './identity/peer-identities.js';
+export type { NodeState } from './loop/node-loop.js';
+export type { MemberOptions, MemberService } from './members/member-service.js';
+export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
+export { openNode } from './open-node.js';
+export { type EngineChoice, loadEngine } from './settings/engines.js';
+export type { NodeLimits } from './settings/limits.js';
 export type {
   BaseSettings,
   JwtSettings,
@@ -84,12 +90,6 @@ export type {
   StoreSettings,
 } from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
-export type { BackupHooks, CapturedState, RestorableMachine } from './state/backup-hooks.js';
-export type {
-  CertificateEvent,
-  Certificates,
-  CertificatesInUse,
-  FileSource,
-  TlsMaterial,
-} from './system/certificates-in-use.js';
-export { systemClock, systemDefer } from './system/system-clock.js';
+export type { NodeCounters, NodeStatus } from './status/node-status.js';
+export { Scheduler, WorkQueue } from './tasks/scheduler.js';
+export { systemClock, systemDefer } from './tasks/system-clock.js';

@@ -1,29 +1,17 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
 export { ownerOnly, processTable } from '@synod/storage-wal';
+export { type NodeCaller, withAdvice } from './application/advice.js';
+export { applicationOptionNames, prepareApplicationNode } from './application/application-node.js';
+export { simulated, simulatedParts } from './application/simulated-parts.js';
+export { firstNumberAfter } from './backup/first-number.js';
 export { limitCall } from './calls/limit-wait.js';
 export { isOverLimit } from './calls/retries.js';
-export { epochsDiffer, recoveriesOf } from './identity/epoch.js';
-export { timingOf } from './node-options.js';
-export { closePlatform } from './platform.js';
-export {
-  checkEffects,
-  kebabCase,
-  parseSettings,
-  pickSettings,
-  type SettingScopes,
-  settingTable,
-  spellSetting,
-} from './settings/settings.js';
-export { type NodeCaller, withAdvice } from './system/advice.js';
-export { AnonymousConnections } from './system/anonymous-connections.js';
-export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
-export { firstNumberAfter } from './system/backup/first-number.js';
-export * from './system/certificates-in-use.js';
-export { guarded } from './system/listener-warning.js';
-export { applicationKind, describeKind, readMachineKind, storeKind } from './system/machine-kind.js';
-export { checkAbsent, exists, syncDirectory, writeNewFile } from './system/new-file.js';
-export { warn, warnOfLowMemory } from './system/node-warnings.js';
+export * from './certificates/certificates-in-use.js';
+export { closePlatform } from './contracts/platform.js';
+export { applicationKind, describeKind, readMachineKind, storeKind } from './directory/machine-kind.js';
+export { checkAbsent, exists, syncDirectory, writeNewFile } from './directory/new-file.js';
+export { AnonymousConnections } from './flood-control/anonymous-connections.js';
 export {
   anonymousScheduler,
   anonymousTurn,
@@ -34,7 +22,10 @@ export {
   schedulerOf,
   spendCredit,
   tcpOf,
-} from './system/paced-input.js';
+} from './flood-control/paced-input.js';
+export { epochsDiffer, recoveriesOf } from './identity/epoch.js';
+export { timingOf } from './node-options.js';
+export { warn, warnOfLowMemory } from './process/node-warnings.js';
 export {
   descriptorLimit,
   freeMemory,
@@ -42,6 +33,15 @@ export {
   memoryLimit,
   memoryShare,
   memoryUsage,
-} from './system/process-memory.js';
-export { simulated, simulatedParts } from './system/simulated-parts.js';
-export { formatBytes, formatDuration } from './system/units.js';
+} from './process/process-memory.js';
+export { formatBytes, formatDuration } from './process/units.js';
+export {
+  checkEffects,
+  kebabCase,
+  parseSettings,
+  pickSettings,
+  type SettingScopes,
+  settingTable,
+  spellSetting,
+} from './settings/settings.js';
+export { guarded } from './tasks/listener-warning.js';

@@ -11,13 +11,13 @@ import type {
 import { InvalidArgumentError } from '@synod/core';
 import { parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import type { PeerCalls } from './calls/peer-calls.js';
-import type { EngineChoice } from './engines.js';
-import type { NodeEvent } from './events.js';
-import type { NodeLimits } from './limits.js';
-import { type KnownMembers, type NodeUrls, parseAddress } from './members/addresses.js';
-import type { Platform } from './platform.js';
+import { type KnownMembers, type NodeUrls, parseAddress } from './contracts/addresses.js';
+import type { BackupHooks } from './contracts/backup-hooks.js';
+import type { NodeEvent } from './contracts/events.js';
+import type { Platform } from './contracts/platform.js';
+import type { EngineChoice } from './settings/engines.js';
+import type { NodeLimits } from './settings/limits.js';
 import { type NodeSettings, parseSettings, type SettingOptions } from './settings/settings.js';
-import type { BackupHooks } from './state/backup-hooks.js';
 
 /** Timing of the consensus engine, derived from the settings `electionTimeoutMs` and `heartbeatMs`. */
 export interface NodeTiming {

@@ -4,19 +4,19 @@ import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from 
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
-import { loadEngine } from './engines.js';
-import { EventStream } from './events.js';
+import { EventStream } from './contracts/events.js';
+import { closePlatform } from './contracts/platform.js';
+import { AddressBook } from './identity/address-book.js';
 import { listOf } from './identity/stored-identity.js';
+import { answerJoin, checkSender, joinCluster } from './joining/joining.js';
+import { Probes } from './joining/probes.js';
 import { NodeLoop } from './loop/node-loop.js';
 import { recoverNode } from './loop/recovery.js';
-import { AddressBook } from './members/address-book.js';
-import { answerJoin, checkSender, joinCluster } from './members/joining.js';
-import { Probes } from './members/probes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
-import { closePlatform } from './platform.js';
+import { loadEngine } from './settings/engines.js';
+import { PeerProblems } from './status/waiting-report.js';
 import { limitTask } from './tasks/limit-task.js';
 import { typedSystemError } from './tasks/system-errors.js';
-import { PeerProblems } from './waiting-report.js';
 
 /**
  * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as

@@ -4,9 +4,9 @@
  * @module system
  */
 
-export type { ApplicationOptions } from './system/application-node.js';
-export { type ClearMarkOptions, clearMark } from './system/clear-mark.js';
+export type { ApplicationOptions } from './application/application-node.js';
+export { type ClearMarkOptions, clearMark } from './directory/clear-mark.js';
+export { readMemberFile, writeMemberFile } from './directory/member-file.js';
+export { systemScheduler } from './flood-control/paced-input.js';
 export { describeCluster, type PeerCredentials } from './system/join-route.js';
-export { readMemberFile, writeMemberFile } from './system/member-file.js';
-export { systemScheduler } from './system/paced-input.js';
 export * from './system/system-platform.js';

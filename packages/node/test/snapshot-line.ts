@@ -11,13 +11,13 @@ import {
   type Transport,
 } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import { type Limits, resolveLimits } from '../src/limits.js';
+import { systemScheduler } from '../src/flood-control/paced-input.js';
 import type { NodeLoop } from '../src/loop/node-loop.js';
+import { type Limits, resolveLimits } from '../src/settings/limits.js';
 import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../src/snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../src/snapshots/snapshot-store.js';
-import { systemScheduler } from '../src/system/paced-input.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
 
 const membership = createMembership(['a', 'b']);

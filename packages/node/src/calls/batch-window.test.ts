@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { systemClock, systemDefer } from '../system/system-clock.js';
+import { systemClock, systemDefer } from '../tasks/system-clock.js';
 import { BatchWindow } from './batch-window.js';
 
 let window: BatchWindow;

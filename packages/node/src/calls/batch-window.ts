@@ -2,7 +2,7 @@
  * Makes concurrent requests share rounds of the consensus protocol, in the manner of Nagle's algorithm (RFC 896). A
  * round costs several system calls on every node, whether it carries one request or a hundred.
  */
-import type { Platform } from '../platform.js';
+import type { Platform } from '../contracts/platform.js';
 
 /** Requests start immediately while fewer than this many are in flight. */
 const busyFrom = 4;

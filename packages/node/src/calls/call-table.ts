@@ -4,7 +4,7 @@
  */
 import { type Clock, InvalidArgumentError, type SynodError } from '@synod/core';
 import { checkSignal, describeValue, onAbort, parseKnown } from '@synod/core/toolkit';
-import { AbortedError, TimedOutError } from '../errors.js';
+import { AbortedError, TimedOutError } from '../contracts/errors.js';
 
 /** Time limit and abort signal of a call. */
 export interface CallOptions {

@@ -1,7 +1,7 @@
 /** The calls that wait for a leader, or for another leader. */
 import { type Clock, type NodeId, type Refusal, SynodError } from '@synod/core';
-import { refusalError } from '../errors.js';
-import type { Limits } from '../limits.js';
+import { refusalError } from '../contracts/errors.js';
+import type { Limits } from '../settings/limits.js';
 import { type CallOptions, CallTable, endError } from './call-table.js';
 
 interface LeaderCall {

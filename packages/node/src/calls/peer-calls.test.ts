@@ -1,7 +1,7 @@
 import { ByteReader, Random, SynodError, type Transport } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { expect, it } from 'vitest';
-import type { Platform } from '../platform.js';
+import type { Platform } from '../contracts/platform.js';
 import { PeerCalls } from './peer-calls.js';
 
 /** Nodes whose payloads the test delivers by hand. */

@@ -21,9 +21,9 @@ import {
   parseString,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
-import { OverloadedError } from '../errors.js';
+import { OverloadedError } from '../contracts/errors.js';
+import type { Platform } from '../contracts/platform.js';
 import { payloadKinds } from '../loop/payloads.js';
-import type { Platform } from '../platform.js';
 import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 

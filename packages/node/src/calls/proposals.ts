@@ -23,7 +23,6 @@ import {
   type Term,
 } from '@synod/core';
 import { BytePool, entryBytes, invariant, parseBytes, parseInteger } from '@synod/core/toolkit';
-import { hasReserveFor } from '../disk/disk-space-watch.js';
 import {
   AbortedError,
   OutcomeUnknownError,
@@ -31,8 +30,9 @@ import {
   ReplicaFailedError,
   refusalError,
   TimedOutError,
-} from '../errors.js';
-import type { Limits } from '../limits.js';
+} from '../contracts/errors.js';
+import { hasReserveFor } from '../loop/disk-space-watch.js';
+import type { Limits } from '../settings/limits.js';
 import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
 
 /** Options of {@link ClusterNode.submit}. */

@@ -21,8 +21,8 @@ import {
   type SynodError,
 } from '@synod/core';
 import { describeAsyncValue, parseChoice, parseFunction } from '@synod/core/toolkit';
-import { OverloadedError, refusalError } from '../errors.js';
-import type { Limits } from '../limits.js';
+import { OverloadedError, refusalError } from '../contracts/errors.js';
+import type { Limits } from '../settings/limits.js';
 import { type CallOptions, CallTable, checkCall, endError } from './call-table.js';
 
 /** Options of {@link ClusterNode.read}. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { NotLeaderError } from '../errors.js';
-import { Scheduler } from '../scheduler.js';
+import { NotLeaderError } from '../contracts/errors.js';
+import { Scheduler } from '../tasks/scheduler.js';
 import { Retries } from './retries.js';
 
 const requests = 5000;

@@ -7,9 +7,9 @@ import {
   OverloadedError,
   StateDivergedError,
   TimedOutError,
-} from '../errors.js';
-import type { Platform } from '../platform.js';
-import { WorkQueue } from '../scheduler.js';
+} from '../contracts/errors.js';
+import type { Platform } from '../contracts/platform.js';
+import { WorkQueue } from '../tasks/scheduler.js';
 
 const delayMsMax = 40;
 /** Pause while the node is not admitted, in milliseconds. Its admission and its first leader end the pause earlier. */

@@ -13,9 +13,9 @@ import {
   votersOf,
 } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
+import { DataLostError, IncarnationLostError } from '../contracts/errors.js';
 import type { Marks } from '../disk/marks.js';
 import { isStorageFull } from '../disk/marks.js';
-import { DataLostError, IncarnationLostError } from '../errors.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
 import { completeEpoch, foundedEpoch } from './epoch.js';

@@ -5,7 +5,7 @@
  */
 import type { HelloRefusal, NodeId, PeerHello } from '@synod/core';
 import type { Marks } from '../disk/marks.js';
-import type { AddressBook } from '../members/address-book.js';
+import type { AddressBook } from './address-book.js';
 
 const markName = 'peer-addresses';
 

@@ -7,7 +7,7 @@ import {
   type StateMachine,
 } from '@synod/core';
 import { describeValue, entryBytes } from '@synod/core/toolkit';
-import type { Limits } from '../limits.js';
+import type { Limits } from '../settings/limits.js';
 
 /** Settings by name. */
 export type SharedSettings = Readonly<Record<string, string>>;

@@ -15,8 +15,8 @@ import {
   type RecoveredState,
   type StateMachine,
 } from '@synod/core';
-import { IdentityMismatchError, PeersMismatchError } from '../errors.js';
-import type { Platform } from '../platform.js';
+import { IdentityMismatchError, PeersMismatchError } from '../contracts/errors.js';
+import type { Platform } from '../contracts/platform.js';
 import { foundedEpoch, seededEpochMark } from './epoch.js';
 import { settingText } from './shared-settings.js';
 

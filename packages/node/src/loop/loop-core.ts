@@ -12,10 +12,10 @@ import type {
   SnapshotMeta,
   Transport,
 } from '@synod/core';
-import type { StateDivergedError } from '../errors.js';
-import type { EventStream } from '../events.js';
-import type { Limits } from '../limits.js';
-import type { Platform } from '../platform.js';
+import type { StateDivergedError } from '../contracts/errors.js';
+import type { EventStream } from '../contracts/events.js';
+import type { Platform } from '../contracts/platform.js';
+import type { Limits } from '../settings/limits.js';
 
 /** Implemented by `NodeLoop`. */
 export interface LoopCore {

@@ -12,7 +12,6 @@ import {
 } from '@synod/core';
 import { CheckedStateMachine } from '@synod/core/toolkit';
 import type { PeerCalls } from '../calls/peer-calls.js';
-import type { EngineChoice } from '../engines.js';
 import { recordedLoss } from '../identity/incarnations.js';
 import { type SharedSettings, sharedSettings, sharedSizes } from '../identity/shared-settings.js';
 import {
@@ -24,8 +23,9 @@ import {
   nodeIdentityOf,
   ticksToWait,
 } from '../identity/stored-identity.js';
-import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../limits.js';
 import { idleTicksOf, type NodeOptions, type TimedSettings } from '../node-options.js';
+import type { EngineChoice } from '../settings/engines.js';
+import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../settings/limits.js';
 import type { SnapshotInterval } from '../snapshots/snapshot-taker.js';
 import { digestOf } from '../state/state-check.js';
 

@@ -6,7 +6,7 @@
 
 import { isSynodError, type LogIndex, type Member, type Membership, nextMembership } from '@synod/core';
 import { sameMembership } from '@synod/core/toolkit';
-import { TimedOutError } from '../errors.js';
+import { TimedOutError } from '../contracts/errors.js';
 import type { NodeLoop } from '../loop/node-loop.js';
 import { sleep } from '../tasks/sleep.js';
 

@@ -13,7 +13,7 @@ import {
   type PeerHello,
   votersOf,
 } from '@synod/core';
-import { NotLeaderError, NotReadyError } from '../errors.js';
+import { NotLeaderError, NotReadyError } from '../contracts/errors.js';
 import type { NodeLoop } from '../loop/node-loop.js';
 import { sleep } from '../tasks/sleep.js';
 import { changeMembershipWhenCaughtUp } from './gradual-change.js';

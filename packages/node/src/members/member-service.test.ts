@@ -1,8 +1,8 @@
 import { StorageFullError } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { memoryPlatform } from '../contracts/platform.js';
 import { openNode } from '../open-node.js';
-import { memoryPlatform } from '../platform.js';
 
 it('promotes a learner although one voter has no disk space to record it', async () => {
   const founders = ['n1', 'n2', 'n3'];

@@ -16,12 +16,8 @@ import { parseArray, parseInteger, parseKnown, parseNodeId } from '@synod/core/t
 import { checkCall } from '../calls/call-table.js';
 import { limitWait } from '../calls/limit-wait.js';
 import type { Retries } from '../calls/retries.js';
-import { ConflictError, NotLeaderError, NotReadyError } from '../errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
-import type { AddressBook } from './address-book.js';
-import { memberFields, parseUrls, readAddress, writeAddress } from './addresses.js';
-import { changeMembers } from './member-change.js';
-import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
+import { memberFields, parseUrls, readAddress, writeAddress } from '../contracts/addresses.js';
+import { ConflictError, NotLeaderError, NotReadyError } from '../contracts/errors.js';
 import {
   type ClusterMember,
   type Fields,
@@ -29,7 +25,11 @@ import {
   type MemberList,
   type MemberRequest,
   parseMemberRequest,
-} from './member-request.js';
+} from '../contracts/member-request.js';
+import type { AddressBook } from '../identity/address-book.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import { changeMembers } from './member-change.js';
+import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
 
 /** Options of a change of members. */
 export interface MemberOptions {

@@ -4,7 +4,7 @@
  */
 import type { LogIndex, NodeStorage, SnapshotMeta, SnapshotWriter } from '@synod/core';
 import { type CheckedStateMachine, invariant } from '@synod/core/toolkit';
-import type { Scheduler } from '../scheduler.js';
+import type { Scheduler } from '../tasks/scheduler.js';
 
 /** Number of bytes to read at a time when the state machine is restored. */
 const restoreChunkBytes = 256 * 1024;

@@ -10,7 +10,7 @@ import {
   type SnapshotWriter,
 } from '@synod/core';
 import type { CheckedStateMachine } from '@synod/core/toolkit';
-import { OverloadedError } from '../errors.js';
+import { OverloadedError } from '../contracts/errors.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotStore } from './snapshot-store.js';
 

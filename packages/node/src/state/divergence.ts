@@ -6,8 +6,8 @@
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
 import type { Proposals } from '../calls/proposals.js';
 import type { Reads } from '../calls/reads.js';
+import { StateDivergedError } from '../contracts/errors.js';
 import type { Marks } from '../disk/marks.js';
-import { StateDivergedError } from '../errors.js';
 import type { LoopCore } from '../loop/loop-core.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 

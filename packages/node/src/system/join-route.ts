@@ -9,9 +9,9 @@ import { request as requestHttps } from 'node:https';
 import { isNodeId, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { describeThrown, onAbort, parseKnown, parseObject } from '@synod/core/toolkit';
 import type { Pem, TransportTls } from '@synod/transport-ws';
-import { parseAddress } from '../members/addresses.js';
-import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../members/member-request.js';
-import { loadTls } from './certificates-in-use.js';
+import { loadTls } from '../certificates/certificates-in-use.js';
+import { parseAddress } from '../contracts/addresses.js';
+import { type Fields, isMemberList, type JoinRequest, type MemberList } from '../contracts/member-request.js';
 
 /** Token and certificates with which nodes authenticate each other. */
 export interface PeerCredentials {

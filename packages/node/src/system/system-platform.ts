@@ -16,19 +16,31 @@ import {
   type WebSocketTransport,
 } from '@synod/transport-ws';
 import type { CallOptions } from '../calls/call-table.js';
+import { CertificatesInUse, loadTls } from '../certificates/certificates-in-use.js';
 import type { ClusterNode } from '../cluster-node.js';
-import { parseAddress } from '../members/addresses.js';
-import type { BackupEvent, BackupSchedule, PeerNetwork, Platform, PlatformEvent } from '../platform.js';
+import { parseAddress } from '../contracts/addresses.js';
+import type {
+  BackupEvent,
+  BackupSchedule,
+  PeerNetwork,
+  Platform,
+  PlatformEvent,
+} from '../contracts/platform.js';
+import { claimDirectory } from '../directory/machine-kind.js';
+import { readMemberFile, writeMemberFile } from '../directory/member-file.js';
+import {
+  endPacing,
+  paceInput,
+  runInOrder,
+  setAnonymous,
+  systemScheduler,
+} from '../flood-control/paced-input.js';
+import { processMemory } from '../process/process-memory.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { loadCode } from '../tasks/load-code.js';
+import { systemClock, systemDefer } from '../tasks/system-clock.js';
 import { typedSystemError } from '../tasks/system-errors.js';
-import { CertificatesInUse, loadTls } from './certificates-in-use.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
-import { claimDirectory } from './machine-kind.js';
-import { readMemberFile, writeMemberFile } from './member-file.js';
-import { endPacing, paceInput, runInOrder, setAnonymous, systemScheduler } from './paced-input.js';
-import { processMemory } from './process-memory.js';
-import { systemClock, systemDefer } from './system-clock.js';
 
 /** Options of {@link openSystemPlatform}. */
 export interface SystemPlatformOptions extends PeerCredentials {
@@ -227,7 +239,7 @@ function backupSchedule(emit: (event: BackupEvent) => void): BackupSchedule {
     async start(node: ClusterNode<unknown>, directory) {
       const { runBackups } = await loadCode(
         'backupDirectory',
-        () => import('./backup/backup-schedule.js'),
+        () => import('../backup/backup-schedule.js'),
         8,
       );
       void runBackups(node, resolve(directory), schedule, emit);

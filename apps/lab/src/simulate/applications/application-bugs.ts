@@ -109,7 +109,7 @@ const bugs: readonly PlantedBug[] = [
     },
   ),
   inStore('ready-without-progress', 'stays ready while its disk hangs (once in Synod)', {
-    file: 'node/node-status.ts',
+    file: 'node/status/node-status.ts',
     from: 'loop.isRunning ? loop.progress.describe() : undefined',
     to: 'undefined',
   }),

@@ -34,12 +34,12 @@ const bugs: readonly PlantedBug[] = [
     to: 'const signal = options?.signal; if (this.#hasCaughtUp) return Promise.resolve();',
   }),
   inNode('close-without-handover', 'closes a leader without transferring the leadership', {
-    file: 'node/leadership.ts',
+    file: 'node/members/leadership.ts',
     from: 'return others.length >= majority(voters.length);',
     to: 'return false;',
   }),
   inNode('no-early-election', 'waits for the election timeout although the leader has died', {
-    file: 'node/leadership.ts',
+    file: 'node/members/leadership.ts',
     from: 'if (peer !== this.#loop.leader) return;',
     to: 'return;',
   }),
@@ -49,12 +49,12 @@ const bugs: readonly PlantedBug[] = [
     to: 'void 0;',
   }),
   inNode('members-not-saved', 'saves the members without their addresses', {
-    file: 'node/members/address-book.ts',
+    file: 'node/identity/address-book.ts',
     from: '({ id, ...memberFields(this.of(id)) })',
     to: '({ id })',
   }),
   inNode('move-not-announced', 'does not tell the cluster its new address', {
-    file: 'node/members/address-book.ts',
+    file: 'node/identity/address-book.ts',
     from: 'return peer !== own.peer || client !== own.client;',
     to: 'return false;',
   }),
@@ -67,7 +67,7 @@ const bugs: readonly PlantedBug[] = [
     'introduction-ignored',
     'does not connect to a leader that joined or moved while the node was away (once in Synod)',
     {
-      file: 'node/members/probes.ts',
+      file: 'node/joining/probes.ts',
       from: 'this.#addresses.introduce(id, parseUrls(urls, id));',
       to: 'void 0;',
     },

@@ -113,7 +113,7 @@ const bugs: readonly PlantedBug[] = [
     to: 'resolve(answerOf(query));\n        } catch (error) {\n          throw error;',
   }),
   inNode('free-space-not-checked', 'does not notice that a full disk has space again', {
-    file: 'node/disk/disk-space-watch.ts',
+    file: 'node/loop/disk-space-watch.ts',
     from: 'this.#retry(space).catch((cause: unknown) => loop.failWith(cause));',
     to: '',
   }),

@@ -1,0 +1,168 @@
+/**
+ * Recovery from the permanent loss of a majority, for both engines. One remaining node applies its whole log, and stores
+ * the result as a snapshot in which it is the only member. This breaks the rule that a majority makes every decision, so
+ * it begins a new epoch.
+ */
+import * as path from 'node:path';
+import {
+  ByteReader,
+  createMembership,
+  type Entry,
+  InvalidArgumentError,
+  type LogPosition,
+  logStart,
+  MajorityQuorum,
+  type Membership,
+  type NodeId,
+  nextMembership,
+  type RecoveredState,
+  readMembership,
+  type StateMachine,
+  SynodError,
+} from '@synod/core';
+import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
+import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import type { CallOptions } from '../calls/call-table.js';
+import type { BackupHooks } from '../contracts/backup-hooks.js';
+import { checkKind, readMachineKind } from '../directory/machine-kind.js';
+import { readMemberFile, writeMemberFile } from '../directory/member-file.js';
+import { exists } from '../directory/new-file.js';
+import { systemScheduler } from '../flood-control/paced-input.js';
+import { SnapshotStore } from '../snapshots/snapshot-store.js';
+import { limitTask } from '../tasks/limit-task.js';
+import { firstNumberAfter } from './first-number.js';
+import { storeSnapshot } from './new-cluster.js';
+import { nextEpoch } from './new-epoch.js';
+
+/** Options of {@link recoverQuorum}. */
+export interface RecoveryOptions {
+  /** Data directory of the node that continues. It must be stopped. */
+  readonly directory: string;
+  /** A new, empty state machine, like the one that the node runs. Without it, nothing is changed. */
+  readonly machine?: (StateMachine<unknown> & BackupHooks) | undefined;
+  /** All nodes that still have their data. The recovery is refused if they are a quorum. Default: only this node. */
+  readonly survivors?: readonly NodeId[] | undefined;
+}
+
+/** What the node had before a recovery. */
+export interface Recovery {
+  /** Id of the node. */
+  readonly id: NodeId;
+  /** The members, as far as it knows. */
+  readonly before: Membership;
+  /** The last entry that it can apply. Among several survivors, choose the highest term, and then the highest index. */
+  readonly logEnd: LogPosition;
+  /** Damage of its disk that was not repaired, if any. The log may then lack more than it would otherwise. */
+  readonly damage?: string | undefined;
+}
+
+/**
+ * Makes one node the only member of a new epoch, after a majority of its cluster was lost permanently. Start it with its
+ * usual options afterwards, and let other nodes join with empty directories. If the call is interrupted, repeat it.
+ *
+ * **It can lose acknowledged commands**: those that only other nodes have stored. The commands at the end of this node's
+ * log take effect, even if they were never acknowledged.
+ *
+ * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum; a
+ * SynodError `STATE_DIVERGED` when the state of the node is known to be wrong; and the errors of `openWalDirectory`.
+ */
+export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptions): Promise<Recovery> {
+  const { directory } = parseKnown(options, 'options', ['directory', 'machine', 'survivors']);
+  return await limitTask({ what: 'recoverQuorum', directory }, limits, (signal) => recover(options, signal));
+}
+
+async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<Recovery> {
+  const { directory, machine, survivors } = options;
+  // Opening the storage would create a new data directory at a mistyped path.
+  if (!(await exists(path.join(parseString(directory, 'directory'), 'wal'))))
+    throw new InvalidArgumentError(
+      `${directory} is not the data directory of a node, because it has no subdirectory wal: use one such as ./synod-data/n1`,
+    );
+  const storage = await openWalDirectory(directory);
+  try {
+    const { identity, marks } = storage.incarnations;
+    const recovered = storage.recover();
+    const entries = applicableEntries(recovered);
+    const { index, term } = entries.at(-1) ?? recovered.snapshot ?? logStart;
+    if (identity === undefined || index === 0)
+      throw new InvalidArgumentError(
+        `the node in ${directory} has no data of its cluster: use the directory of another node`,
+      );
+    if (marks?.has('diverged')) {
+      const message = `the state in ${directory} differs from that of the other nodes: use the directory of another node, or a backup`;
+      throw new SynodError({ code: 'STATE_DIVERGED', message });
+    }
+    const change = entries.filter(({ kind }) => kind === 'membership').at(-1);
+    const before = change
+      ? readMembership(new ByteReader(change.data))
+      : (recovered.snapshot?.membership ?? createMembership(identity.founders));
+    const recovery = { id: identity.id, before, logEnd: { index, term }, damage: recovered.damage?.reason };
+    checkSurvivors(recovery, parseArray(survivors ?? [identity.id], 'survivors'));
+    if (machine === undefined) return recovery;
+    checkKind(directory, await readMachineKind(directory), machine.machineKind);
+    const checked = new CheckedStateMachine(machine);
+    const { snapshot } = recovered;
+    if (snapshot)
+      await new SnapshotStore(storage, snapshot, systemScheduler).restore(checked, snapshot, () => true);
+    for (const entry of entries) if (entry.kind === 'command') checked.apply(entry);
+    signal.throwIfAborted();
+    await beginEpoch(directory, storage, machine, recovery);
+    return recovery;
+  } finally {
+    await storage.close();
+  }
+}
+
+/** Returns the entries that follow the snapshot without a gap. A log of Multi-Paxos can have gaps. */
+function applicableEntries({ snapshot, entries, identity }: RecoveredState): readonly Entry[] {
+  const { index, term } = snapshot ?? logStart;
+  // A crash can leave a log of Raft beside the snapshot that was meant to replace it.
+  if (identity?.engine === 'raft' && entries.some((each) => each.index === index && each.term !== term))
+    return [];
+  return entries.filter((each) => each.index > index).filter((each, at) => each.index === index + 1 + at);
+}
+
+function checkSurvivors({ id, before }: Recovery, survivors: readonly NodeId[]): void {
+  const members = before.members.map((member) => member.id);
+  const other = [id, ...survivors].find((survivor) => !members.includes(survivor));
+  if (other !== undefined)
+    throw new InvalidArgumentError(
+      `survivor ${other} is not a member: the members are ${members.join(', ')}`,
+    );
+  // The only member loses nothing, and must be able to complete an interrupted recovery.
+  if (members.length === 1) return;
+  const remaining = new Set([id, ...survivors]);
+  if (new MajorityQuorum(before).voteResult((voter) => remaining.has(voter)) === 'won')
+    throw new InvalidArgumentError(
+      `${[...remaining].join(', ')} are still a quorum: start them, and they will elect a leader without data loss`,
+    );
+}
+
+/** Changes the epoch first, so that no node of the old one can receive the new state. */
+async function beginEpoch(
+  directory: string,
+  storage: WalStorage,
+  machine: StateMachine<unknown> & BackupHooks,
+  { id, before, logEnd }: Recovery,
+): Promise<void> {
+  const { incarnations } = storage;
+  const { identity, marks } = incarnations;
+  const index = firstNumberAfter(logEnd.index);
+  machine.beginEpoch?.(index);
+  const own = before.members.filter((member) => member.id === id);
+  const membership = nextMembership(
+    before,
+    own.map((member) => ({ ...member, role: 'voter' })),
+  );
+  if (identity) await incarnations.admit({ ...identity, epoch: nextEpoch(identity.epoch) });
+  await storeSnapshot(storage, { index, term: logEnd.term, membership }, machine);
+  // What the node has noted about disks concerns the old epoch.
+  for (const name of [...(marks?.keys() ?? [])]) await incarnations.mark?.(name, undefined);
+  const saved = await readMemberFile(directory);
+  if (saved === undefined) return;
+  await writeMemberFile(directory, {
+    ...saved,
+    index,
+    members: saved.members.filter((each) => each.id === id),
+  });
+}

@@ -1,0 +1,197 @@
+/** The scheduler of the process, and the pacing of HTTP/1.1 and WebSocket input with it. */
+import type { EventEmitter } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { scheduler as eventLoop } from 'node:timers/promises';
+import { memoryShare } from '../process/process-memory.js';
+import { guarded } from '../tasks/listener-warning.js';
+import { Scheduler } from '../tasks/scheduler.js';
+import { systemClock } from '../tasks/system-clock.js';
+
+const runTask = guarded('a scheduled task', (task: () => void) => task());
+
+/**
+ * The scheduler of all real platforms and sockets, because they share one thread.
+ *
+ * One lost callback would stop it for the rest of the process, and fake timers drop their callbacks when a test removes
+ * them. They replace `setImmediate` in `node:timers` too, possibly before this file is loaded. `yield` waits in the same
+ * queue of the event loop, and they do not replace it.
+ */
+export const systemScheduler: Scheduler = new Scheduler(
+  systemClock,
+  (callback) => void eventLoop.yield().then(() => runTask(callback)),
+);
+
+/** Time between two turns of {@link anonymousScheduler}, and the most that new connections add to it, in milliseconds. */
+const pauseMs = { usual: 40, accepting: 360 };
+let nextTurn: Promise<void> | undefined;
+let hasAccepted = false;
+
+/**
+ * The scheduler for clients that have not authenticated. Its turns are rare, so it gets at most a quarter of the time.
+ * Cancel the tasks of a closed connection, because a flood can add them faster than they run.
+ */
+export const anonymousScheduler: Scheduler = new Scheduler(systemClock, (callback) => {
+  nextTurn ??= pause().then(() => (nextTurn = undefined));
+  void nextTurn.then(() => eventLoop.yield()).then(() => runTask(callback));
+});
+
+/**
+ * Node.js accepts one connection in each turn of the event loop, and those of authenticated clients wait in the same
+ * queue as a flood. So the pause continues while that queue is being emptied.
+ */
+async function pause(): Promise<void> {
+  await eventLoop.wait(pauseMs.usual);
+  const endMs = performance.now() + pauseMs.accepting;
+  while (hasAccepted && performance.now() < endMs) {
+    hasAccepted = false;
+    await eventLoop.yield();
+  }
+}
+
+/** Like {@link Scheduler.later}, but cancels the task if `owner` emits `close` first. */
+export function runWhileOpen(scheduler: Scheduler, owner: EventEmitter, task: () => void): void {
+  const cancel = (): void => scheduler.cancel(run);
+  const run = (): void => {
+    owner.off('close', cancel);
+    task();
+  };
+  owner.once('close', cancel);
+  scheduler.later(run);
+}
+
+/** Resolves when there is time for a costly response that anyone may ask for, and never if its client disconnects. */
+export async function anonymousTurn(response: ServerResponse): Promise<void> {
+  if (!anonymousScheduler.hasTime())
+    await new Promise<void>((resolve) => runWhileOpen(anonymousScheduler, response, resolve));
+}
+
+/** For each anonymous TCP socket, the bytes that it may still send at the pace of other clients, to authenticate. */
+const credits = new WeakMap<Socket, number>();
+const creditBytes = 4096;
+/** Continues the input of a TCP socket, if it waits. */
+const resumers = new WeakMap<Socket, () => void>();
+
+/** Sets whether the client of a socket has yet to authenticate. Default `false`. */
+export function setAnonymous(socket: Socket, isAnonymous: boolean): void {
+  const tcp = tcpOf(socket);
+  hasAccepted ||= isAnonymous;
+  if (isAnonymous) credits.set(tcp, creditBytes);
+  else if (credits.delete(tcp)) resumers.get(tcp)?.();
+}
+
+/** Returns the scheduler for the input of a socket. */
+export function schedulerOf(socket: Socket): Scheduler {
+  return credits.get(tcpOf(socket)) === 0 ? anonymousScheduler : systemScheduler;
+}
+
+/** Counts work for a socket, if it is anonymous. */
+export function spendCredit(socket: Socket, bytes: number): void {
+  const credit = credits.get(tcpOf(socket));
+  if (credit) credits.set(tcpOf(socket), Math.max(0, credit - bytes));
+}
+
+/** Returns the socket below a TLS socket, and any other socket itself. Node.js has no public property for it. */
+export function tcpOf(socket: Socket): Socket {
+  return (socket as { readonly _parent?: Socket | null })._parent ?? socket;
+}
+
+/** Bytes that an HTTP/1.1 parser gets at once. They hold at most about 100 pipelined requests. */
+const sliceBytes = 2048;
+const pipelinedMax = 256;
+
+/** What each pipelined request that waits is charged, by connection. */
+const pipelined = new WeakMap<Socket, number[]>();
+/** Memory that is left for the waiting requests of all connections, apart from the first of each. */
+let pipelinedBytesLeft = memoryShare(1 / 16, 128 * 2 ** 20);
+
+/** Estimates the memory of a request and its response, without their bodies. */
+export function requestBytesOf({ url = '', rawHeaders }: IncomingMessage): number {
+  return rawHeaders.reduce((sum, part) => sum + 32 + part.length, 8 * 1024 + url.length);
+}
+
+/**
+ * Runs the handler of an HTTP/1.1 request once the earlier responses on its connection are complete (RFC 9112 §9.3.2),
+ * and never if the connection closes first. Before that, Node.js would not report a disconnect to the handler. A
+ * connection is closed if it has more than 256 waiting requests, or if they exceed the memory for all connections.
+ */
+export function runInOrder(response: ServerResponse, handle: () => void): void {
+  if (response.socket !== null) return handle();
+  const { socket } = response.req;
+  const queue = pipelined.get(socket) ?? [];
+  const release = (bytes = 0): void => {
+    pipelinedBytesLeft += bytes;
+  };
+  if (!pipelined.has(socket)) socket.once('close', () => queue.splice(0).forEach(release));
+  pipelined.set(socket, queue);
+  spendCredit(socket, creditBytes);
+  const bytes = queue.length === 0 ? 0 : requestBytesOf(response.req);
+  if (queue.length >= pipelinedMax || bytes > pipelinedBytesLeft) return void socket.destroy();
+  pipelinedBytesLeft -= bytes;
+  queue.push(bytes);
+  response.once('socket', () => {
+    release(queue.shift());
+    runWhileOpen(schedulerOf(socket), response, () => socket.destroyed || handle());
+  });
+}
+
+/**
+ * Makes a socket emit its data in small slices, and only while the turn has time. This bounds the work of parsers that
+ * cannot be interrupted, such as those of HTTP/1.1 and WebSocket. Call it after the HTTP server has got the socket.
+ */
+export function paceInput(socket: Socket): void {
+  // Bun parses HTTP and WebSocket without these events.
+  if ('bun' in process.versions) return;
+  const emit = socket.emit;
+  let isWaiting = false;
+  const resume = (): void => {
+    if (isWaiting) socket.resume();
+    isWaiting = false;
+  };
+  resumers.set(tcpOf(socket), resume);
+  socket.emit = (event: string, ...args: unknown[]): boolean => {
+    const [chunk] = args;
+    const isAnonymous = credits.has(tcpOf(socket));
+    if (event === 'close') anonymousScheduler.cancel(resume);
+    if (event === 'close' && pipelined.get(socket)?.length && !isAnonymous) {
+      // Node.js aborts every waiting request with an error of its own, and many connections can close at once.
+      systemScheduler.later(() => Reflect.apply(emit, socket, [event, ...args]));
+      return true;
+    }
+    if (event !== 'data' || !Buffer.isBuffer(chunk)) return Reflect.apply(emit, socket, [event, ...args]);
+    // An anonymous client cannot pile up requests.
+    isWaiting ||= (isAnonymous && Boolean(pipelined.get(socket)?.length)) || !schedulerOf(socket).hasTime();
+    if (isWaiting) {
+      socket.pause().unshift(chunk);
+      schedulerOf(socket).later(resume);
+      return true;
+    }
+    // It gets one request at a time, and its credit suffices for two.
+    const headEnd = isAnonymous ? chunk.subarray(0, sliceBytes).indexOf('\r\n\r\n') : -1;
+    const length = headEnd < 0 ? Math.min(chunk.length, sliceBytes) : headEnd + 4;
+    spendCredit(socket, headEnd < 0 ? length : sliceBytes);
+    if (chunk.length > length) {
+      // The rest goes back first, because a listener may pause the socket or put back a part of its slice.
+      socket.pause().unshift(chunk.subarray(length));
+      socket.resume();
+    }
+    return Reflect.apply(emit, socket, [event, firstSlice(chunk, length)]);
+  };
+  // Node's HTTP parser bypasses the socket's events unless they have another listener.
+  socket.on('data', ignore);
+}
+
+/** Copies a slice of a larger buffer, because a parser that keeps one byte of it would keep the whole buffer. */
+function firstSlice(chunk: Buffer, length: number): Buffer {
+  if (chunk.length === length && chunk.buffer.byteLength <= sliceBytes) return chunk;
+  const slice = Buffer.allocUnsafeSlow(length);
+  chunk.copy(slice);
+  return slice;
+}
+
+/** Reverts {@link paceInput}. */
+export function endPacing(socket: Socket): void {
+  Reflect.deleteProperty(socket.off('data', ignore), 'emit');
+}
+
+function ignore(): void {}

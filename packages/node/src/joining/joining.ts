@@ -1,0 +1,163 @@
+/**
+ * Joins a running cluster. The new node sends a request to the peer address of any member, and is added as a learner.
+ * The platform delivers the request, and checks that its sender has the cluster's credentials.
+ */
+import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
+import { describeThrown, parseArray, parseChoice, parseNodeId } from '@synod/core/toolkit';
+import { stoppedCodes } from '../calls/peer-calls.js';
+import type { ClusterNode } from '../cluster-node.js';
+import type { JoinRequest, MemberList, Probe, RequestSender } from '../contracts/member-request.js';
+import type { AddressBook } from '../identity/address-book.js';
+import { epochRefusal } from '../identity/epoch.js';
+import type { NodeOptions } from '../node-options.js';
+import { sleep } from '../tasks/sleep.js';
+
+/** Time for which a node tries to reach the member, in milliseconds. */
+const joinMs = 15_000;
+/** Time between two attempts, in milliseconds. */
+const againMs = 250;
+/** Time in which a member must add a node, in milliseconds. */
+const addMs = 3000;
+
+/**
+ * Sends the request until the member named in `join` answers it, and connects to the members in the answer.
+ *
+ * @param running - This node, if it runs already. Once it knows a leader, it makes the change itself: it may be the
+ * leader, which the member in `join` cannot reach before the change.
+ * @throws SynodError when there is no answer in time, or the cluster refuses the node.
+ */
+export async function joinCluster(
+  {
+    id,
+    join = '',
+    joinNeedsAdd,
+    platform,
+  }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>,
+  engine: EngineKind,
+  addresses: AddressBook,
+  signal?: AbortSignal,
+  running?: ClusterNode<unknown>,
+): Promise<MemberList> {
+  const { network, storage, transport, clock } = platform;
+  if (network === undefined)
+    throw new InvalidArgumentError(
+      'join needs a platform with addresses: pass founders, and call members.add',
+    );
+  const { own: incarnation, identity } = storage.incarnations;
+  const cluster = transport.clusterId ?? '';
+  const request = {
+    type: running === undefined ? 'start' : 'join',
+    id,
+    incarnation,
+    urls: addresses.own,
+    cluster,
+    engine,
+    founders: identity?.founders,
+    epoch: running?.epoch ?? identity?.epoch,
+    wasMember: identity !== undefined && network.savedMembers !== undefined,
+  } as const;
+  for (const endMs = clock.now() + joinMs; ; ) {
+    (running?.ended ?? signal)?.throwIfAborted();
+    try {
+      const answer = await (running?.leader === undefined || joinNeedsAdd === true
+        ? network.askToJoin(join, request, signal)
+        : answerJoin(running, request, false));
+      addresses.receive(answer);
+      return answer;
+    } catch (error) {
+      if (isFinal(error)) throw error;
+      if (clock.now() + againMs > endMs)
+        throw new SynodError({
+          code: 'JOIN_FAILED',
+          message: `${id} cannot join at ${join}: ${describeThrown(error)}. Set join to the address of a running member`,
+          effect: running === undefined ? 'none' : 'unknown',
+          retryable: true,
+        });
+    }
+    await sleep(clock, againMs, signal);
+  }
+}
+
+/**
+ * Returns whether the cluster has refused the node. Joining is idempotent, so it is also repeated after an unknown
+ * outcome, when another node joined meanwhile, and when the member was stopping, as it does for a restart.
+ */
+function isFinal(error: unknown): boolean {
+  if (!isSynodError(error) || error.retryable || error.effect !== 'none') return false;
+  return error.code !== 'CONFLICT' && !stoppedCodes.includes(error.code);
+}
+
+/**
+ * Answers a request on a member.
+ *
+ * @param request - From the network, so its fields are checked.
+ * @param needsAdd - Whether only members are accepted.
+ */
+export async function answerJoin(
+  node: ClusterNode<unknown>,
+  request: Exclude<JoinRequest, Probe>,
+  needsAdd: boolean,
+): Promise<MemberList> {
+  const { members } = node;
+  if (request.type === 'describe') return members.known();
+  parseChoice(request.type, 'type', ['describe', 'start', 'join']);
+  const { id, urls } = request;
+  const known = checkSender(node, request);
+  const member = known.members.find((each) => each.id === id);
+  if (needsAdd && member === undefined)
+    throw refused(
+      'NODE_NOT_FOUND',
+      `${id} is not a member: add it with "synod member add ${id}=URL" or "etcdctl member add" first`,
+    );
+  if (needsAdd) return known;
+  // A node is added only once it runs, so that a start that fails leaves no learner behind.
+  if (request.type === 'start') return { ...known, waitsFor: 'a leader must confirm the join' };
+  const listed = request.wasMember === true ? await members.execute({ type: 'list' }, addMs) : undefined;
+  if (listed?.members.every((each) => each.id !== id))
+    throw refused(
+      'NODE_NOT_FOUND',
+      `${id} was removed from the cluster: add it again with "synod member add ${id}=URL" or members.add, or join with a new id and an empty directory`,
+    );
+  const answer = await members.execute({ type: 'set', id, urls, ifIndex: listed?.index }, addMs);
+  if (answer.waitsFor === undefined) return answer;
+  throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
+}
+
+/**
+ * Checks that the sender of a request can belong to the cluster of a node.
+ *
+ * @returns The members as that node knows them.
+ */
+export function checkSender(node: ClusterNode<unknown>, sender: RequestSender): MemberList {
+  const { members, platform } = node;
+  const known = members.known();
+  const { id, cluster, engine, incarnation, founders = known.founders } = sender;
+  parseNodeId(id, 'id');
+  if (cluster !== known.cluster)
+    throw refused('WRONG_CLUSTER', `this is a member of the cluster ${known.cluster}, not of ${cluster}`);
+  if (engine !== known.engine)
+    throw refused(
+      'WRONG_ENGINE',
+      `the cluster uses ${known.engine}, not ${engine}: set engine to "${known.engine}"`,
+    );
+  const [theirs, ours] = [parseArray(founders, 'founders'), known.founders].map((ids) =>
+    [...ids].sort().join(', '),
+  );
+  if (theirs !== ours)
+    throw refused(
+      'IDENTITY_MISMATCH',
+      `the directory of ${id} belongs to a cluster that was founded with ${theirs}, but this one was founded with ${ours}: join with an empty directory`,
+    );
+  const otherEpoch = epochRefusal(node, sender);
+  if (otherEpoch !== undefined)
+    throw refused(otherEpoch.code, `${otherEpoch.reason}. To add ${id}, use a new id and an empty directory`);
+  const { incarnations } = platform.storage;
+  const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
+  if (recorded !== undefined && recorded !== incarnation)
+    throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
+  return known;
+}
+
+function refused(code: string, message: string): SynodError {
+  return new SynodError({ code, message });
+}

@@ -1,0 +1,148 @@
+/** Compares the memory of this process with its two limits: that of V8's heap, and that of the container or machine. */
+import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import type { MemoryGauge } from '../contracts/platform.js';
+import { formatBytes } from './units.js';
+
+const mebibyte = 2 ** 20;
+/** A state ends only this far below its threshold, so that it does not flap. */
+const hysteresis = 0.05;
+let shared: MemoryGauge | undefined;
+let usableBytes: number | undefined;
+
+/** Returns the memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
+export function memoryLimit(): number {
+  return Math.min(
+    process.constrainedMemory?.() || Number.POSITIVE_INFINITY,
+    totalmem() || Number.POSITIVE_INFINITY,
+  );
+}
+
+/** Returns the limit of the heap for long-lived objects, in bytes. Node.js derives its default from the memory limit. */
+export function heapLimit(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
+  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  // The limit that V8 reports includes the young generation. That adds less than a tenth, unless this flag is set.
+  return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
+}
+
+/**
+ * Returns the size of a memory budget, in bytes: a share of the memory limit, but at most `bytesMax`. Node.js gives the
+ * heap half of a container's memory, so a smaller heap counts as a limit of twice its size.
+ */
+export function memoryShare(share: number, bytesMax: number): number {
+  // Bun's heap has no fixed limit.
+  usableBytes ??= Math.min(memoryLimit(), 'bun' in process.versions ? Infinity : 2 * heapLimit());
+  return Math.min(bytesMax, Math.floor(share * usableBytes));
+}
+
+/**
+ * Returns the maximum number of descriptors of this process. This is the soft limit, which Node.js raises to the hard
+ * limit at startup.
+ */
+export function descriptorLimit(): number {
+  if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
+  try {
+    const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Like `process.memoryUsage`, which fails without `/proc` or a free descriptor. The resident memory is then absent. */
+export function memoryUsage(): { rss?: number; heapTotal: number; heapUsed: number; external: number } {
+  try {
+    // Preferred, because Bun walks the whole heap for `getHeapStatistics`.
+    return process.memoryUsage();
+  } catch {
+    return heapUsage();
+  }
+}
+
+function heapUsage(): ReturnType<typeof memoryUsage> {
+  const heap = getHeapStatistics();
+  return { heapTotal: heap.total_heap_size, heapUsed: heap.used_heap_size, external: heap.external_memory };
+}
+
+/** Returns the bytes that this process can allocate before it reaches one of its limits. Garbage counts as used. */
+export function freeMemory(): number {
+  const { heapTotal, external } = memoryUsage();
+  const inHeap = 'bun' in process.versions ? Infinity : heapLimit() - oldGenerationBytes();
+  return Math.max(0, Math.min(inHeap, memoryLimit() - heapTotal - external));
+}
+
+/** Returns the gauge that all nodes of this process share. */
+export function processMemory(): MemoryGauge {
+  if (shared !== undefined) return shared;
+  // V8 may end a process whose live data exceeds 80 % of the heap, and deleting keys needs memory too.
+  const heap = meter('heap', heapLimit(), '--max-old-space-size', 0.6, 0.75);
+  const limit = memoryLimit();
+  const resident = meter('resident', limit, 'the container or machine', 0.8, 0.9);
+  let liveBytes = 0;
+  new PerformanceObserver((list) => {
+    const kinds = list.getEntries().map((entry) => Reflect.get(entry, 'detail')?.kind);
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) liveBytes = oldGenerationBytes();
+  }).observe({ entryTypes: ['gc'] });
+  shared = {
+    shortage() {
+      const found = [heap(liveBytes), resident(residentBytes(limit / 2))];
+      return found.find((each) => each?.isExhausted) ?? found.find(Boolean);
+    },
+    collect() {
+      collectGarbage();
+      liveBytes = oldGenerationBytes();
+    },
+  };
+  return shared;
+}
+
+/** Returns a function that judges the use of one kind of memory. `low` and `exhausted` are shares of the limit. */
+function meter(kind: string, limit: number, source: string, low: number, exhausted: number) {
+  let isLow = false;
+  let isExhausted = false;
+  return (used: number): ReturnType<MemoryGauge['shortage']> => {
+    isLow = used / limit >= low - (isLow ? hysteresis : 0);
+    isExhausted = used / limit >= exhausted - (isExhausted ? hysteresis : 0);
+    if (!isLow) return undefined;
+    const message = `${kind} memory is at ${formatBytes(used)} of ${formatBytes(limit)}, the limit set by ${source}. Buffers outside the heap hold ${formatBytes(memoryUsage().external)}`;
+    return { isExhausted, message };
+  };
+}
+
+/** Leaves V8's flag as it was, or the contexts and workers of the application would get a global `gc`. */
+function collectGarbage(): void {
+  const isExposed = runInNewContext('typeof gc') === 'function';
+  if (!isExposed) setFlagsFromString('--expose-gc');
+  try {
+    runInNewContext('globalThis.gc?.()');
+  } finally {
+    if (!isExposed) setFlagsFromString('--no-expose-gc');
+  }
+}
+
+function oldGenerationBytes(): number {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
+  return spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
+}
+
+/**
+ * Returns the resident memory without mapped files, which the kernel can drop. If that cannot exceed
+ * `harmlessBytes`, returns an estimate instead of asking the kernel.
+ */
+function residentBytes(harmlessBytes: number): number {
+  const { heapTotal, external } = 'bun' in process.versions ? memoryUsage() : heapUsage();
+  const allocated = heapTotal + external;
+  // The allocator often keeps freed memory, and uses it again. If all of it counted, deleting data would not help.
+  const bytesMax = 1.5 * allocated;
+  if (bytesMax <= harmlessBytes) return allocated;
+  try {
+    const [, kibibytes] = /^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1')) ?? [];
+    return Math.min(Number(kibibytes) * 1024 || allocated, bytesMax);
+  } catch {
+    return allocated;
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Describes in one sentence why a node is not taking part in the cluster yet. The sentence appears on the console, in
+ * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
+ */
+import type { NodeId } from '@synod/core';
+import type { PlatformEvent } from '../contracts/platform.js';
+import { recoveriesOf } from '../identity/epoch.js';
+import type { NodeLoop } from '../loop/node-loop.js';
+import type { LoopStatus } from './node-status.js';
+
+/**
+ * Time for which a node must wait before the reason is reported, in milliseconds. Normal elections and restarts finish
+ * sooner, so they are not reported.
+ */
+const reportAfterMs = 3_000;
+
+const restoredSeparately =
+  'If "synod restore FILE" was run on each machine, each run created a different cluster: ' +
+  'run it only once, and move the directory of each node to its machine';
+
+/** Keeps the last problem with the connection to each peer. */
+export class PeerProblems {
+  readonly #problems = new Map<NodeId, string>();
+  #incoming: string | undefined;
+
+  /** Updates the problems from a transport event. */
+  update(event: PlatformEvent): void {
+    if (event.type === 'up') {
+      this.#problems.delete(event.peer);
+      if (!event.dialed) this.#incoming = undefined;
+    } else if (event.type === 'handshakeFailed') this.#incoming = event.reason;
+    else if (event.type === 'retrying') this.#setUnlessRefused(event.peer, event.reason);
+    else if (event.type === 'refused' && event.peer !== undefined) {
+      const by = event.by === 'us' ? 'this node refused it' : 'it refused this node';
+      this.#problems.set(event.peer, `${by} (${event.refusal.code}): ${event.refusal.reason}`);
+    }
+  }
+
+  /** Returns the last problem with a peer. */
+  of(peer: NodeId): string | undefined {
+    return this.#problems.get(peer);
+  }
+
+  /**
+   * Returns why the last connection from an unidentified sender failed; `undefined` once an incoming connection has
+   * succeeded.
+   */
+  get incoming(): string | undefined {
+    return this.#incoming;
+  }
+
+  /** Records a problem, unless a refusal is already recorded. The refusal explains why the connection then closed. */
+  #setUnlessRefused(peer: NodeId, reason: string): void {
+    const known = this.#problems.get(peer);
+    if (known === undefined || !known.includes('refused')) this.#problems.set(peer, reason);
+  }
+}
+
+/**
+ * Returns what a node is waiting for, as text.
+ *
+ * @param peers - All other nodes that it knows.
+ * @param problems - Problems with their connections.
+ * @returns The text; `undefined` when the node takes part, knows a leader, and has no conflict with a peer.
+ */
+export function describeWaiting(
+  status: LoopStatus,
+  isRemoved: boolean,
+  peers: readonly NodeId[],
+  problems: PeerProblems,
+): string | undefined {
+  const { id, leader, membership } = status.engine;
+  const problemByPeer = new Map<NodeId, string>();
+  for (const { peer, refusal } of status.admission.refusedBy)
+    problemByPeer.set(peer, `it refused this node (${refusal.code}): ${refusal.reason}`);
+  for (const { peer, refusal } of status.mismatches) problemByPeer.set(peer, refusal.reason);
+  if (status.diverged) return status.explanation;
+  if (isRemoved) return describeRemoval(id);
+  if (status.stall !== undefined && leader !== undefined) return status.stall;
+  const hasLeader = status.state !== 'starting' && leader !== undefined;
+  for (const peer of peers) {
+    if (problemByPeer.has(peer) || status.connected.includes(peer)) continue;
+    const problem = problems.of(peer);
+    // While there is a leader, a peer that is down is not reported. A refused certificate is reported, because an
+    // operator must fix it.
+    if (!hasLeader) problemByPeer.set(peer, problem ?? notConnected(id, peer, problems.incoming));
+    else if (problem !== undefined && /certificate|\b(ssl|tls)\b/i.test(problem))
+      problemByPeer.set(peer, problem);
+  }
+  const isMember = membership.members.some((member) => member.id === id);
+  if (hasLeader && problemByPeer.size === 0)
+    return isMember ? undefined : `${id} has not received the log since it joined`;
+  const state = hasLeader
+    ? `${id} is running, but has problems with some peers`
+    : `${id} has no leader: ${status.explanation}`;
+  const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
+  const mayBeRestored = !hasLeader && recoveriesOf(status.epoch ?? '') > 0 && text.includes('WRONG_EPOCH');
+  return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
+}
+
+/** Tells the operator of a removed node what to do. */
+export function describeRemoval(id: NodeId): string {
+  return (
+    `${id} is not a member of the cluster, because it was removed. Stop it, or add ` +
+    `it again with "synod member add ${id}=URL", where URL is its peer address`
+  );
+}
+
+/**
+ * Explains a missing connection. Of two nodes, the one with the smaller id opens the connection, so the node with the
+ * greater id may never see a failed attempt.
+ */
+function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): string {
+  if (own < peer) return 'not connected yet';
+  if (incoming !== undefined)
+    return `it is not connected to this node; the last incoming connection failed: ${incoming}`;
+  return `it is not connected to this node: check that it runs, its console output, and that its list of peers has the correct address of ${own}`;
+}
+
+/**
+ * Reports why the node is waiting: first after a few seconds, again whenever the reason changes, and once more when it
+ * is resolved.
+ */
+export function waitingReport(loop: NodeLoop, currentReason: () => string | undefined): () => void {
+  let reported: string | undefined;
+  let sinceMs: number | undefined;
+  const { clock, events, progress } = loop;
+  let hasChanged = true;
+  events.subscribe(() => (hasChanged = true));
+  return () => {
+    // The reason is costly to find. Only a stall and a removal can begin without an event.
+    if (!hasChanged && (sinceMs ?? progress.describe() ?? loop.removal) === undefined) return;
+    hasChanged = false;
+    const reason = currentReason();
+    if (reason === undefined) {
+      if (reported !== undefined)
+        events.emit({ type: 'waitingEnded', message: 'no longer waiting: the node is running' });
+      reported = undefined;
+      sinceMs = undefined;
+      return;
+    }
+    const nowMs = clock.now();
+    sinceMs ??= nowMs;
+    // Numbers are ignored in the comparison: tick counts and ports change each time, but the reason is the same.
+    const withoutNumbers = reason.replaceAll(/\d+/g, '#');
+    if (nowMs - sinceMs < reportAfterMs || withoutNumbers === reported) return;
+    reported = withoutNumbers;
+    events.emit({ type: 'waiting', message: `waiting: ${reason}` });
+  };
+}
