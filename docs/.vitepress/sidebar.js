@@ -101,7 +101,7 @@ const tasks = [
     guide('Tracing', 'tracing'),
     guide('Recording and replay', 'recording'),
     guide('Time travel', 'time-travel'),
-    guide('Inspecting and repairing a log', 'wal-tools'),
+    guide('Inspecting a log', 'wal-tools'),
   ]),
   section('Replace etcd', [
     guide('The etcd API', 'etcd-api'),

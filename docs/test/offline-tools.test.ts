@@ -1,5 +1,5 @@
 /**
- * Output of the log and backup tools for the guides "Backup and restore" and "Inspecting and repairing a log". The tests run
+ * Output of the log and backup tools for the guides "Backup and restore" and "Inspecting a log". The tests run
  * the built command line on directories with fixed contents. `vitest -u` updates the output.
  */
 import * as fs from 'node:fs/promises';
@@ -67,25 +67,21 @@ it('an intact log is verified and printed', async () => {
   await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-whole.txt');
 });
 
-it('a torn tail is reported and removed', async () => {
+it('a torn tail is reported', async () => {
   await createNode();
   await fs.rm(path.join(folder, 'n1/log-end'));
   await damage((bytes) => bytes.subarray(0, -5));
-  const output = [await shown('wal', 'verify', 'n1'), await shown('wal', 'repair', 'n1', '--yes')];
+  const output = [await shown('wal', 'verify', 'n1')];
   await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-torn.txt');
 });
 
-it('damaged acknowledged data is reported, and discarded only with --discard-acknowledged', async () => {
+it('damaged acknowledged data is reported, with what a recovery would lose', async () => {
   await createNode();
   await damage((bytes) => {
     bytes[200] = (bytes[200] ?? 0) ^ 1;
     return bytes;
   });
-  const output = [
-    await shown('wal', 'verify', 'n1'),
-    await shown('wal', 'repair', 'n1'),
-    await shown('wal', 'repair', 'n1', '--discard-acknowledged'),
-  ];
+  const output = [await shown('wal', 'verify', 'n1'), await shown('recover-quorum', '--data', 'n1')];
   await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-corrupt.txt');
 });
 

@@ -154,7 +154,7 @@ describe('a restored cluster', () => {
 });
 
 describe('synod wal', () => {
-  it('refuses the directory of a running node, and verifies and repairs intact, torn and corrupt ones', async () => {
+  it('refuses the directory of a running node, and verifies intact, torn and corrupt ones', async () => {
     const before = await start('old');
     for (let number = 0; number < 10; number++) await before.put(`key-${number}`, `value-${number}`);
     const node = inFolder('old/n1');
@@ -175,8 +175,6 @@ describe('synod wal', () => {
     const torn = await runSynod(['wal', 'verify', node]);
     expect(torn.code).toBe(19);
     expect(torn.stdout).toContain('batches are acknowledged only when they are completely on disk');
-    const repaired = await runPrinted('wal repair', torn.stderr.replace('DIR', node));
-    expect(repaired).toMatch(/kept: set-aside\/wal-00000001\.log\.from-\d+\nDone: the storage is intact/);
 
     const damaged = Buffer.from(whole);
     const middle = Math.floor(whole.length * 0.7);
@@ -185,24 +183,11 @@ describe('synod wal', () => {
     const corrupt = await runSynod(['wal', 'verify', node]);
     expect(corrupt.code).toBe(10);
     expect(corrupt.stdout).toMatch(/corruption: wal\/00000001\.log at offset \d+: expected batch \d+/);
-    const refused = await runSynod(['wal', 'repair', node, '--yes']);
-    expect(refused.code).toBe(10);
-    expect(refused.stderr).toContain('use --discard-acknowledged to see what a repair would discard');
+    const plan = await runPrinted('recover-quorum', corrupt.stdout.replace('DIR', node));
+    expect(plan).toMatch(/lost +all writes after index \d+, at least through index \d+/);
     expect(await fs.readFile(log)).toEqual(damaged);
 
-    // After acknowledged data was discarded, no node can use the directory, and the others continue.
-    const done = await succeed('wal', 'repair', node, '--discard-acknowledged', '--yes');
-    expect(done.stdout).toMatch(
-      /step: retire the directory[\s\S]*lost, as far as readable: \d+ entries[\s\S]*the remaining data can be read/,
-    );
-    await runPrinted('backup', done.stdout.replace('FILE', inFolder('rest.backup')).replace('DIR', node));
-    const started = await runSynod([
-      ...['node', '--id', 'n1', '--cluster', 'x', '--peers', 'n1=ws://127.0.0.1:0', '--data', node],
-      ...['--client-listen', '127.0.0.1:0', '--listen', '127.0.0.1:0'],
-    ]);
-    expect(started.code).toBe(17);
-    expect(started.stderr).toContain('Add a new member under a new id with an empty directory');
-    // The retired disk is not used; the other two are a majority and have all data.
+    // The damaged disk is not used; the other two are a majority and have all data.
     const all = await succeed('backup', inFolder('all.backup'), '--data', inFolder('old'));
     expect(all.stdout).toMatch(
       /state +revision 11, 10 keys[\s\S]*not used: n1[\s\S]*every acknowledged write/,

@@ -202,17 +202,12 @@ test(
 
     const data = 'volume-0/data';
     const log = 'volume-0/data/wal/00000001.log';
-    const torn = await site.operate(
-      `rm ${data}/log-end; truncate -s -3 ${log}; ! synod wal verify ${data} 2>&1`,
-    );
-    expect(await site.operate(printed('wal repair', torn).replace('DIR', data))).toContain(
-      'storage is intact',
-    );
     await site.operate(`sed -i s/DAMAGE-THIS/damage-this/ volume-1/data/wal/00000001.log`);
-    const retired = await site.operate('synod wal repair volume-1/data --discard-acknowledged --yes');
-    await site.operate(printed('backup FILE', retired).replace('DIR', 'volume-1/data'));
+    const corrupt = await site.operate('! synod wal verify volume-1/data 2>&1');
+    await site.operate(`${printed('recover-quorum', corrupt).replace('DIR', 'volume-1/data')} --yes`);
+    await site.operate('synod backup FILE --data volume-1/data');
 
-    await site.operate(`rm ${log}`);
+    await site.operate(`rm ${data}/log-end ${log}`);
     const missing = await refusalOf(first?.setting ?? expect.fail());
     const restored = await site.operate(printed('restore', missing));
     const [, cluster = ''] = /restored: (\S+)/.exec(restored) ?? [];

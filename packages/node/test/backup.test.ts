@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { createMembership, type EngineKind, type Entry } from '@synod/core';
 import { openWalDirectory, useWalDirectory } from '@synod/storage-wal';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import { type NodeOptions, openNode } from '../src/index.js';
@@ -95,6 +95,114 @@ it('a recovery applies no command that follows a gap in the log', async () => {
   const directory = await survivor('paxos', [1, 2, 3, 5]);
   await recoverQuorum({ directory, machine });
   expect(machine.total).toBe(6);
+});
+
+describe.each(['raft', 'paxos'] as const)('a recovery of a damaged disk on %s', (engine) => {
+  const log = () => at('n1', 'wal', '00000001.log');
+  const recover = (machine = new Counter()) => recoverQuorum({ directory: at('n1'), machine });
+
+  /** Lets a single node add 1 ten times, and returns the last index. */
+  async function fill(options: Partial<NodeOptions<unknown>> = {}): Promise<number> {
+    const { node, add } = await start(at('n1'), { engine, ...options });
+    for (let count = 0; count < 9; count++) await add(1);
+    const last = await add(1);
+    if (options.snapshotEntries) await eventually(() => node.metrics().snapshotsSaved > 0);
+    await node.stop();
+    return last;
+  }
+
+  async function flipBit(file: string, share: number): Promise<void> {
+    const bytes = await fs.readFile(file);
+    const position = Math.floor(share * bytes.length);
+    bytes.writeUInt8(bytes.readUInt8(position) ^ 1, position);
+    await fs.writeFile(file, bytes);
+  }
+
+  async function damageSnapshots(): Promise<void> {
+    const directory = at('n1', 'snapshots', '0');
+    for (const name of await fs.readdir(directory)) await flipBit(join(directory, name), 0.5);
+  }
+
+  async function contents() {
+    const names = (await fs.readdir(at('n1'), { recursive: true })).filter(
+      (name) => !/^(lock|reserve)/.test(name),
+    );
+    return await Promise.all(
+      names.map(async (name) => [name, await fs.readFile(at('n1', name), 'hex').catch(() => '')]),
+    );
+  }
+
+  async function expectToContinueWith(total: number): Promise<void> {
+    const recovered = await start(at('n1'), { engine });
+    await recovered.add(100);
+    await recovered.node.stop();
+    expect(await (await start(at('n1'), { engine })).total()).toBe(total + 100);
+  }
+
+  it.each(['with', 'without'])('loses what it has announced, %s the file log-end', async (logEnd) => {
+    const last = await fill();
+    await flipBit(log(), 0.6);
+    if (logEnd === 'without') await fs.rm(at('n1', 'log-end'));
+    await expect(start(at('n1'), { engine })).rejects.toThrow('synod recover-quorum');
+    const before = await contents();
+    const plan = await recoverQuorum({ directory: at('n1') });
+    expect(plan).toMatchObject({ damage: expect.stringContaining('00000001.log'), lostThrough: last });
+    expect(await contents()).toEqual(before);
+    expect(await recover()).toEqual(plan);
+    await expectToContinueWith(10 - (last - plan.logEnd.index));
+  });
+
+  it('continues from the snapshot if the whole log is lost', async () => {
+    const last = await fill({ snapshotEntries: 6 });
+    await fs.rm(log());
+    const { logEnd } = await recover();
+    await expectToContinueWith(10 - (last - logEnd.index));
+  });
+
+  it('loses nothing if the log has the entries of a damaged snapshot', async () => {
+    await fill({ snapshotEntries: 6 });
+    await damageSnapshots();
+    expect((await recover()).damage).toBeUndefined();
+    await expectToContinueWith(10);
+  });
+
+  it.each([
+    ['the snapshot that has replaced the log', damageSnapshots],
+    ['the identity', () => flipBit(at('n1', 'identity'), 0.5)],
+  ])('is refused, and changes nothing, if %s is damaged', async (_, damage) => {
+    await fill();
+    await recover();
+    await damage();
+    const before = await contents();
+    await expect(recover()).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
+    expect(await contents()).toEqual(before);
+  });
+
+  it('keeps the node from starting until an interrupted run is repeated', async () => {
+    const last = await fill();
+    await flipBit(log(), 0.6);
+    const failing = Object.assign(new Counter(), { snapshot: () => expect.fail('interrupted') });
+    await expect(recover(failing)).rejects.toThrow('interrupted');
+    await expect(start(at('n1'), { engine })).rejects.toMatchObject({ code: 'RECOVERY_INTERRUPTED' });
+    const { damage, logEnd } = await recover();
+    expect(damage).toContain('00000001.log');
+    await expectToContinueWith(10 - (last - logEnd.index));
+  });
+
+  it('is refused only if the other survivors are a quorum by themselves', async () => {
+    const directory = await survivor(engine, [1, 2]);
+    const storage = await openWalDirectory(directory);
+    await storage.save({
+      receipt: { sequence: 1, last: undefined },
+      entries: [{ index: 3, term: 1025, kind: 'command', data: add(3) }],
+    });
+    await storage.close();
+    await flipBit(log(), 0.99);
+    expect((await recoverQuorum({ directory, survivors: ['n1', 'n2'] })).logEnd.index).toBe(2);
+    await expect(recoverQuorum({ directory, survivors: ['n2', 'n3'] })).rejects.toThrow(
+      'n2, n3 are still a quorum',
+    );
+  });
 });
 
 describe('a new cluster', () => {

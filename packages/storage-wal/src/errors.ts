@@ -5,10 +5,11 @@
 import { SynodError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 
-const corruptAdvice =
-  'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data: ' +
-  'restore the undamaged file, or remove this member from the cluster and add it again under a new id with an ' +
-  'empty directory. If too few members are left for that, restore a backup ("synod restore FILE --data DIR")';
+/** What to do about a damaged storage that does not open. */
+export const corruptAdvice =
+  'if a majority of the voters is intact, remove this member from the cluster and add it again under a new id with an ' +
+  'empty directory, which loses nothing. Otherwise see what this disk still has ("synod recover-quorum --data DIR"), or ' +
+  'restore a backup ("synod restore FILE --data DIR")';
 
 /** Location and description of damaged data. */
 export interface Corruption {
@@ -40,7 +41,9 @@ export class StorageCorruptError extends SynodError {
 
   constructor(file: string, offset: number, expected: string, found: string) {
     const finding = `${file} is damaged at offset ${offset}: expected ${expected}, found ${found}`;
-    super({ code: 'STORAGE_CORRUPT', message: `${finding}. ${corruptAdvice}.` });
+    const risk =
+      'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data';
+    super({ code: 'STORAGE_CORRUPT', message: `${finding}. ${risk}: ${corruptAdvice}.` });
     this.finding = finding;
     this.file = file;
     this.offset = offset;
@@ -162,16 +165,13 @@ export class SnapshotFailedError extends SynodError {
   }
 }
 
-/**
- * Acknowledged data was deleted from this storage on purpose, so no node may run on it. Code `STORAGE_RETIRED`. Nothing
- * was changed.
- */
-export class StorageRetiredError extends SynodError {
-  /** @param reason - Which data was deleted. */
-  constructor(reason: string) {
+/** A recovery of the quorum has begun to change this storage, and has not ended. Code `RECOVERY_INTERRUPTED`. */
+export class RecoveryInterruptedError extends SynodError {
+  constructor() {
     super({
-      code: 'STORAGE_RETIRED',
-      message: `a repair discarded acknowledged data of this storage (${reason}), possibly including votes: it can be read, but no node may run on it. Add a new member under a new id with an empty directory, or restore a backup`,
+      code: 'RECOVERY_INTERRUPTED',
+      message:
+        'a recovery of this directory was interrupted: repeat it, with recoverQuorum() or "synod recover-quorum --data DIR --yes"',
     });
   }
 }

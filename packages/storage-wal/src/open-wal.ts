@@ -6,7 +6,7 @@
 
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
-import { isOutOfSpace, StorageCorruptError, StorageRetiredError } from './errors.js';
+import { isOutOfSpace, RecoveryInterruptedError, StorageCorruptError } from './errors.js';
 import {
   listIfExists,
   readWhole,
@@ -16,7 +16,7 @@ import {
   withFile,
 } from './files/file-operations.js';
 import { decodeIdentity, encodeIdentity, identityPath } from './files/identity-file.js';
-import { readMarks, readRetired } from './files/marks.js';
+import { readMarks, writeMark } from './files/marks.js';
 import { Reserve, reservePath } from './files/reserve.js';
 import type { InspectedIdentity } from './inspect/inspection.js';
 import { LogEndFile, readLogEnd } from './log/log-end.js';
@@ -29,6 +29,8 @@ import { checkCovered, type RecoveredSnapshots, recoverSnapshots } from './snaps
 import { type WalLimits, type WalOptions, walLimits, walSettingNames } from './wal-options.js';
 import { NodeWal, type WalStorage } from './wal-storage.js';
 
+const recoveringMark = 'recovering';
+
 /**
  * Opens a node's storage, creating it if it does not exist.
  *
@@ -38,7 +40,7 @@ import { NodeWal, type WalStorage } from './wal-storage.js';
  * @throws {@link StorageCorruptError} when durable data is damaged or missing; nothing is changed then. If the last
  * `repairRecord` of a write allows it, a damaged log or snapshot is set aside instead, and `recover()` returns `damage`.
  * @throws {@link StorageVersionError} when the files have a later format.
- * @throws {@link StorageRetiredError} when acknowledged data was deleted from the storage on purpose.
+ * @throws {@link RecoveryInterruptedError} when a recovery of the quorum has not ended.
  * @throws StorageFullError when the disk is full even after the reserved space was released.
  * @throws InvalidArgumentError when an option is out of range.
  *
@@ -69,17 +71,36 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
   }
 }
 
-async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalLimits): Promise<WalStorage> {
+/**
+ * Opens an existing storage in order to begin a new epoch in it. It keeps only what `readSalvageableWal` returns, so it
+ * **can discard acknowledged data**. Applications call `recoverQuorum` instead.
+ *
+ * @remarks A node that has lost a vote must not vote again in the same epoch (Paxos Made Live §5.1). So this function first
+ * sets the mark `recovering`, with which {@link openWal} refuses the storage. Remove all marks once the new epoch is durable.
+ * @throws {@link StorageCorruptError} when the identity file is damaged or missing; nothing is changed then.
+ */
+export async function openWalForRecovery(fileSystem: FileSystem): Promise<WalStorage> {
+  const { own } = await requireIdentity(fileSystem);
+  const options = { fileSystem, incarnation: own };
+  await writeMark(fileSystem, recoveringMark, 'a recovery of the quorum has begun');
+  return await open(options, walLimits(options), { isRecovery: true });
+}
+
+async function open(
+  { fileSystem, incarnation: first }: WalOptions,
+  limits: WalLimits,
+  { isRecovery = false } = {},
+): Promise<WalStorage> {
   await fileSystem.makeDirectory(walDirectory);
   await fileSystem.makeDirectory(snapshotsDirectory);
   const names = await fileSystem.list(rootDirectory);
-  const retired = await readRetired(fileSystem, names);
-  if (retired !== undefined) throw new StorageRetiredError(retired);
+  if (!isRecovery && (await readMarks(fileSystem, names)).has(recoveringMark))
+    throw new RecoveryInterruptedError();
   const identity = (await readIdentity(fileSystem, names)) ?? (await createIdentity(fileSystem, first));
   const incarnation = identity.own;
-  const { log, snapshots } = await recoverOrSalvage(fileSystem, incarnation, limits);
+  const { log, snapshots } = await recoverOrSalvage(fileSystem, incarnation, limits, isRecovery);
   const marks = await readMarks(fileSystem, await fileSystem.list(rootDirectory));
-  const damage = recordedDamage(marks, log.end);
+  const damage = isRecovery ? undefined : recordedDamage(marks, log.end);
   await completeInterruptedSteps(fileSystem, log, snapshots);
   await removeRepaired(fileSystem, marks);
   if (log.tornTail !== undefined) limits.emit({ type: 'tornTailCut', ...log.tornTail });
@@ -99,8 +120,13 @@ async function open({ fileSystem, incarnation: first }: WalOptions, limits: WalL
   }
 }
 
-/** Reads the log and the snapshots. If they are damaged and the node's peers can replace them, reads what is left. */
-async function recoverOrSalvage(fileSystem: FileSystem, own: Incarnation, limits: WalLimits) {
+/** Reads the log and the snapshots. If they are damaged and peers or a new epoch replace them, reads what is left. */
+async function recoverOrSalvage(
+  fileSystem: FileSystem,
+  own: Incarnation,
+  limits: WalLimits,
+  isRecovery: boolean,
+) {
   const recover = async () => {
     await checkLogExists(fileSystem, own);
     const log = await recoverLog(fileSystem, own, limits.sectorBytes);
@@ -109,14 +135,14 @@ async function recoverOrSalvage(fileSystem: FileSystem, own: Incarnation, limits
     return { log, snapshots };
   };
   const end = await readLogEnd(fileSystem, own);
-  if (end?.isRepairable !== true) return recover();
+  if (!isRecovery && end?.isRepairable !== true) return recover();
   await dropDamagedSnapshots(fileSystem, limits.emit);
   try {
     return await recover();
   } catch (error) {
     if (!(error instanceof StorageCorruptError)) throw error;
     limits.emit({ type: 'damageFound', reason: error.finding });
-    await salvageLog(fileSystem, end, error.finding);
+    await salvageLog(fileSystem, end ?? { incarnation: own, nextBatch: 1 }, error.finding);
     return recover();
   }
 }
@@ -127,6 +153,14 @@ export async function readIdentity(
   names: readonly string[],
 ): Promise<InspectedIdentity | undefined> {
   return names.includes(identityPath) ? decodeIdentity(await readWhole(fileSystem, identityPath)) : undefined;
+}
+
+/** Reads the identity file. Throws a {@link StorageCorruptError} if it is damaged or missing. */
+export async function requireIdentity(fileSystem: FileSystem): Promise<InspectedIdentity> {
+  const identity = await readIdentity(fileSystem, await fileSystem.list(rootDirectory));
+  if (identity === undefined)
+    throw new StorageCorruptError(identityPath, 0, 'an identity file', 'no such file');
+  return identity;
 }
 
 /** Throws a {@link StorageCorruptError} if the storage has no segment. */

@@ -7,11 +7,11 @@
  */
 export {
   type Corruption,
+  RecoveryInterruptedError,
   SnapshotFailedError,
   StorageClosedError,
   StorageCorruptError,
   StorageFailedError,
-  StorageRetiredError,
   StorageVersionError,
 } from './errors.js';
 export type { WalStats } from './log/group-commit.js';

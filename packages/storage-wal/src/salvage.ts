@@ -1,7 +1,8 @@
 /**
- * Makes a damaged storage usable again, for a node whose peers can replace what is lost (see `RepairRecord`). The
- * storage goes back to an earlier state of itself: the log before its first damage, or an empty log. The mark `damaged`
- * says so until the runtime removes it. A crash at any step is harmless, because the next start finds the damage again.
+ * Makes a damaged storage usable again, for a node whose peers can replace what is lost (see `RepairRecord`), or that
+ * begins a new epoch. The storage goes back to an earlier state of itself: the log before its first damage,
+ * or an empty log. The mark `damaged` says so until the runtime removes it.
+ * A crash at any step is harmless, because the next start finds the damage again.
  */
 import { ByteWriter, type FileSystem, type StorageDamage } from '@synod/core';
 import { StorageCorruptError } from './errors.js';
@@ -16,7 +17,8 @@ import { snapshotFilesDirectory, snapshotPath } from './snapshots/snapshot-forma
 import { listSnapshots, verifySnapshot } from './snapshots/snapshot-reader.js';
 import type { WalLimits } from './wal-options.js';
 
-const markName = 'damaged';
+/** Name of the mark that describes the damage. */
+export const damagedMark = 'damaged';
 
 /** Damaged files are kept under this suffix, until a start finds the storage repaired. */
 const damagedSuffix = '.damaged';
@@ -43,18 +45,21 @@ export async function dropDamagedSnapshots(fileSystem: FileSystem, emit: WalLimi
 }
 
 /** Replaces the log by one segment with what can be used of it. */
-export async function salvageLog(fileSystem: FileSystem, end: LogEnd, reason: string): Promise<void> {
+export async function salvageLog(
+  fileSystem: FileSystem,
+  end: Pick<LogEnd, 'incarnation' | 'nextBatch'>,
+  reason: string,
+): Promise<void> {
   const { incarnation } = end;
-  await writeMark(fileSystem, markName, reason);
+  await writeMark(fileSystem, damagedMark, reason);
   const old = await listSegments(fileSystem);
   // Because of the gap, recovery ignores the old segments as soon as the new one exists.
   const header = { incarnation, sequence: (old.at(-1) ?? 0) + 2, firstBatch: end.nextBatch + skippedBatches };
   const batch = new ByteWriter();
   beginBatch(batch);
-  const prefix = await recoverPrefix(fileSystem, incarnation);
   const covered = (await listSnapshots(fileSystem)).newest?.index ?? 0;
-  if (prefix !== undefined && prefix.discarded.index <= covered)
-    encodeWrite(batch, { discardThrough: prefix.discarded, ...prefix });
+  const prefix = await recoverPrefix(fileSystem, incarnation, covered);
+  if (prefix !== undefined) encodeWrite(batch, { discardThrough: prefix.discarded, ...prefix });
   encodeLogBegins(batch, header.sequence);
   sealBatch(batch, header.firstBatch, segmentSalt(incarnation, header.sequence));
   await prepareSegment(fileSystem, header, [batch.view()]);
@@ -71,7 +76,7 @@ export function recordedDamage(
   marks: ReadonlyMap<string, string>,
   end: LogEnd | undefined,
 ): StorageDamage | undefined {
-  const reason = marks.get(markName);
+  const reason = marks.get(damagedMark);
   if (reason === undefined) return undefined;
   if (end !== undefined) return { reason, term: end.term, starts: end.starts };
   const expected = 'the highest term, because the log is being repaired';
@@ -83,7 +88,7 @@ export async function removeRepaired(
   fileSystem: FileSystem,
   marks: ReadonlyMap<string, string>,
 ): Promise<void> {
-  if (marks.has(markName)) return;
+  if (marks.has(damagedMark)) return;
   for (const directory of [walDirectory, snapshotFilesDirectory])
     for (const name of await listIfExists(fileSystem, directory))
       if (name.endsWith(damagedSuffix)) await fileSystem.remove(`${directory}/${name}`);

@@ -5,10 +5,9 @@ import {
   type InspectedSection,
   inspectWal,
   openWal,
-  planWalRepair,
+  openWalForRecovery,
+  readSalvageableWal,
   readWal,
-  repairWal,
-  StorageRetiredError,
   type WalInspection,
 } from '../src/index.js';
 import { segmentHeaderBytes } from '../src/log/segment.js';
@@ -131,8 +130,7 @@ describe('inspectWal', () => {
       drive.damage(segment, drive.bytesOf(segment).subarray(0, -3));
       const before = contentsOf(drive);
       await inspectOn(drive);
-      await planWalRepair(drive.boot());
-      await planWalRepair(drive.boot(), { discardAcknowledged: true });
+      await readSalvageableWal(drive.boot());
       expect(contentsOf(drive)).toEqual(before);
     }
   });
@@ -193,7 +191,7 @@ describe('inspectWal', () => {
       { kind: 'corruption', file: segment, offset: second },
       { kind: 'corruption', file: segment, offset: fourth },
     ]);
-    expect(findings[0]?.advice).toContain('add a new one with a new id and an empty directory');
+    expect(findings[0]?.advice).toContain('add it again under a new id with an empty directory');
     // The log is reported in its state before the damage.
     expect(log.entries?.last.index).toBe(1);
   });
@@ -238,111 +236,31 @@ describe('readWal', () => {
   });
 });
 
-describe('repairWal', () => {
-  it('truncates a torn tail, saves its bytes, and does not change what opening the storage returns', async () => {
-    const drive = await filledDrive(false);
-    forgetLogEnd(drive);
-    const whole = drive.bytesOf(segment);
-    drive.damage(segment, whole.subarray(0, -3));
-    const expected = (await openOn(drive.copy())).recover();
-    const start = (await inspectOn(drive)).findings[0]?.offset ?? 0;
-    const { plan, kept, after } = await repairWal(drive.boot());
-    expect(plan).toMatchObject({
-      discardsAcknowledged: false,
-      lost: { entries: 0, hardStates: 0 },
-      unrepaired: [],
-    });
-    expect(plan.steps).toMatchObject([{ type: 'cut', file: segment, offset: start }]);
-    expect(after.verdict).toBe('whole');
-    expect(kept).toEqual([`set-aside/wal-00000001.log.from-${start}`]);
-    expect(drive.bytesOf(kept[0] ?? '')).toEqual(whole.slice(start, -3));
-    expect((await openOn(drive)).recover()).toEqual(expected);
-  });
-
-  it('does not take a log that has lost its end for a torn write', async () => {
-    const drive = await filledDrive(false);
-    drive.damage(segment, drive.bytesOf(segment).subarray(0, -3));
-    expect(await rejectionOf(repairWal(drive.boot()))).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    await repairWal(drive.boot(), { discardAcknowledged: true });
-    expect((await readWal(drive.boot())).state.entries).toHaveLength(4);
-  });
-
-  it('removes a damaged snapshot only if the log still contains all entries', async () => {
-    const drive = await filledDrive(true);
-    const file = 'snapshots/0/3-1.snapshot';
-    const damaged = drive.copy();
-    damaged.damage(file, flipped(drive.bytesOf(file), 60));
-    const { plan, after } = await repairWal(damaged.boot());
-    expect(plan).toMatchObject({ steps: [{ type: 'setAside', file }], discardsAcknowledged: false });
-    expect(after.verdict).toBe('whole');
-    expect((await openOn(damaged)).recover().entries).toHaveLength(5);
-
-    const storage = await openOn(drive);
-    await storage.save(writeOf([], { discardThrough: { index: 2, term: 1 } }));
+describe('a recovery of a damaged storage', () => {
+  /** Returns the indexes that a recovery keeps, and checks that reading has predicted its result. */
+  async function recoveredIndexes(drive: SimulatedDrive): Promise<readonly number[]> {
+    const { state } = await readSalvageableWal(drive.boot());
+    const storage = await openWalForRecovery(drive.boot());
+    expect(storage.recover()).toEqual(state);
     await storage.close();
-    drive.damage(file, flipped(drive.bytesOf(file), 60));
-    const before = contentsOf(drive);
-    for (const discardAcknowledged of [false, true]) {
-      const refusal = await rejectionOf(repairWal(drive.boot(), { discardAcknowledged }));
-      expect(refusal).toMatchObject({ code: 'INVALID_ARGUMENT' });
-      expect(String(refusal)).toContain(file);
-    }
-    expect(contentsOf(drive)).toEqual(before);
-  });
+    expect(await rejectionOf(openOn(drive))).toMatchObject({ code: 'RECOVERY_INTERRUPTED' });
+    return state.entries.map(({ index }) => index);
+  }
 
-  it('discards acknowledged data only with discardAcknowledged, reports the loss, and then retires the storage', async () => {
+  it('keeps exactly the batches before any flipped bit', async () => {
     const drive = await filledDrive(true);
-    const [, , third = 0, fourth = 0] = await batchOffsets(drive);
+    const [, ...ends] = await batchOffsets(drive);
     const whole = drive.bytesOf(segment);
-    drive.damage(segment, flipped(whole, third + 20));
-    const before = contentsOf(drive);
-    expect(await rejectionOf(repairWal(drive.boot()))).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    expect(contentsOf(drive)).toEqual(before);
-
-    const plan = await planWalRepair(drive.boot(), { discardAcknowledged: true });
-    // Entry 3 itself is unreadable; the readable ones are reported.
-    expect(plan.lost).toEqual({ entries: 2, firstIndex: 4, lastIndex: 5, hardStates: 0 });
-    expect(plan.lostBytesUnreadable).toBe(fourth - third);
-    const { kept } = await repairWal(drive.boot(), { discardAcknowledged: true });
-    expect(kept).toContain(`set-aside/wal-00000001.log.from-${third}`);
-    expect(drive.bytesOf(`set-aside/wal-00000001.log.from-${third}`)).toEqual(
-      flipped(whole, third + 20).slice(third),
-    );
-    const refusal = await rejectionOf(openOn(drive));
-    expect(refusal).toBeInstanceOf(StorageRetiredError);
-    expect(String(refusal)).toContain(`${segment} at offset ${third}`);
-    // The remaining data can be read for a backup.
-    const { state } = await readWal(drive.boot());
-    expect(state.entries.map(({ index }) => index)).toEqual([1, 2]);
-    expect(await inspectOn(drive)).toMatchObject({ verdict: 'corrupt', findings: [{ kind: 'retired' }] });
-    expect((await planWalRepair(drive.boot(), { discardAcknowledged: true })).steps).toEqual([]);
-  });
-
-  it('makes the remaining data readable after any flipped bit in the log or the identity, with discardAcknowledged', async () => {
-    const drive = await filledDrive(true);
-    for (const file of ['identity', segment, 'log-end']) {
-      const whole = drive.bytesOf(file);
-      for (let position = 0; position < whole.length; position += 3) {
-        const damaged = drive.copy();
-        damaged.damage(file, flipped(whole, position));
-        const repaired = await repairWal(damaged.boot(), { discardAcknowledged: true }).catch(
-          () => undefined,
-        );
-        // Without the header of its first segment, no part of a log can be recovered.
-        expect(repaired === undefined, `${file} at ${position}`).toBe(
-          file === segment && position < segmentHeaderBytes,
-        );
-        if (repaired === undefined) continue;
-        const { state } = await readWal(damaged.boot());
-        expect(state.snapshot?.index).toBe(3);
-        const refusal = await rejectionOf(openOn(damaged));
-        if (file === 'log-end') expect(refusal).toBeUndefined();
-        else expect(refusal).toBeInstanceOf(StorageRetiredError);
-      }
+    for (let position = 0; position < whole.length; position += 3) {
+      const damaged = drive.copy();
+      damaged.damage(segment, flipped(whole, position));
+      const intact = ends.filter((end) => end <= position).map((_, at) => at + 1);
+      expect(await recoveredIndexes(damaged), `at ${position}`).toEqual(intact);
+      expect((await readWal(damaged.boot())).damage).toContain(segment);
     }
   });
 
-  it('truncates a log before the record that refers to a missing segment', async () => {
+  it('keeps the log before a missing segment', async () => {
     const drive = newDrive();
     const storage = await openOn(drive, { segmentBytesMax: 4096 });
     for (let index = 1; index <= 40; index++) await storage.save(writeOf([entryOf(index, 1, 500)]));
@@ -355,34 +273,24 @@ describe('repairWal', () => {
       const { verdict, findings } = await inspectOn(damaged);
       expect(verdict).toBe('corrupt');
       expect(findings.some(({ file }) => file === lost || lost === files.at(-1))).toBe(true);
-      const report = await repairWal(damaged.boot(), { discardAcknowledged: true });
-      expect(report.plan.lost.lastIndex || 40).toBe(40);
-      const indexes = (await readWal(damaged.boot())).state.entries.map(({ index }) => index);
+      const indexes = await recoveredIndexes(damaged);
       expect(indexes).toEqual(indexes.map((_, position) => position + 1));
       expect(indexes.length).toBeGreaterThan(0);
       expect(indexes.length).toBeLessThan(40);
     }
   });
 
-  it('can be interrupted at any operation and run again', async () => {
+  it('can be interrupted at any operation and run again, and no node starts in between', async () => {
     let finished = false;
     for (let crashAt = 1; !finished; crashAt++) {
       const drive = await filledDrive(true);
       const [, , third = 0] = await batchOffsets(drive);
       drive.damage(segment, flipped(drive.bytesOf(segment), third + 20));
       drive.crashAfter(crashAt);
-      const first = await rejectionOf(repairWal(drive.boot(), { discardAcknowledged: true }));
-      finished = first === undefined;
+      finished = (await rejectionOf(openWalForRecovery(drive.boot()))) === undefined;
       drive.crash(new Random(crashAt));
-      // No node may start on a half-repaired storage.
       expect(await rejectionOf(openOn(drive.copy())), `crash at ${crashAt}`).toBeDefined();
-      if (first !== undefined) {
-        const again = await rejectionOf(repairWal(drive.boot(), { discardAcknowledged: true }));
-        expect(again).toBeUndefined();
-      }
-      expect(await rejectionOf(openOn(drive))).toBeInstanceOf(StorageRetiredError);
-      const { state } = await readWal(drive.boot());
-      expect(state.entries.map(({ index }) => index)).toEqual([1, 2]);
+      expect(await recoveredIndexes(drive)).toEqual([1, 2]);
     }
   });
 });

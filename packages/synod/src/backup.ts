@@ -92,7 +92,8 @@ export async function verifyBackup(file: string, limits?: CallOptions): Promise<
  * empty directories.
  *
  * **It can lose acknowledged writes**: those that only other nodes have stored. The writes at the end of this node's log
- * take effect, even if they were never acknowledged.
+ * take effect, even if they were never acknowledged. Of a damaged log, the writes from the first damage on are lost too:
+ * call it with `dryRun` first, and look at `damage` and `lostThrough` in the result.
  *
  * @param limits - Time limit and signal. Default: none. A recovery that has begun to write is completed after them.
  * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum, and a

@@ -9,7 +9,7 @@ const read = (file: string) => readFileSync(new URL(file, root), 'utf8');
 
 /** Remedies that a test in `apps/cluster/test` takes from the printed text, in the state in which it is printed. */
 const fromText = {
-  backup: ['wal repair', 'backup'],
+  backup: ['recover-quorum'],
   'corrupt-alarm': ['alarm list', 'member remove', 'alarm disarm'],
   'diverged-node': ['resync'],
   members: ['member replace'],
@@ -21,17 +21,7 @@ const onDeployment = [
   ...['demo', 'fault list', 'member add', 'member list', 'node', 'restore', 'wal clear-mark'],
 ];
 /** Commands that it executes there in other ways, such as all commands of the alerts. */
-const others = [
-  'certificates',
-  'compact',
-  'del',
-  'explain',
-  'fault',
-  'jobs',
-  'may-stop',
-  'recover-quorum',
-  'status',
-];
+const others = ['backup', 'certificates', 'compact', 'del', 'explain', 'fault', 'jobs', 'may-stop', 'status'];
 /** Only the help names it, and not as a remedy. `etcd-command.test.ts` executes it. */
 const referredTo = ['etcd'];
 

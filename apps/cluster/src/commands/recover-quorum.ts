@@ -33,11 +33,12 @@ const help = `
 If the disks of a majority of the nodes are lost permanently, the remaining nodes cannot elect a leader, and no write or
 linearizable read succeeds. This command makes one of them the only member of a new epoch. All other nodes are refused
 from then on, fencing tokens keep growing, and watches from before are canceled. It works with both engines, for the
-directories of the program, of embed and of open.
+directories of the program, of embed and of open. It also recovers a single node whose log is damaged.
 
 Use it only if there is no alternative:
   - If a majority can be started, start it instead. Nothing is lost then.
   - Acknowledged writes that only other nodes had are lost. Unacknowledged writes in the log of this node take effect.
+  - If the log of this node is damaged, all writes from the first damage on are lost. The line "lost" says which.
   - Never start the other nodes with their old data again: a majority of them would form a second cluster.
 
 Steps:
@@ -60,14 +61,19 @@ async function run({ data: directory, members, yes }: RecoverFlags): Promise<voi
       throw names.inError(error);
     },
   );
-  const { id, before, logEnd, damage } = names.inDocument(recovery);
+  const { id, before, logEnd, damage, lostThrough } = names.inDocument(recovery);
   const removed = before.members.map((member) => member.id).filter((each) => each !== id);
   printLine(`${paint.bold(id)}: log ends at index ${logEnd.index}, term ${logEnd.term}`);
   printLine(`  old members    ${before.members.map((member) => `${member.id} (${member.role})`).join(', ')}`);
   printLine(`  new members    ${id}, in a new epoch`);
   printLine(`  removed        ${paint.red(removed.join(', ') || 'none')}`);
-  if (damage !== undefined)
-    printLine(`  damaged        ${paint.red(damage)}: prefer another node, or a backup`);
+  if (damage !== undefined) {
+    const extent = lostThrough === undefined ? '' : `, at least through index ${lostThrough}`;
+    printLine(`  damaged        ${paint.red(damage)}`);
+    printLine(
+      `  lost           all writes after index ${logEnd.index}${extent}: prefer an intact node, or a newer backup`,
+    );
+  }
   if (yes !== true) return printLine('\nNothing was changed. Use --yes to apply the change.');
   printLine(`\nDone. Start ${id} as usual. Other nodes must join with new ids and empty directories.`);
 }

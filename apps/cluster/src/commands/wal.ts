@@ -1,24 +1,14 @@
-/** `synod wal`: inspects the log of a stopped node and repairs what can be repaired. */
+/** `synod wal`: inspects the log of a stopped node. */
 
 import * as path from 'node:path';
-import { InvalidArgumentError } from '@synod/core';
 import { MemberNames } from '@synod/etcd-server/internal';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
-import {
-  inspectWal,
-  planWalRepair,
-  type RepairPlan,
-  type RepairReport,
-  type RepairStep,
-  repairWal,
-  useWalDirectory,
-  type WalInspection,
-} from '@synod/storage-wal';
+import { inspectWal, useWalDirectory, type WalInspection } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { base64Of } from '../api/key-encoding.js';
-import { dumpDocuments, dumpLines, findingLines, inspectionLines } from '../offline/wal-report.js';
+import { dumpDocuments, dumpLines, inspectionLines } from '../offline/wal-report.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 
 interface VerifyFlags {
@@ -29,11 +19,6 @@ interface DumpFlags extends VerifyFlags {
   readonly from?: string;
 }
 
-interface RepairFlags {
-  readonly yes?: boolean;
-  readonly discardAcknowledged?: boolean;
-}
-
 const clearMarkRisk = `If the mark is right, the node has forgotten votes and writes that it had acknowledged. Without the mark, the cluster
 can lose acknowledged writes, and hand out revisions and fencing tokens again. Clear it only if the directory is the
 node's newest, and the newer data that a peer has seen came from a copy that you do not want. That peer stays refused,
@@ -41,10 +26,9 @@ and must be replaced. While a majority runs, replace the marked node instead: th
 
 /** Adds the command. */
 export function addWalCommand(program: Command): void {
-  const wal = program.command('wal').description('inspect and repair the log of a stopped node');
+  const wal = program.command('wal').description('inspect the log of a stopped node');
   addVerify(wal);
   addDump(wal);
-  addRepair(wal);
   addClearMark(wal);
 }
 
@@ -60,12 +44,11 @@ Reads the identity, every batch of the log and every snapshot of a stopped node.
 
   torn tail     A crash interrupted the write of the last batch. Nothing in it was ever acknowledged, because writes are
                 acknowledged only when their batch is durable. The node removes it at the next start.
-  corruption    Acknowledged data is damaged or missing. The node refuses to start, because votes and entries that other
-                nodes rely on may be lost. Replace it with a new member with an empty directory, or restore a backup.
+  corruption    Acknowledged data is damaged or missing. With three or more voters, the node repairs it from its peers
+                when it starts. Without an intact majority, use synod recover-quorum, or restore a backup.
   leftover      An incomplete file that a crash left. The node removes it at the next start.
-  retired       Acknowledged data was discarded with synod wal repair. No node can use the directory again.
 
-Exit codes: 0 intact, 19 torn tail, 10 corruption, 17 retired, 13 a node is running on it, 2 not the directory of a node.
+Exit codes: 0 intact, 19 torn tail, 10 corruption, 13 a node is running on it, 2 not the directory of a node.
 
 Example:
   $ synod wal verify ./synod-data/n1`,
@@ -91,35 +74,6 @@ Example:
   $ synod wal dump ./synod-data/n1 --json | jq -r '.entries[]?.summary'`,
     )
     .action(dump);
-}
-
-function addRepair(wal: Command): void {
-  wal
-    .command('repair <dir>')
-    .description('remove a torn tail and leftover files; without --yes, only print the changes')
-    .option('--yes', 'apply the changes')
-    .option('--discard-acknowledged', 'also discard damaged acknowledged data, and retire the directory')
-    .addHelpText(
-      'after',
-      `
-By default, the command makes only safe changes: it removes a torn tail and incomplete files, a damaged clean-close mark if
-the log is intact, and a damaged snapshot if the log still contains all of its entries. Removed data is kept in the
-subdirectory set-aside. A node makes the first two changes itself when it starts, so a repair is rarely needed.
-
-If acknowledged data is damaged, the command refuses. With --discard-acknowledged, it truncates the log at the damage, prints
-what is lost, and retires the directory: no node can use it again. The lost data may include votes and entries that other
-nodes rely on, and a voter without them can make the cluster lose data. The remaining data can be read with
-synod backup --data. To continue:
-  - if a majority of the other nodes is running, replace the node with a new member with a new id and an empty directory;
-  - otherwise, restore the newest backup with synod restore. It can be one that was created from this directory.
-
-Exit codes: 0 success or nothing to repair, 10 refused, 13 a node is running on it.
-
-Example:
-  $ synod wal repair ./synod-data/n1
-  $ synod wal repair ./synod-data/n1 --yes`,
-    )
-    .action(repair);
 }
 
 function addClearMark(wal: Command): void {
@@ -153,10 +107,8 @@ function failUnlessIntact(directory: string, { verdict, findings }: WalInspectio
   if (verdict === 'torn')
     throw failure(
       'TORN_TAIL',
-      `${where}: a crash interrupted a write that was never acknowledged. No action is needed. To remove it now, run "synod wal repair DIR --yes"`,
+      `${where}: a crash interrupted a write that was never acknowledged. No action is needed: the node removes it at its next start`,
     );
-  if (worst?.kind === 'retired')
-    throw failure('STORAGE_RETIRED', `${where}: acknowledged data was discarded in this directory`);
   throw failure('STORAGE_CORRUPT', `${where}: acknowledged data is damaged or missing`);
 }
 
@@ -183,64 +135,5 @@ async function dump(directory: string, flags: DumpFlags): Promise<void> {
       else for (const line of dumpLines(section, filter)) printLine(names.inText(line));
       await outputDrained();
     }),
-  );
-}
-
-async function repair(directory: string, flags: RepairFlags): Promise<void> {
-  const options = { discardAcknowledged: flags.discardAcknowledged === true };
-  const plan = await useWalDirectory(directory, (fileSystem) => planWalRepair(fileSystem, options));
-  printPlan(plan);
-  const [unrepaired] = plan.unrepaired;
-  if (unrepaired !== undefined) {
-    const more = options.discardAcknowledged
-      ? 'it cannot be repaired, even by discarding acknowledged data'
-      : 'use --discard-acknowledged to see what a repair would discard';
-    throw failure('STORAGE_CORRUPT', `acknowledged data is damaged, and nothing was changed; ${more}`);
-  }
-  if (plan.steps.length === 0) return printLine('Nothing to repair.');
-  if (flags.yes !== true) return printLine('\nNothing was changed. Use --yes to apply the changes.');
-  printReport(await useWalDirectory(directory, (fileSystem) => repairWal(fileSystem, options)));
-}
-
-function printPlan(plan: RepairPlan): void {
-  const { inspection, steps, unrepaired, discardsAcknowledged, lost, lostBytesUnreadable } = plan;
-  for (const finding of inspection.findings) for (const line of findingLines(finding)) printLine(line);
-  if (unrepaired.length > 0) return;
-  for (const step of steps) printLine(`step: ${describeStep(step)}`);
-  if (!discardsAcknowledged) return;
-  printLine('This discards acknowledged data, and no node can use this directory again.');
-  const range = lost.entries === 0 ? '' : `, index ${lost.firstIndex} to ${lost.lastIndex}`;
-  printLine(
-    `lost, as far as readable: ${lost.entries} entries${range}, ${lost.hardStates} votes or promises`,
-  );
-  if (lostBytesUnreadable > 0) printLine(`also lost: the content of ${lostBytesUnreadable} unreadable bytes`);
-}
-
-function describeStep(step: RepairStep): string {
-  switch (step.type) {
-    case 'cut':
-      return `truncate ${step.file} at offset ${step.offset}, which removes ${step.bytes} bytes: ${step.reason}`;
-    case 'remove':
-      return `remove ${step.file}: ${step.reason}`;
-    case 'setAside':
-      return `move ${step.file} to set-aside: ${step.reason}`;
-    case 'rebuildIdentity':
-      return `rebuild the identity of storage ${step.own}: ${step.reason}`;
-    case 'retire':
-      return `retire the directory: ${step.reason}`;
-  }
-}
-
-function printReport({ kept, after }: RepairReport): void {
-  for (const file of kept) printLine(`kept: ${file}`);
-  const isRepaired = after.findings.every(({ kind }) => kind === 'retired');
-  if (!isRepaired)
-    throw new InvalidArgumentError(
-      'the repair succeeded, but there is more to repair: run the command again',
-    );
-  printLine(
-    after.verdict === 'whole'
-      ? 'Done: the storage is intact.'
-      : 'Done: the remaining data can be read with "synod backup FILE --data DIR".',
   );
 }

@@ -26,7 +26,7 @@ A fourth node, which becomes a voter with "synod member add n4":
 };
 
 const exitCodes = `Exit codes: 2 invalid option, 10 data corrupt, 11 data directory deleted or replaced, 12 disk failed, 13 directory in use,
-14 address in use, 15 internal error, 16 data of another version, 17 data discarded by synod wal repair,
+14 address in use, 15 internal error, 16 data of another version, 17 interrupted recovery,
 20 state machine failed, 21 directory of another node, cluster or engine, 1 any other error.`;
 
 /** Adds both commands to the help of the program. main.ts runs them. */

@@ -111,17 +111,17 @@ async function nodesIn(directory: string): Promise<readonly Pick<Disk, 'id' | 'd
 }
 
 /**
- * Excludes a disk from the election if it was wiped, if it was retired (a repair deleted acknowledged data), or if its
+ * Excludes a disk from the election if it was wiped, if it lacks acknowledged data, or if its
  * node was never admitted. The vote of such a disk proves nothing about acknowledged writes.
  */
 function checkVotes(disk: Disk, disks: readonly Disk[], excluded: Map<NodeId, string>): Disk {
-  const { identity, retired, marks } = disk.contents;
+  const { identity, marks } = disk.contents;
   const witness = disks.find(({ contents }) => {
     const known = contents.identity.peers.get(disk.id);
     return known !== undefined && known !== identity.own;
   });
   let reason: string | undefined;
-  if (retired !== undefined) reason = `acknowledged data was discarded (${retired})`;
+  if (marks.has('recovering')) reason = 'a recovery of the quorum was interrupted';
   else if (['lost', 'wiped', 'damaged'].some((name) => marks.has(name)))
     reason = 'the node has found that its disk lacks acknowledged data';
   else if (marks.has('diverged')) reason = 'the state of the node has diverged';

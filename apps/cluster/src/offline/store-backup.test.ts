@@ -11,7 +11,7 @@ import {
   type NewCluster,
   writeBackupFile,
 } from '@synod/node/backup';
-import { inspectWal, openWalDirectory, repairWal, useWalDirectory } from '@synod/storage-wal';
+import { inspectWal, openWalDirectory, openWalForRecovery, useWalDirectory } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { RestClient } from '../api/rest-client.js';
 import { writeClusterIdentity } from '../local/cluster-directory.js';
@@ -139,14 +139,13 @@ describe('a restored cluster', () => {
     expect(made.header.membership.members.map(({ id }) => id)).toEqual(ids);
     expect(made.header.index).toBeGreaterThanOrEqual(before.header.index);
     expect((await verifyBackupFile(again)).hash).toBe(before.hash);
-    // A repair that discards acknowledged data removes the disk's right to vote.
-    await useWalDirectory(path.join(directory, 'a'), async (files) => {
-      await files.remove('identity');
-      await repairWal(files, { discardAcknowledged: true });
-    });
-    const retired = await makeOfflineBackup({ data: directory, file: `${again}.retired`, nowMs: 1 });
-    expect(retired).toMatchObject({ confirmed: false, header: { keys: 3 } });
-    expect(retired.unreadable.get('a')).toContain('acknowledged data was discarded');
+    // A recovery may discard acknowledged data, so it removes the disk's right to vote.
+    await useWalDirectory(path.join(directory, 'a'), async (files) =>
+      (await openWalForRecovery(files)).close(),
+    );
+    const interrupted = await makeOfflineBackup({ data: directory, file: `${again}.interrupted`, nowMs: 1 });
+    expect(interrupted).toMatchObject({ confirmed: false, header: { keys: 3 } });
+    expect(interrupted.unreadable.get('a')).toContain('recovery of the quorum was interrupted');
     for (const id of ids.slice(1, 3)) {
       const verdict = await useWalDirectory(path.join(directory, id), async (files) => inspectWal(files));
       expect(verdict).toMatchObject({ verdict: 'whole', identity: { admitted: true } });

@@ -28,7 +28,7 @@ export interface DumpFilter {
 const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
   whole: 'intact: no acknowledged data is missing',
   torn: 'torn: the last write was interrupted by a crash; no acknowledged data is missing',
-  corrupt: 'corrupt: acknowledged data is damaged, missing or discarded, and no node can use the directory',
+  corrupt: 'corrupt: acknowledged data is damaged or missing',
 };
 
 /** Formats an inspection as lines of text. */
@@ -57,11 +57,9 @@ export function inspectionLines(inspection: WalInspection): readonly string[] {
 }
 
 /** Formats a finding as lines of text. */
-export function findingLines({ kind, file, offset, expected, found, meaning, advice }: WalFinding): string[] {
+function findingLines({ kind, file, offset, expected, found, meaning, advice }: WalFinding): string[] {
   const what = expected === undefined ? found : `expected ${expected}, found ${found}`;
-  const name = { tornTail: 'torn tail', corruption: 'corruption', leftover: 'leftover', retired: 'retired' }[
-    kind
-  ];
+  const name = { tornTail: 'torn tail', corruption: 'corruption', leftover: 'leftover' }[kind];
   return [`${name}: ${file} at offset ${offset}: ${what}`, `  meaning: ${meaning}`, `  to do: ${advice}`];
 }
 

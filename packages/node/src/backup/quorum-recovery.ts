@@ -8,7 +8,9 @@ import {
   ByteReader,
   createMembership,
   type Entry,
+  type FileSystem,
   InvalidArgumentError,
+  type LogIndex,
   type LogPosition,
   logStart,
   MajorityQuorum,
@@ -21,7 +23,14 @@ import {
   SynodError,
 } from '@synod/core';
 import { CheckedStateMachine, parseArray, parseKnown, parseString } from '@synod/core/toolkit';
-import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
+import {
+  inspectWal,
+  openWalForRecovery,
+  readSalvageableWal,
+  useWalDirectory,
+  type WalContents,
+  type WalStorage,
+} from '@synod/storage-wal';
 import type { CallOptions } from '../calls/call-table.js';
 import type { BackupHooks } from '../contracts/backup-hooks.js';
 import { checkKind, readMachineKind } from '../directory/machine-kind.js';
@@ -52,8 +61,10 @@ export interface Recovery {
   readonly before: Membership;
   /** The last entry that it can apply. Among several survivors, choose the highest term, and then the highest index. */
   readonly logEnd: LogPosition;
-  /** Damage of its disk that was not repaired, if any. The log may then lack more than it would otherwise. */
+  /** Damage of its disk, if any. All commands after `logEnd` are then lost, even those that this node has acknowledged. */
   readonly damage?: string | undefined;
+  /** The highest index after `logEnd` of which a damaged disk has a trace. Commands after it may be lost too. */
+  readonly lostThrough?: LogIndex | undefined;
 }
 
 /**
@@ -61,10 +72,12 @@ export interface Recovery {
  * usual options afterwards, and let other nodes join with empty directories. If the call is interrupted, repeat it.
  *
  * **It can lose acknowledged commands**: those that only other nodes have stored. The commands at the end of this node's
- * log take effect, even if they were never acknowledged.
+ * log take effect, even if they were never acknowledged. Of a damaged disk, it keeps the newest intact snapshot and the
+ * log before the first damage.
  *
  * @throws InvalidArgumentError when the directory is not that of a member, or the survivors are still a quorum; a
- * SynodError `STATE_DIVERGED` when the state of the node is known to be wrong; and the errors of `openWalDirectory`.
+ * SynodError `STATE_DIVERGED` when the state of the node is known to be wrong; `STORAGE_CORRUPT` when too little of it is
+ * readable; and `STORAGE_LOCKED` when the node is running. Nothing is changed then.
  */
 export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptions): Promise<Recovery> {
   const { directory } = parseKnown(options, 'options', ['directory', 'machine', 'survivors']);
@@ -73,44 +86,68 @@ export async function recoverQuorum(options: RecoveryOptions, limits?: CallOptio
 
 async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<Recovery> {
   const { directory, machine, survivors } = options;
-  // Opening the storage would create a new data directory at a mistyped path.
   if (!(await exists(path.join(parseString(directory, 'directory'), 'wal'))))
     throw new InvalidArgumentError(
       `${directory} is not the data directory of a node, because it has no subdirectory wal: use one such as ./synod-data/n1`,
     );
-  const storage = await openWalDirectory(directory);
-  try {
-    const { identity, marks } = storage.incarnations;
-    const recovered = storage.recover();
-    const entries = applicableEntries(recovered);
-    const { index, term } = entries.at(-1) ?? recovered.snapshot ?? logStart;
-    if (identity === undefined || index === 0)
-      throw new InvalidArgumentError(
-        `the node in ${directory} has no data of its cluster: use the directory of another node`,
-      );
-    if (marks?.has('diverged')) {
-      const message = `the state in ${directory} differs from that of the other nodes: use the directory of another node, or a backup`;
-      throw new SynodError({ code: 'STATE_DIVERGED', message });
-    }
-    const change = entries.filter(({ kind }) => kind === 'membership').at(-1);
-    const before = change
-      ? readMembership(new ByteReader(change.data))
-      : (recovered.snapshot?.membership ?? createMembership(identity.founders));
-    const recovery = { id: identity.id, before, logEnd: { index, term }, damage: recovered.damage?.reason };
-    checkSurvivors(recovery, parseArray(survivors ?? [identity.id], 'survivors'));
+  return await useWalDirectory(directory, async (fileSystem) => {
+    const contents = await readSalvageableWal(fileSystem);
+    const recovery = await planRecovery(directory, fileSystem, contents);
+    checkSurvivors(recovery, parseArray(survivors ?? [recovery.id], 'survivors'));
     if (machine === undefined) return recovery;
     checkKind(directory, await readMachineKind(directory), machine.machineKind);
-    const checked = new CheckedStateMachine(machine);
-    const { snapshot } = recovered;
-    if (snapshot)
-      await new SnapshotStore(storage, snapshot, systemScheduler).restore(checked, snapshot, () => true);
-    for (const entry of entries) if (entry.kind === 'command') checked.apply(entry);
+    await replay(contents, new CheckedStateMachine(machine));
+    const index = firstNumberAfter(recovery.lostThrough ?? recovery.logEnd.index);
+    machine.beginEpoch?.(index);
     signal.throwIfAborted();
-    await beginEpoch(directory, storage, machine, recovery);
+    const storage = await openWalForRecovery(fileSystem);
+    try {
+      await beginEpoch(directory, storage, machine, recovery, index);
+    } finally {
+      await storage.close();
+    }
     return recovery;
-  } finally {
-    await storage.close();
+  });
+}
+
+/** Describes what a recovery keeps and loses, or throws if the disk is of no use for one. */
+async function planRecovery(
+  directory: string,
+  fileSystem: FileSystem,
+  { identity: { node }, marks, state, damage }: WalContents,
+): Promise<Recovery> {
+  const entries = applicableEntries(state);
+  const { index, term } = entries.at(-1) ?? state.snapshot ?? logStart;
+  if (index === 0 && damage !== undefined) {
+    const message = `no data in ${directory} can be recovered (${damage}): use the directory of another node, or a backup`;
+    throw new SynodError({ code: 'STORAGE_CORRUPT', message });
   }
+  if (node === undefined || index === 0)
+    throw new InvalidArgumentError(
+      `the node in ${directory} has no data of its cluster: use the directory of another node`,
+    );
+  if (marks.has('diverged')) {
+    const message = `the state in ${directory} differs from that of the other nodes: use the directory of another node, or a backup`;
+    throw new SynodError({ code: 'STATE_DIVERGED', message });
+  }
+  const change = entries.filter(({ kind }) => kind === 'membership').at(-1);
+  const before = change
+    ? readMembership(new ByteReader(change.data))
+    : (state.snapshot?.membership ?? createMembership(node.founders));
+  const highest = damage === undefined ? index : await highestIndex(fileSystem);
+  const lostThrough = highest > index ? highest : undefined;
+  return { id: node.id, before, logEnd: { index, term }, damage, lostThrough };
+}
+
+/** Returns the highest index on a disk, also in the batches after its damage and in the names of damaged snapshots. */
+async function highestIndex(fileSystem: FileSystem): Promise<LogIndex> {
+  let highest = 0;
+  const { snapshots } = await inspectWal(fileSystem, (section) => {
+    if (section.type !== 'batch') return;
+    for (const { record } of section.records)
+      if (record.type === 'write') highest = Math.max(highest, record.change.entries.at(-1)?.index ?? 0);
+  });
+  return Math.max(highest, snapshots.at(-1)?.position.index ?? 0);
 }
 
 /** Returns the entries that follow the snapshot without a gap. A log of Multi-Paxos can have gaps. */
@@ -122,7 +159,7 @@ function applicableEntries({ snapshot, entries, identity }: RecoveredState): rea
   return entries.filter((each) => each.index > index).filter((each, at) => each.index === index + 1 + at);
 }
 
-function checkSurvivors({ id, before }: Recovery, survivors: readonly NodeId[]): void {
+function checkSurvivors({ id, before, damage }: Recovery, survivors: readonly NodeId[]): void {
   const members = before.members.map((member) => member.id);
   const other = [id, ...survivors].find((survivor) => !members.includes(survivor));
   if (other !== undefined)
@@ -132,10 +169,19 @@ function checkSurvivors({ id, before }: Recovery, survivors: readonly NodeId[]):
   // The only member loses nothing, and must be able to complete an interrupted recovery.
   if (members.length === 1) return;
   const remaining = new Set([id, ...survivors]);
+  // A node with a damaged log does not vote.
+  if (damage !== undefined) remaining.delete(id);
   if (new MajorityQuorum(before).voteResult((voter) => remaining.has(voter)) === 'won')
     throw new InvalidArgumentError(
       `${[...remaining].join(', ')} are still a quorum: start them, and they will elect a leader without data loss`,
     );
+}
+
+async function replay(contents: WalContents, machine: CheckedStateMachine<unknown>): Promise<void> {
+  const { snapshot } = contents.state;
+  if (snapshot)
+    await new SnapshotStore(contents, snapshot, systemScheduler).restore(machine, snapshot, () => true);
+  for (const entry of applicableEntries(contents.state)) if (entry.kind === 'command') machine.apply(entry);
 }
 
 /** Changes the epoch first, so that no node of the old one can receive the new state. */
@@ -144,11 +190,10 @@ async function beginEpoch(
   storage: WalStorage,
   machine: StateMachine<unknown> & BackupHooks,
   { id, before, logEnd }: Recovery,
+  index: LogIndex,
 ): Promise<void> {
   const { incarnations } = storage;
   const { identity, marks } = incarnations;
-  const index = firstNumberAfter(logEnd.index);
-  machine.beginEpoch?.(index);
   const own = before.members.filter((member) => member.id === id);
   const membership = nextMembership(
     before,
@@ -156,13 +201,11 @@ async function beginEpoch(
   );
   if (identity) await incarnations.admit({ ...identity, epoch: nextEpoch(identity.epoch) });
   await storeSnapshot(storage, { index, term: logEnd.term, membership }, machine);
-  // What the node has noted about disks concerns the old epoch.
-  for (const name of [...(marks?.keys() ?? [])]) await incarnations.mark?.(name, undefined);
   const saved = await readMemberFile(directory);
-  if (saved === undefined) return;
-  await writeMemberFile(directory, {
-    ...saved,
-    index,
-    members: saved.members.filter((each) => each.id === id),
-  });
+  if (saved !== undefined) {
+    const members = saved.members.filter((each) => each.id === id);
+    await writeMemberFile(directory, { ...saved, index, members });
+  }
+  // The marks concern the old epoch. They go last, because one of them keeps the node from starting until now.
+  for (const name of [...(marks?.keys() ?? [])]) await incarnations.mark?.(name, undefined);
 }

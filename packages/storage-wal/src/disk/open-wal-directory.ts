@@ -80,7 +80,7 @@ function locked(storage: WalStorage, directory: WatchedDirectory, lock: Director
  * Locks an existing directory so that no node can open it, calls a function, and releases the lock.
  *
  * @param directory - Directory of a node. It is not created if it does not exist.
- * @param use - The function, such as {@link inspectWal}, {@link readWal}, {@link planWalRepair} or {@link repairWal}.
+ * @param use - The function, such as {@link inspectWal} or {@link readWal}.
  * @returns The result of `use`.
  * @throws InvalidArgumentError when the directory does not exist.
  * @throws {@link StorageLockedError} when a node is running on it.

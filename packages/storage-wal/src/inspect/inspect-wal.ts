@@ -5,10 +5,9 @@
 
 import { type FileSystem, type Incarnation, InvalidArgumentError, type LogPosition } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
-import { type Corruption, StorageCorruptError } from '../errors.js';
+import { type Corruption, corruptAdvice, StorageCorruptError } from '../errors.js';
 import { listIfExists, rootDirectory, temporarySuffix, withFile } from '../files/file-operations.js';
 import { identityPath } from '../files/identity-file.js';
-import { readRetired, retiredPath } from '../files/marks.js';
 import { readLogEnd } from '../log/log-end.js';
 import { RecoveredEntries } from '../log/recovered-entries.js';
 import { listSegments, recoverLog, type TornTail } from '../log/recovery.js';
@@ -28,7 +27,7 @@ import type {
 import { incarnationOfSegment, type SectionVisitor, walkSegment } from './segment-walk.js';
 
 /** A position in the files of the log. */
-export interface SegmentPosition {
+interface SegmentPosition {
   /** Number of the segment. */
   readonly sequence: number;
   /** Offset in the segment's file. */
@@ -39,13 +38,13 @@ export interface SegmentPosition {
 const noIncarnation = '0'.repeat(32);
 
 /**
- * Inspects a storage: checks every batch, snapshot and marker file, and returns a verdict.
+ * Inspects a storage: checks every batch and snapshot, and returns a verdict.
  *
  * @remarks Read-only. The storage must not be open meanwhile; for a directory of the real disk, {@link useWalDirectory}
  * ensures this. Needs as much memory as opening the storage (the live entries), plus one segment.
  * @param visit - Called for each range of the log in order: a batch with its records, or invalid bytes.
  * @returns The findings. The verdict is `whole` or `torn` if and only if the storage can be opened and the newest
- * snapshot is readable.
+ * snapshot is readable. Marks are not considered.
  * @throws InvalidArgumentError when there is no storage.
  * @throws {@link StorageVersionError} when a file has a later format.
  *
@@ -66,8 +65,7 @@ export async function inspectWal(
       'the directory contains no storage ("wal" and "identity" are both missing): pass a node\'s data directory',
     );
   const sequences = names.includes(walDirectory) ? await listSegments(fileSystem) : [];
-  const retired = await readRetired(fileSystem, names);
-  const findings = retired === undefined ? [] : [retiredFinding(retired)];
+  const findings: WalFinding[] = [];
   if (names.includes(identityPath + temporarySuffix))
     findings.push(leftoverFinding(identityPath + temporarySuffix));
   let identity: InspectedIdentity | undefined;
@@ -164,7 +162,7 @@ async function check<Value>(findings: WalFinding[], work: () => Promise<Value>):
 
 function verdictOf(findings: readonly WalFinding[]): WalInspection['verdict'] {
   const kinds = findings.map(({ kind }) => kind);
-  if (kinds.includes('corruption') || kinds.includes('retired')) return 'corrupt';
+  if (kinds.includes('corruption')) return 'corrupt';
   return kinds.includes('tornTail') ? 'torn' : 'whole';
 }
 
@@ -173,7 +171,7 @@ function verdictOf(findings: readonly WalFinding[]): WalInspection['verdict'] {
  *
  * @returns `undefined` when no segment is damaged.
  */
-export function firstDamage(findings: readonly WalFinding[]): SegmentPosition | undefined {
+function firstDamage(findings: readonly WalFinding[]): SegmentPosition | undefined {
   let first: SegmentPosition | undefined;
   for (const { kind, file, offset } of findings) {
     const sequence = segmentSequence(file.slice(walDirectory.length + 1));
@@ -188,7 +186,7 @@ export function firstDamage(findings: readonly WalFinding[]): SegmentPosition | 
  *
  * @param other - The other position; every position is before `undefined`.
  */
-export function isBefore(place: SegmentPosition, other: SegmentPosition | undefined): boolean {
+function isBefore(place: SegmentPosition, other: SegmentPosition | undefined): boolean {
   if (other === undefined) return true;
   return (
     place.sequence < other.sequence || (place.sequence === other.sequence && place.offset < other.offset)
@@ -218,12 +216,11 @@ function inspectedLog(recovered: RecoveredEntries): InspectedLog {
 // Describes findings: what each one means for the data, and what to do about it.
 
 const replaceAdvice =
-  'a node of a cluster with three or more voters repairs its log and its snapshot when it is started; if it refuses to ' +
-  'start, restore the undamaged file if a copy of exactly this state exists; otherwise remove this member and add a new one with a new id and an empty directory, ' +
-  'which copies the state from its peers; if too few peers are left, restore a backup';
+  'a node of a cluster with three or more voters repairs its log and its snapshot when it is started. If it refuses to ' +
+  `start, and ${corruptAdvice}`;
 
 /** Order in which findings are reported. */
-const kindsByWeight: readonly WalFindingKind[] = ['retired', 'corruption', 'tornTail', 'leftover'];
+const kindsByWeight: readonly WalFindingKind[] = ['corruption', 'tornTail', 'leftover'];
 
 /** Describes a torn write. */
 function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
@@ -236,7 +233,7 @@ function tornTailFinding({ file, offset, bytes }: TornTail): WalFinding {
     meaning:
       'a crash interrupted the write of the last batch; batches are acknowledged only when they are completely on disk, so no ' +
       'acknowledged data is lost (damage to exactly the last batch after a crash looks the same)',
-    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
+    advice: 'no action is needed: the node removes it at its next start',
   };
 }
 
@@ -259,27 +256,7 @@ function leftoverFinding(file: string): WalFinding {
     offset: 0,
     found: 'an incomplete or replaced file',
     meaning: 'it is not used: a crash interrupted the replacement of a file',
-    advice: 'no action is needed: the node removes it at its next start, or a repair can remove it now',
-  };
-}
-
-/**
- * Describes the marker file of a retired storage, from which a repair has deleted acknowledged data.
- *
- * @param reason - The reason recorded in the marker file.
- */
-function retiredFinding(reason: string): WalFinding {
-  return {
-    kind: 'retired',
-    file: retiredPath,
-    offset: 0,
-    found: reason,
-    meaning:
-      'a repair discarded acknowledged data: votes, promises or entries that other nodes rely on may be ' +
-      'lost, so no node may run on this directory any more',
-    advice:
-      'save the remaining data with an offline backup; to rejoin the cluster, add a new member with a new id ' +
-      'and an empty directory',
+    advice: 'no action is needed: the node removes it at its next start',
   };
 }
 

@@ -1,5 +1,5 @@
 /** Result types of a storage inspection, for programs that print it or plan a repair. */
-import type { Incarnation, LogIdentity, LogIndex, LogPosition, NodeId, NodeIdentity } from '@synod/core';
+import type { Incarnation, LogIdentity, LogPosition, NodeId, NodeIdentity } from '@synod/core';
 import type { LogRecord } from '../log/batch.js';
 
 /**
@@ -18,9 +18,8 @@ export type WalVerdict = 'whole' | 'torn' | 'corrupt';
  * - `tornTail`: a torn write, safe to cut off; see {@link WalVerdict}.
  * - `corruption`: acknowledged data is damaged or missing.
  * - `leftover`: a file that a crash left unfinished, or that is no longer needed; safe to delete.
- * - `retired`: acknowledged data was deleted on purpose, and no node may run on this storage.
  */
-export type WalFindingKind = 'tornTail' | 'corruption' | 'leftover' | 'retired';
+export type WalFindingKind = 'tornTail' | 'corruption' | 'leftover';
 
 /** A problem found by an inspection: anything that would not be present after a clean close. */
 export interface WalFinding {
@@ -150,16 +149,4 @@ export interface WalInspection {
   readonly snapshots: readonly InspectedSnapshot[];
   /** State of the log. */
   readonly log: InspectedLog;
-}
-
-/** Data in a range of the log. */
-export interface LogContent {
-  /** Number of entries. */
-  readonly entries: number;
-  /** Lowest index among them; 0 when there are none. */
-  readonly firstIndex: LogIndex;
-  /** Highest index among them; 0 when there are none. */
-  readonly lastIndex: LogIndex;
-  /** Number of hard states (terms, votes or promises). */
-  readonly hardStates: number;
 }

@@ -1,26 +1,36 @@
-/**
- * Reads the content of a storage without opening it. Does not repair or change anything. Also works for a retired
- * storage.
- */
+/** Reads the content of a storage without opening it. Does not repair or change anything. */
 
-import type { FileSystem, RecoveredState, SnapshotReader } from '@synod/core';
+import {
+  type FileSystem,
+  type Incarnation,
+  logStart,
+  type RecoveredState,
+  type SnapshotMeta,
+  type SnapshotReader,
+} from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { StorageCorruptError } from '../errors.js';
 import { rootDirectory } from '../files/file-operations.js';
-import { identityPath } from '../files/identity-file.js';
-import { readMarks, readRetired } from '../files/marks.js';
-import { recoverLog } from '../log/recovery.js';
-import { checkLogExists, readIdentity } from '../open-wal.js';
+import { readMarks } from '../files/marks.js';
+import { recoverLog, recoverPrefix } from '../log/recovery.js';
+import { checkLogExists, requireIdentity } from '../open-wal.js';
+import { damagedMark } from '../salvage.js';
 import { snapshotPath } from '../snapshots/snapshot-format.js';
-import { checkCovered, openSnapshotFile, recoverSnapshots } from '../snapshots/snapshot-reader.js';
+import {
+  checkCovered,
+  listSnapshots,
+  openSnapshotFile,
+  recoverSnapshots,
+  verifySnapshot,
+} from '../snapshots/snapshot-reader.js';
 import type { InspectedIdentity } from './inspection.js';
 
 /** Content of a storage. */
 export interface WalContents {
   /** Incarnations and identity of the node. */
   readonly identity: InspectedIdentity;
-  /** Reason why the storage was retired; `undefined` if it was not. A retired storage lacks some acknowledged data. */
-  readonly retired: string | undefined;
+  /** The damage because of which `state` may lack acknowledged data, if any. */
+  readonly damage: string | undefined;
   /** Marks of the runtime, such as `lost` or `diverged`, by name. */
   readonly marks: ReadonlyMap<string, string>;
   /** The durable state, as an engine would recover it. */
@@ -48,17 +58,67 @@ export interface WalContents {
  */
 export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
   parseObject(fileSystem, 'fileSystem');
-  const names = await fileSystem.list(rootDirectory);
-  const identity = await readIdentity(fileSystem, names);
-  if (identity === undefined) {
-    throw new StorageCorruptError(identityPath, 0, 'an identity file', 'no such file');
-  }
-  await checkLogExists(fileSystem, identity.own);
-  const log = await recoverLog(fileSystem, identity.own);
+  const identity = await requireIdentity(fileSystem);
   const { newest } = await recoverSnapshots(fileSystem);
-  checkCovered(log.locations.discarded, newest);
-  const state = { ...log.entries.recover(), ...(newest && { snapshot: newest }) };
-  const openSnapshot = async () => newest && (await openSnapshotFile(fileSystem, snapshotPath(newest)));
-  const marks = await readMarks(fileSystem, names);
-  return { identity, retired: await readRetired(fileSystem, names), marks, state, openSnapshot };
+  return await contentsOf(fileSystem, identity, await readLog(fileSystem, identity.own, newest), newest);
+}
+
+/**
+ * Like {@link readWal}, but returns what is left of a damaged storage: the newest intact snapshot, and the log before its
+ * first damage. The log is empty if it depends on a snapshot or a segment that is lost.
+ *
+ * @throws {@link StorageCorruptError} when the identity file is damaged or missing.
+ */
+export async function readSalvageableWal(fileSystem: FileSystem): Promise<WalContents> {
+  parseObject(fileSystem, 'fileSystem');
+  const identity = await requireIdentity(fileSystem);
+  const snapshot = await newestIntactSnapshot(fileSystem);
+  try {
+    return await contentsOf(
+      fileSystem,
+      identity,
+      await readLog(fileSystem, identity.own, snapshot),
+      snapshot,
+    );
+  } catch (error) {
+    if (!(error instanceof StorageCorruptError)) throw error;
+    const prefix = await recoverPrefix(fileSystem, identity.own, snapshot?.index ?? 0);
+    const log = prefix ?? { discarded: logStart, entries: [] };
+    return { ...(await contentsOf(fileSystem, identity, log, snapshot)), damage: error.finding };
+  }
+}
+
+async function newestIntactSnapshot(fileSystem: FileSystem): Promise<SnapshotMeta | undefined> {
+  const { newest, older } = await listSnapshots(fileSystem);
+  const files = older.concat(newest ?? []).map(snapshotPath);
+  for (const file of files.reverse()) {
+    if ((await verifySnapshot(fileSystem, file)) !== undefined) continue;
+    const reader = await openSnapshotFile(fileSystem, file);
+    await reader.close();
+    return reader.meta;
+  }
+  return undefined;
+}
+
+async function readLog(
+  fileSystem: FileSystem,
+  own: Incarnation,
+  snapshot: SnapshotMeta | undefined,
+): Promise<RecoveredState> {
+  await checkLogExists(fileSystem, own);
+  const log = await recoverLog(fileSystem, own);
+  checkCovered(log.locations.discarded, snapshot);
+  return log.entries.recover();
+}
+
+async function contentsOf(
+  fileSystem: FileSystem,
+  identity: InspectedIdentity,
+  log: RecoveredState,
+  snapshot: SnapshotMeta | undefined,
+): Promise<WalContents> {
+  const marks = await readMarks(fileSystem, await fileSystem.list(rootDirectory));
+  const state = { ...log, ...(snapshot && { snapshot }) };
+  const openSnapshot = async () => snapshot && (await openSnapshotFile(fileSystem, snapshotPath(snapshot)));
+  return { identity, damage: marks.get(damagedMark), marks, state, openSnapshot };
 }

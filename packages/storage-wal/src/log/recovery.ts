@@ -123,10 +123,15 @@ export async function recoverLog(
   });
 }
 
-/** Returns the state that a damaged log had just before its first damage; `undefined` if no such state is complete. */
+/**
+ * Returns the state that a damaged log had just before its first damage; `undefined` if no such state is complete.
+ *
+ * @param covered - Last index of the newest intact snapshot, or 0.
+ */
 export async function recoverPrefix(
   fileSystem: FileSystem,
   incarnation: Incarnation,
+  covered: number,
 ): Promise<RecoveredState | undefined> {
   const sequences = await listSegments(fileSystem);
   const reader = new LogReader(fileSystem, incarnation, { sequences, beforeGap: [] }, sectorBytesByDefault);
@@ -135,7 +140,8 @@ export async function recoverPrefix(
   } catch (error) {
     if (!(error instanceof StorageCorruptError)) throw error;
   }
-  return reader.prefix();
+  const prefix = reader.prefix();
+  return prefix !== undefined && prefix.discarded.index <= covered ? prefix : undefined;
 }
 
 /**

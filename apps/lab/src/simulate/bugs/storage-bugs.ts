@@ -19,7 +19,7 @@ export const storageBugs: readonly PlantedBug[] = [
   }),
   inWal('damage-forgotten', 'salvages a damaged log, and starts on it as if it were complete', {
     file: 'storage-wal/salvage.ts',
-    from: 'await writeMark(fileSystem, markName, reason);',
+    from: 'await writeMark(fileSystem, damagedMark, reason);',
     to: '',
   }),
   inWal('no-data-sync', 'acknowledges a write before it is synced (Pillai and others, OSDI 2014)', {
