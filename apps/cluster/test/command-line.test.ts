@@ -254,7 +254,7 @@ it('lists keys over several pages, deletes them by prefix, and compacts', async 
   await cluster.put('a', 'outside');
   const { stdout } = await synod('get', '--prefix', 'a +/');
   expect(stdout.replace(/x+/g, 'x')).toBe(keys.map((key) => `${key}\nx\n`).join(''));
-  const outside = await fetch(`${cluster.gatewayUrl}/v1/prefix?prefix=b&afterBase64=QQ`);
+  const outside = await fetch(`${cluster.gatewayUrl}/v1/kv?prefix=b&afterBase64=QQ`);
   expect(await outside.json()).toMatchObject({ keys: [] });
   expect((await synod('del', '--prefix', '')).stderr).toContain('the prefix is empty');
   expect((await synod('del', '--prefix', 'a +/')).stdout).toContain('deleted 3 keys');

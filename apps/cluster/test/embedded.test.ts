@@ -52,7 +52,7 @@ it('operates an embedded cluster through one endpoint', async () => {
   expect(await synod(endpoint, 'transfer-leadership', 'n1')).toMatch(/n1 +leader.*\n.*n2 +voter.*\/ops/);
   const follower = `http://127.0.0.1:${port + 1}/ops`;
   expect(await synod(follower, 'member', 'list')).toContain(follower);
-  expect(await synod(endpoint, 'get', 'key')).toContain('If the application uses embed(), use get --prefix');
+  expect(await synod(endpoint, 'get', 'key')).toContain('only the key-value store has keys');
   const file = join(data, 'incident.synodrec');
   expect(await synod(gateway, 'recording', file)).toMatch(/from n\d, n\d, n\d/);
   expect((await runSynod(['replay', '--quiet', file])).stdout).toContain('hashes match');

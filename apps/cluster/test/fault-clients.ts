@@ -10,7 +10,7 @@ import type {
   PutDocument,
   RangeDocument,
   ReadDocument,
-} from '../src/api/rest-documents.js';
+} from '@synod/telemetry/internal';
 import type { FaultHistory, FoundKey, WriteOutcome } from './fault-history.js';
 import type { AttemptResult, OutgoingRequest, RequestRouter } from './fault-requests.js';
 

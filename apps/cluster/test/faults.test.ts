@@ -2,9 +2,9 @@
 // SYNOD_FAULT_SECONDS sets the duration, SEED the faults, and SYNOD_FAULT_NODES the number of nodes.
 import { Random } from '@synod/core';
 import type { NodeStatusDocument } from '@synod/telemetry';
+import type { RangeDocument } from '@synod/telemetry/internal';
 import { cleanUp } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RangeDocument } from '../src/api/rest-documents.js';
 import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';
 import {

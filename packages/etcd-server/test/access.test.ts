@@ -46,8 +46,11 @@ const table: Readonly<Record<string, readonly [program: string, application: str
   'POST /v1/resync': ['root', 'operator'],
   'GET /v1/jobs': ['root', 'operator'],
   // These also need the permission for the keys, which the operators' token does not give.
-  'GET /v1/prefix?prefix=a': ['root', ''],
-  'DELETE /v1/prefix?prefix=a': ['root', ''],
+  'GET /v1/kv?prefix=a': ['root', ''],
+  'DELETE /v1/kv?prefix=a': ['root', ''],
+  'GET /v1/kv/b': ['root', ''],
+  'PUT /v1/kv/b': ['root', ''],
+  'DELETE /v1/kv/b': ['root', ''],
   'GET /v1/alarms': ['root', 'operator'],
   'DELETE /v1/alarms': ['root', 'operator'],
   'POST /v1/compact': ['root', 'operator'],

@@ -238,6 +238,11 @@ describe('a single node', () => {
     expect(await statusOf('/v3/kv/range', token, 'POST', { origin: 'http://example.com' })).toBe(403);
     expect(await statusOf('/v1/backup', token)).toBe(401);
     expect(await statusOf('/v1/status', serve.operatorToken)).toBe(200);
+    expect(await statusOf('/v1/kv/a', token)).toBe(401);
+    expect(await statusOf('/v1/kv', serve.operatorToken, 'DELETE')).toBe(400);
+    expect(await statusOf('/v1/kv/a', serve.operatorToken)).toBe(200);
+    expect(await statusOf('/v1/kv?prefix=a', serve.operatorToken, 'DELETE')).toBe(200);
+    expect(await store.client.keys('').get('a')).toBeUndefined();
     expect(await statusOf('/metrics', 'wrong')).toBe(200);
   });
 

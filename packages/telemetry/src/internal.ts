@@ -4,6 +4,7 @@
  *
  * @packageDocumentation
  */
+export type * from './documents/key-documents.js';
 export { isServing, readNodeStatus } from './documents/node-status.js';
 export * from './events/causes.js';
 export * from './events/event-feed.js';

@@ -5,6 +5,7 @@ import { describeThrown, invariant } from '@synod/core/toolkit';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/etcd-server/internal/http';
 import type { MemberRequest } from '@synod/node';
 import type { MembersDocument } from '@synod/telemetry';
+import type { PutDocument, ReadDocument } from '@synod/telemetry/internal';
 import type { ClientSecurity } from '../security/security-options.js';
 import {
   bodyOf,
@@ -13,7 +14,6 @@ import {
   type NodeResponse,
   NodeUnreachableError,
 } from './node-client.js';
-import type { PutDocument, ReadDocument } from './rest-documents.js';
 
 /** A response document and the node that sent it. */
 export interface RestResult<Document> {

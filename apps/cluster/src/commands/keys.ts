@@ -2,11 +2,10 @@
 
 import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError } from '@synod/core';
-import type { PrefixPage } from '@synod/etcd-server/internal';
+import type { DeleteDocument, RangeDocument } from '@synod/telemetry/internal';
 import { formatAmount } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
-import type { DeleteDocument } from '../api/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, requestOnce, withClient } from './endpoint.js';
 import { outputDrained, paint, printLine, writeOutput } from './terminal.js';
 
@@ -29,7 +28,7 @@ export function addKeyCommands(program: Command): void {
     .option('--prefix', 'print all keys that begin with <key>, each followed by a line with its value')
     .addOption(new Option('--keys-only', 'like --prefix, but without the values').implies({ prefix: true }))
     .option('--stale', 'read one key from the state of one node, which may be out of date')
-    .option('--json', 'print the response as JSON; a list has one line for each key, in base64')
+    .option('--json', 'print the response as JSON; a list has one line for each key')
     .addHelpText(
       'after',
       '\nExample:\n  $ synod get color\n  $ synod get color --endpoint http://10.0.0.1:8701,http://10.0.0.2:8701\n\nExit code 3: the key does not exist.',
@@ -64,21 +63,21 @@ async function get(key: string, flags: KeyFlags): Promise<void> {
 
 /** Reads in pages, each of which has its own revision. With `--json`, each key is one line. */
 async function list(client: RestClient, prefix: string, { keysOnly = false, json }: KeyFlags): Promise<void> {
-  const query = new URLSearchParams({ prefix, keysOnly: String(keysOnly) });
+  const query = new URLSearchParams({ prefix, limit: '1000', keysOnly: String(keysOnly) });
   for (; ; await outputDrained()) {
-    const { keys } = (await client.request<PrefixPage>('GET', `/v1/prefix?${query}`, 'keys')).document;
-    if (keys.length === 0) return;
+    const { keys, more } = (await client.request<RangeDocument>('GET', `/v1/kv?${query}`, 'keys')).document;
     for (const each of keys) {
-      const fields = keysOnly ? [each.keyBase64] : [each.keyBase64, each.valueBase64];
+      const fields = 'valueBase64' in each ? [each.keyBase64, each.valueBase64] : [each.keyBase64];
       if (json) printLine(JSON.stringify(each));
       else writeOutput(Buffer.from(`${fields.map(atob).join('\n')}\n`, 'latin1'));
       query.set('afterBase64', each.keyBase64);
     }
+    if (!more) return;
   }
 }
 
 async function remove(key: string, flags: KeyFlags): Promise<void> {
-  const target = (flags.prefix === true ? '/v1/prefix?prefix=' : '/v1/kv/') + encodeURIComponent(key);
+  const target = (flags.prefix === true ? '/v1/kv?prefix=' : '/v1/kv/') + encodeURIComponent(key);
   const { document, node } = await requestOnce<DeleteDocument>(flags, 'DELETE', target, 'deleted');
   const ofOne = document.deleted === 0 ? 'the key did not exist' : 'deleted';
   const what = flags.prefix === true ? `deleted ${formatAmount(document.deleted, 'key')}` : ofOne;

@@ -1,13 +1,12 @@
 /** `synod wal`: inspects the log of a stopped node. */
 
 import * as path from 'node:path';
-import { MemberNames } from '@synod/etcd-server/internal';
+import { base64Of, MemberNames } from '@synod/etcd-server/internal';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { readMachineKind, storeKind } from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
 import { inspectWal, useWalDirectory, type WalInspection } from '@synod/storage-wal';
 import type { Command } from 'commander';
-import { base64Of } from '../api/key-encoding.js';
 import { dumpDocuments, dumpLines, inspectionLines } from '../offline/wal-report.js';
 import { failure, outputDrained, printLine } from './terminal.js';
 

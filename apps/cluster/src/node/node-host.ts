@@ -9,7 +9,6 @@ import type { EventFeed, LogThreshold } from '@synod/telemetry/internal';
 import { traced, tracing } from '../api/process-tracing.js';
 import { transportTls } from '../security/peer-tls.js';
 import { version } from '../version.js';
-import { keyRoutes } from './key-routes.js';
 import { logLevelRoutes } from './log-level-routes.js';
 import type { NodeOptions } from './node-options.js';
 
@@ -43,7 +42,7 @@ export async function startNode(
     { id, cluster, version, program, record: options.recording, traces: traces !== undefined },
     names,
   );
-  const host: StoreHost = new StoreHost({
+  const host = new StoreHost({
     ...{ id, settings, observer, names },
     port: new ClientPort(
       id,
@@ -54,10 +53,8 @@ export async function startNode(
         metrics: additional.metrics,
         security: options.clientSecurity,
         catchesUpFirst: options.catchesUpFirst,
-        routes: [
-          ...keyRoutes(() => host.opened().server.backend, observer).map(traced),
-          ...logLevelRoutes(threshold),
-        ],
+        routes: logLevelRoutes(threshold),
+        wrapKeyRoute: traced,
         wrapCalls: traces && ((inner) => traces.traceCalls(inner)),
         peers: Math.max(peers.length, initialMembers?.members.length ?? 0),
       },

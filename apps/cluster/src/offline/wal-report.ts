@@ -3,7 +3,7 @@
  */
 
 import type { Entry } from '@synod/core';
-import { describeCommand } from '@synod/etcd-server/internal';
+import { base64Of, describeCommand } from '@synod/etcd-server/internal';
 import { decodeHardState as decodePaxosState, formatBallot } from '@synod/paxos';
 import { decodeHardState as decodeRaftState } from '@synod/raft';
 import type {
@@ -14,7 +14,6 @@ import type {
   WalInspection,
 } from '@synod/storage-wal';
 import { describeEntry } from '@synod/telemetry/internal';
-import { base64Of } from '../api/key-encoding.js';
 
 /** Selects the records to show. */
 export interface DumpFilter {

@@ -1,19 +1,19 @@
 /** Dialogs that show what the store contains: keys, their history and changes, leases, jobs and locks. */
 
-import { useId, useState } from 'preact/hooks';
-import { type Columns, ModalDialog, ScrollBox, Table } from '../components/containers.js';
-import { Refusal, TextField } from '../components/fields.js';
-import { formatCount, shorten } from '../formatting.js';
 import type {
   ChangeDocument,
   ChangesDocument,
   HistoryDocument,
-  JobsDocument,
   KeyName,
   KeyValueDocument,
   LeasesDocument,
   RangeDocument,
-} from '../gateway/documents.js';
+} from '@synod/telemetry/internal';
+import { useId, useState } from 'preact/hooks';
+import { type Columns, ModalDialog, ScrollBox, Table } from '../components/containers.js';
+import { Refusal, TextField } from '../components/fields.js';
+import { formatCount, shorten } from '../formatting.js';
+import type { JobsDocument } from '../gateway/documents.js';
 import { type Polled, read, usePolled } from '../gateway/polling.js';
 
 /** A key or a change, as a row of a table. */

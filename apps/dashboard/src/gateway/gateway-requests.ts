@@ -2,7 +2,8 @@
  * Functions that send requests to the gateway. They never reject: every problem is returned as a value that says
  * whether the operation may have taken effect.
  */
-import type { DeleteDocument, ErrorDocument, ReadDocument } from './documents.js';
+import type { DeleteDocument, ReadDocument } from '@synod/telemetry/internal';
+import type { ErrorDocument } from './documents.js';
 
 /** Result of a request for a key. */
 export type KeyValueResult = KeyValueAnswer | RequestProblem;

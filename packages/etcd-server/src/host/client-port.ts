@@ -37,6 +37,8 @@ export interface ClientPortOptions {
   readonly routes?: readonly HttpRoute[];
   /** Extends the observer's interceptor of calls, for traces. */
   readonly wrapCalls?: ((inner: CallInterceptor) => CallInterceptor) | undefined;
+  /** Extends each route for keys, for traces. */
+  readonly wrapKeyRoute?: (inner: HttpRoute) => HttpRoute;
   /** Number of other nodes, for which file descriptors are reserved. */
   readonly peers?: number;
 }
@@ -91,6 +93,7 @@ export class ClientPort {
     const routes = [
       ...(settings.servesJson ? this.#jsonRoutes() : []),
       ...probeRoutes(() => this.#opened().server.backend),
+      ...(observer?.keyRoutes() ?? []).map((each) => options.wrapKeyRoute?.(each) ?? each),
       ...(options.routes ?? []),
       ...(observer?.routes() ?? []),
     ].map((each) => ({ ...each, handler: this.#guard(each) }));

@@ -1,13 +1,12 @@
 /** Keeps a summary of each key with a prefix. It reads them once, in slices, and then only those that change. */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
-import { type Change, intervalOf, type KeyValue, keyText } from '../kv/index.js';
+import { type Change, intervalOf, type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 import type { Backend } from '../services/backend.js';
 import { inSlices } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
-import { keysUnder } from './job-queries.js';
-import { keysWith } from './prefix-requests.js';
+import { keysIn } from './job-queries.js';
 
 /** Follows the keys until it is deleted from the feed of the store. */
 export class FollowedKeys<Summary> implements Subscriber {
@@ -39,7 +38,10 @@ export class FollowedKeys<Summary> implements Subscriber {
     this.reads++;
     const end = () => this.reads--;
     // The read fails if the store is closed meanwhile.
-    inSlices(scheduler, this.#read(keysUnder(machine, this.#prefix, true))).then(end, end);
+    inSlices(scheduler, this.#read(keysIn(machine, keysWith(Buffer.from(this.#prefix)), true))).then(
+      end,
+      end,
+    );
   }
 
   /** Reads the current versions, so that the order of changes and full reads does not matter. */

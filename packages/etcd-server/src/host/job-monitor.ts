@@ -1,11 +1,10 @@
 /** Measures for the diagnosis how long callers wait for the holders of locks, and finds schedules that fail. */
 import { contenderOf, isLockKey, recordFormat, scheduleKeys } from '@synod/etcd-client/wire';
 import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
-import { type KeyValue, keyText } from '../kv/index.js';
+import { type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 import type { Backend } from '../services/backend.js';
 import { FollowedKeys } from './followed-keys.js';
-import { keysWith } from './prefix-requests.js';
 
 type History = Pick<Occurrences, 'add'>;
 

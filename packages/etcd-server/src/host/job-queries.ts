@@ -2,7 +2,7 @@
 import type { Steps } from '@synod/core';
 import { JobOverview, type JobsDocument } from '@synod/etcd-client/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
-import { type KeyValue, type KvStateMachine, keyText, prefixRangeEnd } from '../kv/index.js';
+import { type KeyRange, type KeyValue, type KvStateMachine, keysWith, keyText } from '../kv/index.js';
 
 /** A query stops after this many bytes. Each key and each lease counts as some more. */
 const budget = { bytes: 8 << 20, perKey: 256 };
@@ -12,7 +12,7 @@ const keysPerLeaseMax = 10;
 export function* readJobs(machine: KvStateMachine): Steps<JobsDocument> {
   const overview = new JobOverview();
   let bytes = 0;
-  for (const keys of [keysUnder(machine, 'synod/'), lockKeys(machine)])
+  for (const keys of [keysIn(machine, keysWith(Buffer.from('synod/'))), lockKeys(machine)])
     for (const kv of keys) {
       bytes += costOf(kv);
       if (bytes > budget.bytes) return overview.document(true);
@@ -22,11 +22,10 @@ export function* readJobs(machine: KvStateMachine): Steps<JobsDocument> {
   return overview.document(false);
 }
 
-/** Reads the keys with a prefix in small pages. */
-export function* keysUnder(machine: KvStateMachine, prefix: string | Uint8Array, keysOnly = false) {
-  const rangeEnd = prefixRangeEnd(prefix);
-  for (let key = Buffer.from(prefix.length === 0 ? '\0' : prefix); ; ) {
-    const { kvs, more } = machine.range({ key, rangeEnd, keysOnly, limit: 16 });
+/** Reads the keys of a range in small pages. */
+export function* keysIn(machine: KvStateMachine, range: KeyRange<Uint8Array>, keysOnly = false) {
+  for (let { key } = range; ; ) {
+    const { kvs, more } = machine.range({ ...range, key, keysOnly, limit: 16 });
     const last = kvs.at(-1);
     yield* kvs;
     if (!more || last === undefined) return;

@@ -25,6 +25,7 @@ import type { KvStateMachine } from '../kv/index.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { MemberNames, namesFile, namesNote } from '../members/member-names.js';
 import { isFrozen } from '../replication/replicated-kv.js';
+import { browsingRoutes, keyRoutes } from '../rest/key-routes.js';
 import { inSlices } from '../slices.js';
 import type { ClientProtocols } from '../wire/client-protocols.js';
 import { appliedFiles } from './applied-files.js';
@@ -32,8 +33,6 @@ import { CallMetrics } from './call-traffic.js';
 import { describeCommand } from './command-summary.js';
 import { JobMonitor } from './job-monitor.js';
 import { readJobs } from './job-queries.js';
-import { deletePrefix, listPrefix } from './prefix-requests.js';
-import { throwAsRestError } from './root-login.js';
 
 /** What the observer reads of the client port. */
 interface ObservedPort {
@@ -102,7 +101,7 @@ export class StoreObserver extends NodeObserver {
   routes(): readonly HttpRoute[] {
     return operatorRoutes(this).map((each) => {
       const handler: HttpHandler = async (request, outgoing) => {
-        if (request.flag('ids') || each.path === '/v1/prefix') return await each.handler(request, outgoing);
+        if (request.flag('ids')) return await each.handler(request, outgoing);
         // The names are read first, because the request may remove a member.
         const names = this.names();
         try {
@@ -115,6 +114,14 @@ export class StoreObserver extends NodeObserver {
       };
       return { ...each, handler };
     });
+  }
+
+  /** Returns the routes for keys. The program serves them to its clients, and an application only to its operators. */
+  keyRoutes(): readonly HttpRoute[] {
+    const open = () => ({ store: this.#opened().server.backend, node: this.names().inText(this.id) });
+    return this.isProgram
+      ? [...keyRoutes(open, 'client'), ...browsingRoutes(open)]
+      : keyRoutes(open, 'operator');
   }
 
   /** Returns the current names of the members. Only members of `synod etcd` have names that differ from their ids. */
@@ -223,12 +230,6 @@ export class StoreObserver extends NodeObserver {
     return {
       alarms: alarms.map(({ type, member }) => ({ node: ids.get(member) ?? member.toString(16), type })),
     };
-  }
-
-  /** Lists or deletes the keys with a prefix. */
-  prefix(request: HttpRequest): Promise<object> {
-    const handle = request.method === 'DELETE' ? deletePrefix : listPrefix;
-    return handle(this.#opened().server.backend, request).catch(throwAsRestError);
   }
 
   /** Discards the history before a revision, or all of it. */

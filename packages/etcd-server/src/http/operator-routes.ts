@@ -28,7 +28,6 @@ export interface AlarmsDocument {
 /** What only the observer of a key-value store has. */
 interface StoreOperations {
   jobs(): Promise<object>;
-  prefix(request: HttpRequest): Promise<object>;
   alarms(action: 'list' | 'disarm'): Promise<AlarmsDocument>;
   compact(revision: number | undefined): Promise<object>;
 }
@@ -42,7 +41,7 @@ export function operatorRoutes(observer: NodeObserver & Partial<StoreOperations>
   };
   const ofStore = async (document: Promise<object> | undefined): Promise<HttpAnswer> => {
     if (document !== undefined) return respond(await document);
-    const message = `${observer.id} runs a machine: only the key-value store has locks, schedules, shares, keys and alarms`;
+    const message = `${observer.id} runs a machine: only the key-value store has locks, schedules, shares and alarms`;
     throw new RestError({ code: 'UNSUPPORTED', message });
   };
   const setFrozen = (frozen: boolean) => observer.setFrozen(frozen).then(() => respond({ frozen }));
@@ -76,8 +75,6 @@ export function operatorRoutes(observer: NodeObserver & Partial<StoreOperations>
       return 'streamed';
     }),
     route('GET', '/v1/jobs', { root: 'local' }, () => ofStore(observer.jobs?.())),
-    route('GET', '/v1/prefix', 'operator', (request) => ofStore(observer.prefix?.(request))),
-    route('DELETE', '/v1/prefix', 'operator', (request) => ofStore(observer.prefix?.(request))),
     route('GET', '/v1/alarms', { root: 'leader' }, () => ofStore(observer.alarms?.('list'))),
     route('DELETE', '/v1/alarms', { root: 'leader' }, () => ofStore(observer.alarms?.('disarm'))),
     route('POST', '/v1/compact', { root: 'leader' }, (request) =>

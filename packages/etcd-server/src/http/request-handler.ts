@@ -8,7 +8,7 @@ import { ClientAccess } from './client-access.js';
 import { HttpRequest } from './http-request.js';
 import { operatorRoutes } from './operator-routes.js';
 import { applicationErrorOf, RestError } from './rest-errors.js';
-import { findRoute, sendAnswer, sendError } from './routes.js';
+import { findRoute, type HttpRoute, sendAnswer, sendError } from './routes.js';
 import { parseTokens } from './token-option.js';
 
 /** Options of a request handler. */
@@ -19,7 +19,7 @@ export interface HandlerOptions {
    */
   readonly path?: string | undefined;
   /**
-   * Secret of at least 16 characters that requests send as `Authorization: Bearer TOKEN`. It allows reading and deleting all data, and
+   * Secret of at least 16 characters that requests send as `Authorization: Bearer TOKEN`. It allows reading and changing all data, and
    * changing the members. With a list, each is accepted. Without it, only `/v1/health` and `/metrics` are served.
    */
   readonly token?: string | readonly string[] | undefined;
@@ -31,24 +31,28 @@ export interface HandlerOptions {
  */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
 
-/** The only bodies are descriptions of one member. */
+/** Bodies are descriptions of one member, and values that an operator sets. */
 const bodyBytesMax = 16 * 1024;
 const bodiesBytesMax = 64 * bodyBytesMax;
 
 /**
  * Returns a handler for the routes of a node: status, health, metrics, explain, events, log, recording, backup,
- * members, transfer-leadership, resync and frozen. The commands of the program `synod` and its gateway work against it.
+ * members, transfer-leadership, resync, frozen, and the keys of a store.
+ * The commands of the program `synod` and its gateway work against it.
  *
  * @param observer - An observer that is attached to its node.
  * @throws InvalidArgumentError when an option is wrong.
  */
-export function createRequestHandler(observer: NodeObserver, options: HandlerOptions = {}): RequestHandler {
+export function createRequestHandler(
+  observer: NodeObserver & { keyRoutes?(): readonly HttpRoute[] },
+  options: HandlerOptions = {},
+): RequestHandler {
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
   const node = parseFunctions(observer, 'observer', ['attached']).attached();
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
   const access = new ClientAccess({ operatorTokens: parseTokens(token, 'token') });
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
-  const routes = operatorRoutes(observer);
+  const routes = [...(observer.keyRoutes?.() ?? []), ...operatorRoutes(observer)];
 
   const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
     let request: HttpRequest | undefined;

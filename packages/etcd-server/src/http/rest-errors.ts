@@ -92,7 +92,7 @@ export function applicationErrorOf(error: unknown, { headers, url = '' }: Incomi
   if (refused.code !== 'ROUTE_NOT_FOUND' || !('synod-timeout-ms' in headers)) return refused;
   if (!/\/v1\/(kv|log-level|faults)\b/.test(url)) return refused;
   const message = url.includes('/v1/kv')
-    ? 'this node is embedded in an application, so it does not serve single keys to operators. If the application uses embed(), use get --prefix or del --prefix, and write with its client'
+    ? 'this node runs a machine: only the key-value store has keys'
     : 'this node is embedded in an application, so it has no log level and no fault injection';
   return new RestError({ code: 'UNSUPPORTED', message });
 }

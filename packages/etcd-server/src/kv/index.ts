@@ -19,6 +19,7 @@ export {
   intervalOf,
   type KeyInterval,
   type KeyText,
+  keysWith,
   prefixRangeEnd,
   textOf as keyText,
 } from './key-range.js';

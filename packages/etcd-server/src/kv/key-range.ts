@@ -105,3 +105,8 @@ export function checkKey(source: ByteSource): ByteSource {
   if (source.length > 0) return source;
   throw new InvalidArgumentError('a key is empty: it must have at least 1 byte');
 }
+
+/** Returns the range of the keys with a prefix; all keys for an empty prefix. */
+export function keysWith(prefix: Uint8Array): KeyRange<Uint8Array> {
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixRangeEnd(prefix) };
+}

@@ -1,12 +1,25 @@
-import { encodeControl, encodeTransaction, KvStateMachine } from '@synod/etcd-server/internal';
 import { expect, it } from 'vitest';
-import { changesOf, historyOf, leasesOf } from './store-browsing.js';
+import { encodeControl, encodeTransaction, KvStateMachine } from '../kv/index.js';
+import { changesOf, historyOf, leasesOf, rangeOf } from './store-browsing.js';
 
 function machineAfter(...commands: readonly Uint8Array[]): KvStateMachine {
   const machine = new KvStateMachine();
   for (const [at, command] of commands.entries()) machine.apply(at + 1, command);
   return machine;
 }
+
+it.each([
+  ['', ['b1', 'b2'], true],
+  ['a', ['b1', 'b2'], true],
+  ['b2', ['b3'], false],
+  ['d', [], false],
+])('the page after "%s" has only keys with the prefix', (after, keys, more) => {
+  const success = ['a1', 'b1', 'b2', 'b3', 'c', 'e'].map((key) => ({ type: 'put', key, value: '' }) as const);
+  const query = { prefix: Buffer.from('b'), after: Buffer.from(after), limit: 2, keysOnly: true };
+  const page = rangeOf(machineAfter(encodeTransaction({ success })), query);
+  expect(page).toMatchObject({ keys: keys.map((key) => ({ key })), more });
+  expect(page.count).toBe(more ? 3 : keys.length);
+});
 
 it('changes come in whole revisions, unless one revision alone exceeds the limit', () => {
   const puts = ['a1', 'b', 'a2', 'a3'].map((key) =>

@@ -4,69 +4,72 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger } from '@synod/core/toolkit';
-import {
-  type Backend,
-  type Compare,
-  callOf,
-  encodeTransaction,
-  type KeyRange,
-  type KvStateMachine,
-  keysWith,
-  oneStep,
-  preview,
-  readResponse,
-  readTransaction,
-  type StoreObserver,
-  type Transaction,
-  throwAsRestError,
-  transact,
-} from '@synod/etcd-server/internal';
-import {
-  fieldOf,
-  type HttpAnswer,
-  type HttpHandler,
-  type HttpRequest,
-  type HttpRoute,
-  json,
-  parseIntegerText,
-  RestError,
-  readTimeoutMs,
-  route,
-} from '@synod/etcd-server/internal/http';
-import { bytesOfBase64, decodeKey, percentDecode } from '../api/key-encoding.js';
 import type {
   CompareAndSetDocument,
   DeleteDocument,
   PutDocument,
   ReadDocument,
-} from '../api/rest-documents.js';
+} from '@synod/telemetry/internal';
+import { preview } from '../host/command-summary.js';
+import { callOf, throwAsRestError } from '../host/root-login.js';
+import { type HttpRequest, parseIntegerText, readTimeoutMs } from '../http/http-request.js';
+import { fieldOf, RestError } from '../http/rest-errors.js';
+import {
+  type Access,
+  type HttpAnswer,
+  type HttpHandler,
+  type HttpRoute,
+  json,
+  route,
+} from '../http/routes.js';
+import {
+  type Compare,
+  encodeTransaction,
+  type KeyRange,
+  type KvStateMachine,
+  keysWith,
+  readResponse,
+  readTransaction,
+  type Transaction,
+} from '../kv/index.js';
+import type { Backend } from '../services/backend.js';
+import { transact } from '../services/kv-service.js';
+import { oneStep } from '../slices.js';
+import { bytesOfBase64, decodeKey, percentDecode } from './key-encoding.js';
 import { changesOf, historyOf, keyValueDocument, leasesOf, rangeOf } from './store-browsing.js';
 
 type KeyHandler = (store: Backend, request: HttpRequest) => Promise<HttpAnswer>;
 
-/**
- * Returns the routes. The store checks their permissions key by key.
- *
- * @param open - Returns the node's store, or throws while the node is starting.
- */
-export function keyRoutes(open: () => Backend, observer: StoreObserver): readonly HttpRoute[] {
-  const serve =
-    (handle: KeyHandler): HttpHandler =>
-    async (request) => {
-      const { status, headers, body } = await handle(open(), request).catch(throwAsRestError);
-      const node = observer.names().inText(observer.id);
-      return { status, headers: { 'synod-node': node, 'cache-control': 'no-store', ...headers }, body };
-    };
+/** Returns a node's store and its name, or throws while the node is starting. */
+type OpenKeys = () => { readonly store: Backend; readonly node: string };
+
+/** Returns the routes below `/v1/kv`. The store checks their permissions key by key. */
+export function keyRoutes(open: OpenKeys, access: Access): readonly HttpRoute[] {
   return [
-    route('GET', '/v1/kv', 'client', serve(range)),
-    route('POST', '/v1/kv/*/compare-and-set', 'client', serve(compareAndSet)),
-    route('GET', '/v1/kv/*', 'client', serve(get)),
-    route('PUT', '/v1/kv/*', 'client', serve(put)),
-    route('DELETE', '/v1/kv/*', 'client', serve(remove)),
-    route('GET', '/v1/history', 'client', serve(history)),
-    route('GET', '/v1/changes', 'client', serve(changes)),
-    route('GET', '/v1/leases', 'client', serve(leases)),
+    route('GET', '/v1/kv', access, serve(open, range)),
+    route('DELETE', '/v1/kv', access, serve(open, removePrefix)),
+    route('POST', '/v1/kv/*/compare-and-set', access, serve(open, compareAndSet)),
+    route('GET', '/v1/kv/*', access, serve(open, get)),
+    route('PUT', '/v1/kv/*', access, serve(open, put)),
+    route('DELETE', '/v1/kv/*', access, serve(open, removeKey)),
   ];
+}
+
+/** Returns the further routes that the dashboard's key browser needs. */
+export function browsingRoutes(open: OpenKeys): readonly HttpRoute[] {
+  return [
+    route('GET', '/v1/history', 'client', serve(open, history)),
+    route('GET', '/v1/changes', 'client', serve(open, changes)),
+    route('GET', '/v1/leases', 'client', serve(open, leases)),
+  ];
+}
+
+function serve(open: OpenKeys, handle: KeyHandler): HttpHandler {
+  return async (request) => {
+    const { store, node } = open();
+    const { status, headers, body } = await handle(store, request).catch(throwAsRestError);
+    return { status, headers: { 'synod-node': node, 'cache-control': 'no-store', ...headers }, body };
+  };
 }
 
 async function put(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
@@ -78,8 +81,19 @@ async function put(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   return json({ revision, ...(prevKv && { previous: keyValueDocument(prevKv) }) } satisfies PutDocument);
 }
 
-async function remove(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
-  const success = [{ type: 'deleteRange', key: decodeKey(request.rest) }] as const;
+function removeKey(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
+  return remove(store, request, { key: decodeKey(request.rest) });
+}
+
+function removePrefix(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
+  const prefix = bytesParameter(request, 'prefix');
+  // A variable of the shell that is not set must not delete everything.
+  if (prefix.length === 0) throw new InvalidArgumentError('the prefix is empty: give at least one character');
+  return remove(store, request, keysWith(prefix));
+}
+
+async function remove(store: Backend, request: HttpRequest, keys: KeyRange<Uint8Array>): Promise<HttpAnswer> {
+  const success = [{ type: 'deleteRange', ...keys }] as const;
   const { revision, deleted } = readResponse(await write(store, request, { success }), 'deleteRange');
   return json({ revision, deleted } satisfies DeleteDocument);
 }
@@ -129,7 +143,8 @@ function get(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
 
 function range(store: Backend, request: HttpRequest): Promise<HttpAnswer> {
   const prefix = bytesParameter(request, 'prefix');
-  const query = { prefix, limit: readLimit(request), keysOnly: request.flag('keysOnly') };
+  const after = bytesOfBase64(request.query.get('afterBase64') ?? '', 'afterBase64');
+  const query = { prefix, after, limit: readLimit(request), keysOnly: request.flag('keysOnly') };
   return read(store, request, keysWith(prefix), (machine) => json(rangeOf(machine, query)));
 }
 

@@ -2,8 +2,7 @@
  * Queries of the REST interface for keys, history, changes and leases. Each query limits its work and the size
  * of its response.
  */
-import { type KeyValue, type KvStateMachine, keysUnder, keysWith } from '@synod/etcd-server/internal';
-import { base64Of, textOf } from '../api/key-encoding.js';
+
 import type {
   ChangeDocument,
   ChangesDocument,
@@ -12,7 +11,10 @@ import type {
   KeyValueDocument,
   LeasesDocument,
   RangeDocument,
-} from '../api/rest-documents.js';
+} from '@synod/telemetry/internal';
+import { keysIn } from '../host/job-queries.js';
+import { type KeyValue, type KvStateMachine, keysWith } from '../kv/index.js';
+import { base64Of, textOf } from './key-encoding.js';
 
 /** Selects up to `limit` keys or changes. An empty prefix stands for all keys. */
 interface Query {
@@ -26,15 +28,18 @@ const keysPerLeaseMax = 10;
 /** Maximum size of the keys and values in a list. */
 const rangeBytesMax = 4 * 1024 * 1024;
 
-/** Lists keys. Reads in pages, so that the limit on bytes is enforced without reading everything first. */
+/** Lists the keys that follow `after`. Reads in pages, so that the limit on bytes is enforced without reading everything first. */
 export function rangeOf(
   machine: KvStateMachine,
-  { prefix, limit, keysOnly }: Query & { readonly keysOnly: boolean },
+  { prefix, after, limit, keysOnly }: Query & { readonly after: Uint8Array; readonly keysOnly: boolean },
 ): RangeDocument {
-  const { revision, count } = machine.range({ ...keysWith(prefix), countOnly: true });
+  const all = keysWith(prefix);
+  const next = Buffer.concat([after, Uint8Array.of(0)]);
+  const range = { ...all, key: next.compare(all.key) > 0 ? next : all.key };
+  const { revision, count } = machine.range({ ...range, countOnly: true });
   const keys: RangeDocument['keys'][number][] = [];
   let bytes = 0;
-  for (const keyValue of keysUnder(machine, prefix, keysOnly)) {
+  for (const keyValue of keysIn(machine, range, keysOnly)) {
     bytes += keyValue.key.length + keyValue.value.length;
     if (keys.length >= (bytes > rangeBytesMax ? 1 : limit)) break;
     keys.push(keysOnly ? keyDocument(keyValue) : keyValueDocument(keyValue));
