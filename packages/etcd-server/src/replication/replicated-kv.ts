@@ -125,12 +125,13 @@ export class ReplicatedKv {
    */
   write(create: () => Uint8Array, options: WriteOptions = {}): Promise<KvResult> {
     const { clock } = this.node.platform;
-    let attempts = 0;
-    return this.retry((leftMs) => {
+    let isRetry = false;
+    return this.retry(async (leftMs) => {
       const deadlineMs = clock.now() + leftMs;
-      const propose = () => this.#propose(create(), deadlineMs, options);
-      const start = () => (this.#isServing ? propose() : this.barrier(leftMs).then(propose));
-      return attempts++ > 0 && options.beforeRetry ? options.beforeRetry().then(start) : start();
+      if (isRetry && options.beforeRetry) await options.beforeRetry();
+      isRetry = true;
+      if (!this.#isServing) await this.barrier(leftMs);
+      return await this.#propose(create(), deadlineMs, options);
     }, options.timeoutMs);
   }
 
