@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { timeoutOf } from '../src/connection/failures.js';
 import { connect } from '../src/index.js';
-import { frozenMessage, RpcError, status } from '../src/wire/rpc.js';
+import { RpcError, status } from '../src/wire/rpc.js';
 
 const url = 'http://127.0.0.1:1';
 const client = connect(url);
@@ -72,7 +72,7 @@ test.each([
   ['connect ECONNREFUSED 127.0.0.1:1', /start the server, or correct the endpoints$/],
   ['the embedded node n1: no answer', /that they can reach each other$/],
   ['etcdserver: no leader', /that they can reach each other$/],
-  [`the embedded node n1: ${frozenMessage}: connect to etcd`, /connect to etcd$/],
+  [`the embedded node n1: FROZEN: the store is frozen: connect to etcd`, /connect to etcd$/],
   ['the connection was closed', /check the endpoints and certificates/],
 ])('the advice after a timeout fits the cause: %s', (problem, advice) => {
   const channel = { isInProcess: problem.startsWith('the embedded node') };

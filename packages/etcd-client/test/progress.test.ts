@@ -293,7 +293,7 @@ test('a client leaves a member whose disk is full', async () => {
 });
 
 test('a write that a full disk has refused goes to the other members, and fails without effect if all are full', async () => {
-  const whenFull = 'etcdserver: disk full: mvcc: database space exceeded';
+  const whenFull = 'etcdserver: STORAGE_FULL: mvcc: database space exceeded';
   const full = (name: string) => Object.assign(member(name), { mode: 'full', whenFull }).channel;
   const { client } = clientOf(full('one'), full('two'), member('three').channel);
   expect((await client.session()).isAlive).toBe(true);

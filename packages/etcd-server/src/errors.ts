@@ -1,7 +1,7 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
 import { isSynodError, type SynodError } from '@synod/core';
-import { diskFullMessage, RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
 
 const errors = {
   emptyKey: [status.invalidArgument, 'key is not provided'],
@@ -13,7 +13,7 @@ const errors = {
   compacted: [status.outOfRange, 'mvcc: required revision has been compacted'],
   futureRev: [status.outOfRange, 'mvcc: required revision is a future revision'],
   noSpace: [status.resourceExhausted, 'mvcc: database space exceeded'],
-  diskFull: [status.resourceExhausted, diskFullMessage],
+  diskFull: [status.resourceExhausted, 'STORAGE_FULL: mvcc: database space exceeded'],
   leaseNotFound: [status.notFound, 'requested lease not found'],
   leaseExist: [status.failedPrecondition, 'lease already exists'],
   leaseTTLTooLarge: [status.outOfRange, 'too large lease TTL'],
@@ -99,6 +99,8 @@ export function etcdError(name: EtcdErrorName): RpcError {
 /** Converts any error to the one that a client receives. An unknown outcome always becomes `request timed out`. */
 export function toEtcdError(error: unknown): RpcError {
   if (!isSynodError(error)) return rpcErrorOf(error);
+  // Clients of a frozen store keep running and try again, as during an outage.
+  if (error.code === 'FROZEN') return new RpcError(status.unavailable, `FROZEN: ${error.message}`, error);
   const name = error.effect === 'unknown' ? 'timeout' : equivalents[error.code];
   return Object.assign(name === undefined ? rpcErrorOf(error, statusOf(error)) : etcdError(name), {
     cause: error,
@@ -108,6 +110,5 @@ export function toEtcdError(error: unknown): RpcError {
 function statusOf({ code, retryable }: SynodError): number {
   if (code === 'INVALID_ARGUMENT') return status.invalidArgument;
   if (code === 'TOO_MANY_KEYS') return status.resourceExhausted;
-  // Clients of a frozen store keep running and try again, as during an outage.
-  return retryable || code === 'FROZEN' ? status.unavailable : status.unknown;
+  return retryable ? status.unavailable : status.unknown;
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { EngineKind } from '@synod/core';
+import { ListenError } from './http/listeners.js';
 import { startEtcd } from './start-etcd.js';
 
 const help = `Usage: npx @synod/etcd-server [options] [-- command...]
@@ -74,8 +75,9 @@ function runCommand(command: string, commandArguments: string[], endpoints: stri
   });
 }
 
-function describe({ code, message, path }: NodeJS.ErrnoException): string {
-  if (code === 'LISTEN_FAILED') return message.replace(/with port$/, 'with --port');
+function describe(error: NodeJS.ErrnoException): string {
+  const { code, message, path } = error;
+  if (error instanceof ListenError) return error.messageFor('--port');
   if (code === 'ENOENT') return `the command ${path} was not found`;
   if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') return `${message.split('. ')[0]}\n\n${help}`;
   return message;

@@ -59,7 +59,7 @@ export function campaign(state: RaftState, reason: string): void {
 
 function requestVotes(state: RaftState, preVote: boolean, reason: string, transfer: boolean): void {
   const term = preVote ? state.term + 1 : state.term;
-  report(state, { type: 'campaignStarted', term, preVote, reason });
+  report(state, { type: 'campaignStarted', term, preVote, transfer, reason });
   state.votes.set(state.id, true);
   for (const peer of state.peers) {
     if (!state.quorum.isVoter(peer)) continue;

@@ -369,8 +369,7 @@ export class RuntimeNode {
     const code = isSynodError(error) ? error.code : undefined;
     world.log(this.id, () => `stops: ${String(error)}`);
     // A running node stops if it reads a rotten log, or restores a rotten snapshot. Its next start repairs that.
-    const isRotten =
-      this.state !== 'starting' && this.#cluster.damaged.has(this) && /is damaged/.test(`${error}`);
+    const isRotten = this.state !== 'starting' && this.#cluster.damaged.has(this) && isCorruption(error);
     const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail || isRotten;
     this.crash();
     // Only these errors tell the operator which option is wrong.
@@ -452,4 +451,8 @@ function isMachineFailure(error: unknown): error is { readonly at?: LogPosition 
 /** Returns the command on which a state machine threw, if that is why a replica failed. */
 function thrownAt(error: unknown): LogPosition | undefined {
   return error instanceof Error && isMachineFailure(error.cause) ? error.cause.at : undefined;
+}
+
+function isCorruption(error: unknown): boolean {
+  return isSynodError(error) && (error.code === 'STORAGE_CORRUPT' || isCorruption(error.cause));
 }

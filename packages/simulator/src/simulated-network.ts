@@ -4,6 +4,7 @@
  * are lost, and the connection breaks only after the heartbeat timeout, as with TCP.
  */
 import {
+  type DisconnectCode,
   type HelloRefusal,
   type Incarnation,
   InvalidArgumentError,
@@ -80,7 +81,8 @@ class End implements Transport {
   }
 
   close(): Promise<void> {
-    if (this.handler !== undefined) this.#network.leave(this, `${this.local} closed its transport`);
+    if (this.handler !== undefined)
+      this.#network.leave(this, `${this.local} closed its transport`, 'SHUT_DOWN');
     this.handler = undefined;
     return Promise.resolve();
   }
@@ -140,12 +142,15 @@ class Connection {
   }
 
   /** Breaks the connection. Each end is notified, unless its process has ended. */
-  break(reason: string, delayMs = 30): void {
+  break(
+    reason: string,
+    { delayMs = 30, code }: { delayMs?: number; code?: DisconnectCode | undefined } = {},
+  ): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     for (const { from, to, isUp } of this.#directions) {
       from.connections.delete(to.local);
-      if (isUp) this.#at(from, 50, () => from.handler?.onPeerDown(to.local, reason));
+      if (isUp) this.#at(from, 50, () => from.handler?.onPeerDown(to.local, reason, code));
     }
     const [{ from, to }] = this.#directions;
     this.#network.reconnect(from, to, delayMs);
@@ -167,7 +172,7 @@ class Connection {
         return this.#markConnected(this.#outgoing(from));
       }
       from.handler?.onRefused(to.local, refusal);
-      this.break('refused', 1000);
+      this.break('refused', { delayMs: 1000 });
     });
     if (refusal !== undefined) return;
     this.#outgoing(to).hasAccepted = true;
@@ -287,9 +292,9 @@ export class SimulatedNetwork {
   }
 
   /** Breaks all connections of a transport that was closed or whose process has ended. */
-  leave(end: End, reason: string): void {
+  leave(end: End, reason: string, code?: DisconnectCode): void {
     if (this.#ends.get(end.local) === end) this.#ends.delete(end.local);
-    for (const connection of [...end.connections.values()]) connection.break(reason);
+    for (const connection of [...end.connections.values()]) connection.break(reason, { code });
   }
 
   /** Breaks all connections of a node whose process has ended. */

@@ -1,5 +1,5 @@
 /** Events of a transport: plain data for logs and metrics, without timestamps. */
-import type { HelloRefusal, Lane, NodeId } from '@synod/core';
+import type { DisconnectCode, HelloRefusal, Lane, NodeId } from '@synod/core';
 
 /** All reasons for rejecting a connection without evaluating its hello, the first message of the handshake. */
 export const rejectReasons = [
@@ -45,7 +45,13 @@ export type TransportEvent =
   /** The transport is trying to connect to a peer. */
   | { readonly type: 'connecting'; readonly peer: NodeId; readonly address: string }
   /** A connection attempt failed or a connection was lost. The next attempt starts in `delayMs` milliseconds. */
-  | { readonly type: 'retrying'; readonly peer: NodeId; readonly reason: string; readonly delayMs: number }
+  | {
+      readonly type: 'retrying';
+      readonly peer: NodeId;
+      readonly reason: string;
+      readonly code?: DisconnectCode | undefined;
+      readonly delayMs: number;
+    }
   /** A connection is up. `dialed` tells whether this node opened it; `version` is the negotiated protocol version. */
   | {
       readonly type: 'up';
@@ -55,7 +61,12 @@ export type TransportEvent =
       readonly version: number;
     }
   /** An established connection ended. */
-  | { readonly type: 'down'; readonly peer: NodeId; readonly reason: string }
+  | {
+      readonly type: 'down';
+      readonly peer: NodeId;
+      readonly reason: string;
+      readonly code?: DisconnectCode | undefined;
+    }
   /** A hello was refused, by a peer or by this node. `peer` is the other node, or the id that it claims. */
   | {
       readonly type: 'refused';

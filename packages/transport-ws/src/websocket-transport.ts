@@ -4,6 +4,7 @@
  * connection and two nodes never dial each other at the same time.
  */
 import {
+  type DisconnectCode,
   encodeUtf8,
   type HelloRefusal,
   type Incarnation,
@@ -190,7 +191,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       this.#links.delete(link.peer);
       const reason = `${link.peer} was removed from the peers of ${this.local}`;
       link.endWaits(definiteFailure('NOT_CONNECTED', reason));
-      link.stop(reason);
+      link.stop(reason, 'removed');
     }
     for (const [peer, address] of addresses) {
       const known = this.#links.get(peer);
@@ -450,17 +451,17 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     }
   }
 
-  onEnded(connection: Connection, reason: string): void {
+  onEnded(connection: Connection, reason: string, code: DisconnectCode | undefined): void {
     const link = this.#connections.get(connection);
     if (link?.release(connection)) {
-      this.#settings.onEvent({ type: 'down', peer: link.peer, reason });
-      this.#running?.handler.onPeerDown(link.peer, reason);
+      this.#settings.onEvent({ type: 'down', peer: link.peer, reason, code });
+      this.#running?.handler.onPeerDown(link.peer, reason, code);
     } else if (connection.role === 'listener' && !connection.isRefused) {
       const { rejectReason, remote } = connection;
       if (rejectReason !== undefined) this.#countRejected(rejectReason, remote);
       this.#settings.onEvent({ type: 'handshakeFailed', remote, reason });
     }
-    link?.retry(reason, connection.isRefused);
+    link?.retry(reason, connection.isRefused, code);
   }
 
   onClosed(connection: Connection): void {

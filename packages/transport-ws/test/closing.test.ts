@@ -57,6 +57,20 @@ async function openSockets(): Promise<string[]> {
 }
 
 describe('close', () => {
+  it('is reported to the peer as SHUT_DOWN, and its next attempt as PORT_CLOSED', async () => {
+    const { a, b } = await startPair();
+    await b.transport.close();
+    await a.recorder.until(() => a.recorder.events('retrying').some(({ code }) => code === 'PORT_CLOSED'));
+    expect(a.recorder.events('down').map(({ code }) => code)).toEqual(['SHUT_DOWN']);
+  });
+
+  it('is not what a peer sees that was only removed', async () => {
+    const { a, b } = await startPair();
+    b.transport.updatePeers([]);
+    await a.recorder.until(() => a.recorder.events('down').length > 0);
+    expect(a.recorder.events('down')[0]?.code).toBeUndefined();
+  });
+
   it('reports each disconnect once, sends queued data, and leaves no socket or timer open', async () => {
     const before = await openSockets();
     const clock = new CountingClock();

@@ -128,6 +128,18 @@ describe('an invalid certificate is refused and counted:', () => {
     expect(b.recorder.all('admit')).toEqual([]);
   });
 
+  it.each([
+    ['of another authority', 'b', () => ({ tls: tlsOf('b', {}, foreign), peers })],
+    ['with the certificate of another node', 'c', () => ({ tls: tlsOf('c'), peers })],
+    ['without TLS', 'b', () => ({})],
+  ])('a listener %s, which the dialer reports as TLS_FAILED', async (_, id, options) => {
+    const b = await startNode(id, options());
+    const address = `wss://127.0.0.1:${b.transport.address?.port}`;
+    const a = await startNode('a', { peers: [{ id: 'b', address }], tls: tlsOf('a') });
+    await a.recorder.until(() => a.recorder.events('retrying').length > 0);
+    expect(a.recorder.events('retrying')[0]?.code).toBe('TLS_FAILED');
+  });
+
   it('an expired certificate', async () => {
     const b = await startNode('b', { peers, tls: tlsOf('b') });
     const old = issueCertificate(authority, { dnsNames: ['a'], days: 0, notBefore: new Date(0) });

@@ -98,7 +98,7 @@ function startCluster(flags: ClusterFlags): Promise<LocalCluster> {
       if (shown !== undefined) process.stderr.write(`${dim(`[${id}]`)} ${shown}\n`);
     },
     onUnexpectedExit: (id, { message, code }) => {
-      const ended = code === undefined || message.includes('exit code') ? '' : ` with exit code ${code}`;
+      const ended = code === undefined ? '' : ` with exit code ${code}`;
       process.stderr.write(`${red(`node ${id} ended${ended}`)}: ${message}\n`);
     },
   });

@@ -238,13 +238,16 @@ export class Gateway {
 
   #observe(): Observation {
     const known = this.directory.nodes();
-    const nodes = known.map(({ id, reachable, status, reason, lastAnswerMs = performance.timeOrigin }) => ({
-      id,
-      status: reachable ? status : undefined,
-      missingMs: Date.now() - lastAnswerMs,
-      reason,
-      process: this.#options.processOf?.(id),
-    }));
+    const nodes = known.map(
+      ({ id, reachable, status, reason, isPortClosed, lastAnswerMs = performance.timeOrigin }) => ({
+        id,
+        status: reachable ? status : undefined,
+        missingMs: Date.now() - lastAnswerMs,
+        reason,
+        isPortClosed,
+        process: this.#options.processOf?.(id),
+      }),
+    );
     // Like the nodes, the gateway does not show the addresses of clients to users who have not logged in.
     const withClients = !known.some(({ status }) => status?.needsLogin);
     return {

@@ -23,6 +23,8 @@ export interface KnownNode extends Omit<NodeView, 'balance' | 'process'> {
   readonly client: NodeClient;
   /** Reads status and events. It has its own connections, so that polls never wait behind the requests of clients. */
   readonly monitor: NodeClient;
+  /** Whether the last poll found nothing listening at its address. */
+  isPortClosed?: boolean;
 }
 
 /** Options of a {@link NodeDirectory}. */
@@ -133,9 +135,8 @@ export class NodeDirectory {
   async #poll(node: KnownNode): Promise<void> {
     const isKnown = () => this.#nodes.get(node.id) === node;
     while (isKnown()) {
-      const result = await node.monitor
-        .send({ method: 'GET', target: '/v1/status', timeoutMs: pollTimeoutMs })
-        .then((response) => statusOf(node, response), describeThrown);
+      const { result, isPortClosed } = await requestStatus(node);
+      node.isPortClosed = isPortClosed;
       if (!isKnown()) return;
       this.#countCluster(node, typeof result === 'string' ? undefined : clusterOf(result));
       if (typeof result === 'string') this.markUnreachable(node, result);
@@ -265,6 +266,19 @@ export class NodeDirectory {
     node.healthy = healthy;
     this.#options.balancer.mark(node.id, healthy);
     this.#options.publish({ type: healthy ? 'nodeHealthy' : 'nodeUnhealthy', peer: node.id, reason });
+  }
+}
+
+async function requestStatus(node: KnownNode) {
+  try {
+    const response = await node.monitor.send({
+      method: 'GET',
+      target: '/v1/status',
+      timeoutMs: pollTimeoutMs,
+    });
+    return { result: statusOf(node, response), isPortClosed: false };
+  } catch (error) {
+    return { result: describeThrown(error), isPortClosed: Object(error).cause?.code === 'ECONNREFUSED' };
   }
 }
 

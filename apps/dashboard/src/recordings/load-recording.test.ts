@@ -92,6 +92,6 @@ it('names files that are not recordings, and shows only one of several clusters'
 });
 
 it('shows the members of synod etcd under the names that they have recorded', () => {
-  const { trace } = load(sampleRecording('raft', { note: 'the members are east=8e9e05c52164694d' }));
+  const { trace } = load(sampleRecording('raft', { note: 'MEMBER_NAMES east=8e9e05c52164694d' }));
   expect(trace.named('8e9e05c52164694d and 91bc3c398fb3c146')).toBe('east and 91bc3c398fb3c146');
 });

@@ -90,7 +90,7 @@ export class RunTracer {
 
   /** `synod etcd` records the names of its members in a note, as `NAME=ID NAME=ID`. */
   #addNote(text: string, place: RecordedPlace): void {
-    if (!text.startsWith('the members are '))
+    if (!text.startsWith('MEMBER_NAMES '))
       this.#insertStep(place, { notes: [`logs: ${text}`], mark: 'note' });
     else for (const [, name = '', id = ''] of text.matchAll(/(\S+)=(\S+)/g)) this.#output.names.set(id, name);
   }

@@ -81,7 +81,8 @@ export function guardHandler(
       }
     },
     onPeerUp: (peer) => void guard.run('onPeerUp', () => handler.onPeerUp?.(peer)),
-    onPeerDown: (peer, reason) => void guard.run('onPeerDown', () => handler.onPeerDown?.(peer, reason)),
+    onPeerDown: (peer, reason, code) =>
+      void guard.run('onPeerDown', () => handler.onPeerDown?.(peer, reason, code)),
     onRefused: (peer, refusal) => void guard.run('onRefused', () => handler.onRefused?.(peer, refusal)),
     onPayload: (from, payload) => void guard.run('onPayload', () => handler.onPayload?.(from, payload)),
     helloDetails: () => guard.run('helloDetails', () => handler.helloDetails?.()),

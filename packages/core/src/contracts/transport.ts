@@ -86,8 +86,8 @@ export interface TransportHandler {
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
   /** Called when both sides have accepted each other and the connection is open. */
   onPeerUp(peer: NodeId): void;
-  /** Called when the connection to a peer was lost. Messages in flight may be lost. */
-  onPeerDown(peer: NodeId, reason: string): void;
+  /** Called when the connection to a peer was lost. Messages in flight may be lost. `reason` is for people. */
+  onPeerDown(peer: NodeId, reason: string, code?: DisconnectCode): void;
   /**
    * Called when a peer refused our hello. The transport still retries later. The codes `INCARNATION_LOST`, `WRONG_EPOCH`
    * and `WRONG_ADDRESS` must be passed on only if the peer is authenticated.
@@ -138,3 +138,12 @@ export interface Transport {
   /** Closes after waiting up to `drainMs` until the peers have received all payloads. A transport may close at once. */
   close(options: { readonly drainMs?: number } | undefined): Promise<unknown>;
 }
+
+/**
+ * Why a connection, or an attempt to open one, has ended. Other causes have no code.
+ *
+ * - `SHUT_DOWN`: the peer has closed its transport in order.
+ * - `PORT_CLOSED`: nothing listens at the peer's address.
+ * - `TLS_FAILED`: a certificate was not accepted, or TLS failed otherwise.
+ */
+export type DisconnectCode = 'SHUT_DOWN' | 'PORT_CLOSED' | 'TLS_FAILED';

@@ -30,6 +30,8 @@ export type EngineEvent =
       readonly type: 'campaignStarted';
       readonly term: Term;
       readonly preVote: boolean;
+      /** Whether the leader has asked this node to take over. */
+      readonly transfer: boolean;
       readonly reason: string;
     }
   /** The node answered a request for its vote (or promise). */

@@ -6,7 +6,7 @@ import { parseFunction, parseInteger, parseKnown } from '../checks/arguments.js'
 import { CallbackGuard } from '../checks/callback-guard.js';
 import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
-import type { Lane, Transport, TransportHandler } from '../contracts/transport.js';
+import type { DisconnectCode, Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type Incarnation, type NodeId, parseNodeId } from '../ids.js';
 import { deferMicrotask } from './scheduling.js';
@@ -188,7 +188,7 @@ export class MemoryNetwork {
     if (this.#nodes.get(node.id) === node) this.#nodes.delete(node.id);
     for (const [key, link] of this.#links) {
       if (!link.ends.some((end) => end.node === node)) continue;
-      this.#disconnect(link, `${node.id} closed its transport`);
+      this.#disconnect(link, `${node.id} closed its transport`, 'SHUT_DOWN');
       this.#links.delete(key);
     }
   }
@@ -208,7 +208,7 @@ export class MemoryNetwork {
   }
 
   /** Cuts a link and drops all payloads in flight. Notifies the transports that are still open. */
-  #disconnect(link: Link, reason: string): void {
+  #disconnect(link: Link, reason: string, code?: DisconnectCode): void {
     const wasUp = link.state === 'up';
     link.state = 'down';
     link.attempt++;
@@ -216,8 +216,8 @@ export class MemoryNetwork {
     if (!wasUp) return;
     const [{ node: left }, { node: right }] = link.ends;
     this.#defer(() => {
-      left.open?.handler.onPeerDown(right.id, reason);
-      right.open?.handler.onPeerDown(left.id, reason);
+      left.open?.handler.onPeerDown(right.id, reason, code);
+      right.open?.handler.onPeerDown(left.id, reason, code);
     });
   }
 

@@ -3,7 +3,7 @@
 import type { Effect } from '@synod/core';
 import { EtcdError, type EtcdErrorCode } from '../errors.js';
 import type { Channel } from '../wire/channel.js';
-import { diskFullMessage, frozenMessage, type RpcError, status } from '../wire/rpc.js';
+import { hasSynodCode, type RpcError, status } from '../wire/rpc.js';
 
 /** The meaning of a failed attempt. */
 export interface Verdict {
@@ -43,7 +43,7 @@ export function judge({ code, message }: RpcError, isUnsent: boolean): Verdict {
     return { remedy: 'none', isDefinite: true, code: codeOfRefusal(code, message) };
   // etcd can apply the write that fills its database, and still report this error. Synod refuses first if a disk is full.
   if (message.endsWith('database space exceeded'))
-    return { remedy: 'none', isDefinite: message.endsWith(diskFullMessage), code: 'NO_SPACE' };
+    return { remedy: 'none', isDefinite: hasSynodCode(message, 'STORAGE_FULL'), code: 'NO_SPACE' };
   return { remedy: 'failOver', isDefinite: false, code: 'UNAVAILABLE', keepsConnection };
 }
 
@@ -89,9 +89,9 @@ export function timeoutOf(
   return failureOf('TIMED_OUT', problem, effect, cause, adviceOnTimeout(cause, isInProcess));
 }
 
-/** A frozen store gives its own advice. gRPC has no codes for that state or a missing leader, so the server's text decides. */
+/** A frozen store gives its own advice. gRPC has no code for a missing leader, so etcd's text decides. */
 function adviceOnTimeout(failure: RpcError | undefined, isInProcess = false): string | undefined {
-  if (failure?.message.startsWith(frozenMessage)) return undefined;
+  if (failure && hasSynodCode(failure.message, 'FROZEN')) return undefined;
   if (Object(failure?.cause).code === 'ECONNREFUSED') return 'start the server, or correct the endpoints';
   if (isInProcess || failure?.message === 'etcdserver: no leader')
     return 'check that a majority of the servers runs, and that they can reach each other';

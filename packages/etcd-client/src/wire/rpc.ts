@@ -21,11 +21,16 @@ export const status = {
   unauthenticated: 16,
 } as const;
 
-/** Describes a frozen store. gRPC has no status code for that, so clients recognize this text. */
-export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
-
-/** Refuses a write before it is proposed, so a client may ask another member. etcd has no such error, because a full disk ends it. */
-export const diskFullMessage = 'disk full: mvcc: database space exceeded';
+/**
+ * Returns whether an error has one of the codes that Synod adds to etcd's. They are sent as `CODE: ` before the text,
+ * because gRPC's status codes are fixed, and proxies pass on only the text.
+ *
+ * - `FROZEN`: the data of the store is moving to etcd.
+ * - `STORAGE_FULL`: a write was refused before it was proposed, so a client may ask another member.
+ */
+export function hasSynodCode(message: string, code: 'FROZEN' | 'STORAGE_FULL'): boolean {
+  return message.startsWith(`${code}: `) || message.includes(` ${code}: `);
+}
 
 /** A failed call. The client receives the code and the message. */
 export class RpcError extends Error {

@@ -1,7 +1,7 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics and the names of its members. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { frozenMessage, type JobsDocument } from '@synod/etcd-client/wire';
+import type { JobsDocument } from '@synod/etcd-client/wire';
 import type { MemberRequest, NodeOptions } from '@synod/node';
 import { ownerOnly } from '@synod/node/internal';
 import {
@@ -24,7 +24,7 @@ import type { HttpHandler, HttpRoute } from '../http/routes.js';
 import type { KvStateMachine } from '../kv/index.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { MemberNames, namesFile, namesNote } from '../members/member-names.js';
-import { isFrozen } from '../replication/replicated-kv.js';
+import { frozenMessage, isFrozen } from '../replication/replicated-kv.js';
 import { browsingRoutes, keyRoutes } from '../rest/key-routes.js';
 import { inSlices } from '../slices.js';
 import type { ClientProtocols } from '../wire/client-protocols.js';

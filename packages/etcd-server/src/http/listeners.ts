@@ -80,9 +80,13 @@ export function detectTls(socket: Socket, timeoutMs: number, onDetected: (isTls:
 
 /** The error for an address that cannot be bound. Its message names the option that sets the address. */
 export class ListenError extends SynodError {
+  /** Returns the message for a caller that has another name for the option. */
+  readonly messageFor: (option: string) => string;
+
   constructor(host: string, port: number, cause: Error, option = '--port') {
     const retryable = Object(cause).code === 'EADDRINUSE';
     super({ code: 'LISTEN_FAILED', message: listenMessage(host, port, cause, option), retryable, cause });
+    this.messageFor = (name) => listenMessage(host, port, cause, name);
   }
 }
 

@@ -11,8 +11,8 @@ import { RestError, restErrorOf } from '../http/rest-errors.js';
 
 /** The file in a data directory that has the text of {@link MemberNames.toString}. */
 export const namesFile = 'member-names';
-/** Start of the notes in a recording that have the same text. */
-export const namesNote = 'the members are ';
+/** Tag at the start of the notes in a recording that have the same text. */
+export const namesNote = 'MEMBER_NAMES ';
 
 /** Fields that programs compare across nodes, so they must not depend on the names that a node knows. */
 const untranslated: readonly string[] = ['memberId', 'founders'];

@@ -15,7 +15,6 @@
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
-import { frozenMessage } from '@synod/etcd-client/wire';
 import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { firstNumberAfter } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
@@ -334,6 +333,9 @@ export class ReplicatedKv {
     return pending;
   }
 }
+
+/** Describes a frozen store. */
+export const frozenMessage = 'the store is frozen, because its data is moving or has moved to etcd';
 
 /** Returns whether the store is frozen, as far as this node knows. */
 export function isFrozen(machine: KvStateMachine): boolean {

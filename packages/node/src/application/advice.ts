@@ -4,7 +4,7 @@ import { TransportListenError } from '@synod/transport-ws';
 import { IdentityMismatchError, PeersMismatchError } from '../contracts/errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
-import { UnprotectedNodeError } from '../system/system-platform.js';
+import { UnprotectedNodeError, UnusableDirectoryError } from '../system/system-platform.js';
 import { typedSystemError } from '../tasks/system-errors.js';
 
 /** How a node was started. */
@@ -22,6 +22,8 @@ export interface NodeCaller {
 /** Returns an error of a node with advice for its caller. An error that concerns no setting is returned unchanged. */
 export function withAdvice<Thrown>(error: Thrown, caller: NodeCaller): Thrown | SynodError {
   const { program = 'library', directory } = caller;
+  if (error instanceof UnusableDirectoryError)
+    return withAdvice(error.cause as Thrown, { program, directory: error.directory });
   if (!isSynodError(error))
     return directory === undefined
       ? error
@@ -55,8 +57,7 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
       'directory, but never an older copy. If it is lost, open a node with a new id and an empty ' +
       `directory, with join: '${join}', and call node.members.replace('${id}', 'NEW ID')`
     );
-  if (isLibrary || !error.message.startsWith('directory: ')) return undefined;
-  return error.message.replace('directory', spell('directory'));
+  return undefined;
 }
 
 function adviceOnIdentity(

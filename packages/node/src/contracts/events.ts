@@ -1,5 +1,13 @@
 /** The events of a node. Those of its engine, storage and transport are delivered in the same stream. */
-import type { Clock, EngineEvent, HelloRefusal, LogIndex, LogPosition, NodeId } from '@synod/core';
+import type {
+  Clock,
+  DisconnectCode,
+  EngineEvent,
+  HelloRefusal,
+  LogIndex,
+  LogPosition,
+  NodeId,
+} from '@synod/core';
 import { parseFunction } from '@synod/core/toolkit';
 import { guarded } from '../tasks/listener-warning.js';
 import type { PlatformEvent } from './platform.js';
@@ -83,7 +91,12 @@ export type RuntimeEvent =
   /** A connection to a peer was opened. */
   | { readonly type: 'peerUp'; readonly peer: NodeId }
   /** The connection to a peer was lost. */
-  | { readonly type: 'peerDown'; readonly peer: NodeId; readonly reason: string }
+  | {
+      readonly type: 'peerDown';
+      readonly peer: NodeId;
+      readonly reason: string;
+      readonly code?: DisconnectCode | undefined;
+    }
   /**
    * A peer has recorded this node's incarnation. So far `acceptances` peers have done so, and `needed` are required.
    */
@@ -110,6 +123,8 @@ export type RuntimeEvent =
 export type WaitingEvent = {
   /** Whether the node still waits. */
   readonly type: 'waiting' | 'waitingEnded';
+  /** What the node waits for; absent when it no longer waits. */
+  readonly reason?: string;
   /** The reason, as a line for a log. */
   readonly message: string;
 };

@@ -15,6 +15,7 @@ import {
   type Clock,
   type ConsensusEngine,
   DecodeError,
+  type DisconnectCode,
   type DurableWrite,
   EffectExecutor,
   type Effects,
@@ -510,9 +511,9 @@ export class NodeLoop<Result = unknown> implements LoopCore, TransportHandler {
     this.identities.peerUp(peer);
   }
 
-  onPeerDown(peer: NodeId, reason: string): void {
+  onPeerDown(peer: NodeId, reason: string, code?: DisconnectCode): void {
     this.peers.peerDown(peer, reason);
-    this.events.emit({ type: 'peerDown', peer, reason });
+    this.events.emit({ type: 'peerDown', peer, reason, code });
     this.identities.peerDown(peer);
     if (this.hasEnded) return;
     this.writeCounts.save();

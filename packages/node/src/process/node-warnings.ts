@@ -43,7 +43,7 @@ export function warnOfLowMemory(node: ClusterNode<unknown>): void {
 
 function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {
   const { type } = event;
-  if (type === 'waiting') return event.message.replace('waiting: ', '');
+  if (type === 'waiting') return event.reason;
   if (type === 'certificateExpires' || type === 'certificateExpired') return `${id}: ${event.message}`;
   if (type === 'certificateRefused')
     return `${id} keeps the old certificate of the ${event.use}, because the new one is invalid: ${event.reason}`;

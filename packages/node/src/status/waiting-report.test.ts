@@ -22,11 +22,17 @@ describe('describeWaiting', () => {
     problems.update({
       type: 'retrying',
       peer: 'n3',
-      reason: 'connect ECONNREFUSED 10.0.0.3:8751',
+      reason: 'getaddrinfo ENOTFOUND n3.tls.example',
       delayMs: 1,
     });
     expect(describeWaiting(status({}, 'n1'), false, ['n1', 'n3'], problems)).toBeUndefined();
-    problems.update({ type: 'retrying', peer: 'n3', reason: 'certificate has expired', delayMs: 1 });
+    problems.update({
+      type: 'retrying',
+      peer: 'n3',
+      reason: 'certificate has expired',
+      code: 'TLS_FAILED',
+      delayMs: 1,
+    });
     expect(describeWaiting(status({}, 'n1'), false, ['n1', 'n3'], problems)).toMatch(
       /n3: certificate has expired/,
     );

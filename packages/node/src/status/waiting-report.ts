@@ -2,7 +2,7 @@
  * Describes in one sentence why a node is not taking part in the cluster yet. The sentence appears on the console, in
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
-import type { NodeId } from '@synod/core';
+import type { DisconnectCode, HelloRefusal, NodeId } from '@synod/core';
 import type { PlatformEvent } from '../contracts/platform.js';
 import { recoveriesOf } from '../identity/epoch.js';
 import type { NodeLoop } from '../loop/node-loop.js';
@@ -18,9 +18,16 @@ const restoredSeparately =
   'If "synod restore FILE" was run on each machine, each run created a different cluster: ' +
   'run it only once, and move the directory of each node to its machine';
 
+/** Why there is no working connection to a peer. */
+interface Problem {
+  readonly text: string;
+  readonly code?: DisconnectCode | undefined;
+  readonly refusal?: HelloRefusal;
+}
+
 /** Keeps the last problem with the connection to each peer. */
 export class PeerProblems {
-  readonly #problems = new Map<NodeId, string>();
+  readonly #problems = new Map<NodeId, Problem>();
   #incoming: string | undefined;
 
   /** Updates the problems from a transport event. */
@@ -29,15 +36,15 @@ export class PeerProblems {
       this.#problems.delete(event.peer);
       if (!event.dialed) this.#incoming = undefined;
     } else if (event.type === 'handshakeFailed') this.#incoming = event.reason;
-    else if (event.type === 'retrying') this.#setUnlessRefused(event.peer, event.reason);
+    else if (event.type === 'retrying')
+      this.#setUnlessRefused(event.peer, { text: event.reason, code: event.code });
     else if (event.type === 'refused' && event.peer !== undefined) {
-      const by = event.by === 'us' ? 'this node refused it' : 'it refused this node';
-      this.#problems.set(event.peer, `${by} (${event.refusal.code}): ${event.refusal.reason}`);
+      this.#problems.set(event.peer, refusedBy(event.by, event.refusal));
     }
   }
 
   /** Returns the last problem with a peer. */
-  of(peer: NodeId): string | undefined {
+  of(peer: NodeId): Problem | undefined {
     return this.#problems.get(peer);
   }
 
@@ -50,9 +57,8 @@ export class PeerProblems {
   }
 
   /** Records a problem, unless a refusal is already recorded. The refusal explains why the connection then closed. */
-  #setUnlessRefused(peer: NodeId, reason: string): void {
-    const known = this.#problems.get(peer);
-    if (known === undefined || !known.includes('refused')) this.#problems.set(peer, reason);
+  #setUnlessRefused(peer: NodeId, problem: Problem): void {
+    if (this.#problems.get(peer)?.refusal === undefined) this.#problems.set(peer, problem);
   }
 }
 
@@ -70,10 +76,11 @@ export function describeWaiting(
   problems: PeerProblems,
 ): string | undefined {
   const { id, leader, membership } = status.engine;
-  const problemByPeer = new Map<NodeId, string>();
+  const problemByPeer = new Map<NodeId, Problem>();
   for (const { peer, refusal } of status.admission.refusedBy)
-    problemByPeer.set(peer, `it refused this node (${refusal.code}): ${refusal.reason}`);
-  for (const { peer, refusal } of status.mismatches) problemByPeer.set(peer, refusal.reason);
+    problemByPeer.set(peer, refusedBy('peer', refusal));
+  for (const { peer, refusal } of status.mismatches)
+    problemByPeer.set(peer, { text: refusal.reason, refusal });
   if (status.diverged) return status.explanation;
   if (isRemoved) return describeRemoval(id);
   if (status.stall !== undefined && leader !== undefined) return status.stall;
@@ -83,8 +90,8 @@ export function describeWaiting(
     const problem = problems.of(peer);
     // While there is a leader, a peer that is down is not reported. A refused certificate is reported, because an
     // operator must fix it.
-    if (!hasLeader) problemByPeer.set(peer, problem ?? notConnected(id, peer, problems.incoming));
-    else if (problem !== undefined && /certificate|\b(ssl|tls)\b/i.test(problem))
+    if (!hasLeader) problemByPeer.set(peer, problem ?? { text: notConnected(id, peer, problems.incoming) });
+    else if (problem?.code === 'TLS_FAILED' || problem?.refusal?.code === 'WRONG_CERTIFICATE')
       problemByPeer.set(peer, problem);
   }
   const isMember = membership.members.some((member) => member.id === id);
@@ -93,9 +100,15 @@ export function describeWaiting(
   const state = hasLeader
     ? `${id} is running, but has problems with some peers`
     : `${id} has no leader: ${status.explanation}`;
-  const text = [state, ...[...problemByPeer].map(([peer, reason]) => `${peer}: ${reason}`)].join('; ');
-  const mayBeRestored = !hasLeader && recoveriesOf(status.epoch ?? '') > 0 && text.includes('WRONG_EPOCH');
+  const text = [state, ...[...problemByPeer].map(([peer, problem]) => `${peer}: ${problem.text}`)].join('; ');
+  const metOtherEpoch = [...problemByPeer.values()].some(({ refusal }) => refusal?.code === 'WRONG_EPOCH');
+  const mayBeRestored = !hasLeader && recoveriesOf(status.epoch ?? '') > 0 && metOtherEpoch;
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;
+}
+
+function refusedBy(by: 'us' | 'peer', refusal: HelloRefusal): Problem {
+  const who = by === 'us' ? 'this node refused it' : 'it refused this node';
+  return { text: `${who} (${refusal.code}): ${refusal.reason}`, refusal };
 }
 
 /** Tells the operator of a removed node what to do. */
@@ -145,6 +158,6 @@ export function waitingReport(loop: NodeLoop, currentReason: () => string | unde
     const withoutNumbers = reason.replaceAll(/\d+/g, '#');
     if (nowMs - sinceMs < reportAfterMs || withoutNumbers === reported) return;
     reported = withoutNumbers;
-    events.emit({ type: 'waiting', message: `waiting: ${reason}` });
+    events.emit({ type: 'waiting', reason, message: `waiting: ${reason}` });
   };
 }

@@ -100,6 +100,16 @@ export class UnprotectedNodeError extends SynodError {
   }
 }
 
+/** The operating system has refused the use of the data directory. Its error is the `cause`. */
+export class UnusableDirectoryError extends SynodError {
+  readonly directory: string;
+
+  constructor(directory: string, { code, message, retryable, cause }: SynodError) {
+    super({ code, message, retryable, cause });
+    this.directory = directory;
+  }
+}
+
 /**
  * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer may have to wait this long
  * until the leader reconnects to it.
@@ -222,7 +232,8 @@ async function openDirectory(
     return { directory, storage, savedMembers };
   } catch (error) {
     await storage?.close().catch(() => undefined);
-    throw typedSystemError(error, `directory: ${given}`);
+    const typed = typedSystemError(error, `directory: ${given}`);
+    throw typed instanceof SynodError && typed !== error ? new UnusableDirectoryError(given, typed) : error;
   }
 }
 

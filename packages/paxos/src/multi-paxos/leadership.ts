@@ -50,7 +50,13 @@ export function campaign(state: PaxosState, reason: string): void {
   changeRole(state, 'pre-candidate', reason);
   state.probed.clear();
   state.probe++;
-  report(state, { type: 'campaignStarted', term: ownNextBallot(state), preVote: true, reason });
+  report(state, {
+    type: 'campaignStarted',
+    term: ownNextBallot(state),
+    preVote: true,
+    transfer: false,
+    reason,
+  });
   for (const peer of state.peers) {
     if (!state.quorums.isVoter(peer)) continue;
     state.outbox.send({
@@ -177,7 +183,13 @@ export function prepare(state: PaxosState, reason: string, transferBallot: Term 
   resetElectionClock(state);
   setLeader(state, undefined);
   state.proposer = { ...blankProposer(), ballot, save: Number.POSITIVE_INFINITY };
-  report(state, { type: 'campaignStarted', term: ballot, preVote: false, reason });
+  report(state, {
+    type: 'campaignStarted',
+    term: ballot,
+    preVote: false,
+    transfer: transferBallot !== 0,
+    reason,
+  });
   requestPromises(state, transferBallot);
 }
 

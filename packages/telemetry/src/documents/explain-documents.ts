@@ -3,7 +3,7 @@
  * them. Signals contain ages, measured on a monotonic clock, instead of timestamps, because the wall clock may be
  * wrong.
  */
-import type { NodeId } from '@synod/core';
+import type { DisconnectCode, NodeId } from '@synod/core';
 
 /** Recent measurements of a node: `signals` in its status. */
 export interface SignalsDocument {
@@ -89,12 +89,16 @@ export interface PeerSignals {
   readonly absence?: 'new' | 'shutDown' | undefined;
   /** The problem that the peer reported with its last ping, such as the error with which it failed. */
   readonly lastReport?: string | undefined;
+  /** Whether the peer said with its last ping that it has failed. */
+  readonly hasFailed?: boolean | undefined;
   /** Share of the last ten pings without an answer within a second, from 0 to 1. */
   readonly loss: number;
   /** How far the peer's wall clock is ahead of this node's. The possible measurement error is subtracted. */
   readonly clockOffsetMs?: number | undefined;
   /** Why the last connection or attempt ended; absent while connected. */
   readonly failure?: string | undefined;
+  /** The code of `failure`, if it has one. */
+  readonly failureCode?: DisconnectCode | undefined;
   /** The last refused handshake since the peer was last connected. */
   readonly refusal?:
     | { readonly by: 'us' | 'peer'; readonly code: string; readonly reason: string; readonly ageMs: number }

@@ -30,6 +30,8 @@ export interface ObservedNode {
   readonly status?: NodeStatusDocument | undefined;
   /** Why there is no status. */
   readonly reason?: string | undefined;
+  /** Whether the request for it found nothing listening at the address. */
+  readonly isPortClosed?: boolean | undefined;
   /** For how long there has been none, if the observer keeps asking. */
   readonly missingMs?: number | undefined;
   /** A test of its client port, if it has no status or no requests. */

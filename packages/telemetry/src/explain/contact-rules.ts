@@ -73,6 +73,11 @@ export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
   ];
 }
 
+/** Returns whether a node is away for an ordinary reason, such as a restart. */
+export function isExpectedBack(node: ObservedNode, view: ClusterView): boolean {
+  return restarts(node, view) === undefined && typeof absence(node, view) === 'string';
+}
+
 /** Reports a node that keeps restarting. A few orderly restarts are an operator's. */
 function restarts({ id }: ObservedNode, { history }: ClusterView): Cause | undefined {
   const events = history.filter(({ peer }) => peer === id);
@@ -95,7 +100,7 @@ function restarts({ id }: ObservedNode, { history }: ClusterView): Cause | undef
 
 /** Says what is known about the process of a node without any contact. If nothing is, its links are reported. */
 function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefined {
-  const { id, status, process, clientPort, reason } = node;
+  const { id, status, process, clientPort, isPortClosed } = node;
   const links = view.links.filter(({ peer }) => peer === id);
   if (links.some(carries)) return undefined;
   const { replace, host } = adviceFor(view);
@@ -125,9 +130,7 @@ function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefine
   if (links.every((link) => link.absence === 'new') && silentMs < firstContactMs && view.leader !== undefined)
     return `${id} has not connected yet.`;
   const failure =
-    status?.state === 'failed'
-      ? status.reason
-      : links.find(({ lastReport }) => lastReport?.startsWith('it failed'))?.lastReport;
+    status?.state === 'failed' ? status.reason : links.find(({ hasFailed }) => hasFailed)?.lastReport;
   // The application around a failed node can still answer.
   if (failure !== undefined && has('closed'))
     return {
@@ -138,11 +141,7 @@ function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefine
   if (status !== undefined || has('responds') || clientPort?.result === 'responds') return undefined;
   const report = wasShutDown ? ` ${shutdown}` : lastReportOf(links[0]?.lastReport);
   // Only the owner of the process knows for certain that it has ended.
-  if (
-    process
-      ? process.state === 'stopped'
-      : has('closed') || (links.length === 0 && reason?.includes('ECONNREFUSED'))
-  )
+  if (process ? process.state === 'stopped' : has('closed') || (links.length === 0 && isPortClosed))
     return {
       code: 'NODE_DOWN',
       cause: `${id} is not running${process ? '' : `, or not at ${links[0]?.address ?? 'its address'}: connections are refused there`}.${report}`,
@@ -229,9 +228,9 @@ function broken({ nodes, between, links }: Place, view: ClusterView): Cause {
 
 /** Returns the losses of a connection if they keep happening, and neither process has stalled or restarted. */
 function lossesOf(links: readonly Link[], view: ClusterView) {
-  const isSteady = (id: NodeId, { lastReport, failure }: Link): boolean => {
+  const isSteady = (id: NodeId, { lastReport, failureCode }: Link): boolean => {
     const report = view.reports.find((each) => each.id === id);
-    if (report === undefined) return !lastReport && !failure?.includes('ECONNREFUSED');
+    if (report === undefined) return !lastReport && failureCode !== 'PORT_CLOSED';
     return (
       report.uptimeMs > limits.recentMs &&
       (report.signals.waits.eventLoop?.growth?.longestMs ?? 0) < limits.silentMs
@@ -313,8 +312,8 @@ function isRefused({ refusal, probe, silentMs }: Link): boolean {
   );
 }
 
-function failsAtTls({ failure = '', probe }: Link, { timeMs }: ClusterView): boolean {
-  return /certificate|\b(ssl|tls)\b/i.test(failure) || (probe?.certificateExpiresAtMs ?? timeMs) < timeMs;
+function failsAtTls({ failureCode, probe }: Link, { timeMs }: ClusterView): boolean {
+  return failureCode === 'TLS_FAILED' || (probe?.certificateExpiresAtMs ?? timeMs) < timeMs;
 }
 
 function complete(cause: Cause, nodes: readonly NodeId[], links: readonly Link[]): Symptom {

@@ -275,7 +275,7 @@ describe('findings', () => {
     [
       'NODE_DOWN n3',
       {
-        ...n3Missing({ ...closed, lastReport: 'it failed: EIO' }),
+        ...n3Missing({ ...closed, hasFailed: true, lastReport: 'it failed: EIO' }),
         clientPorts: { n3: { url: '', result: 'responds' } },
       },
     ],
@@ -360,7 +360,9 @@ describe('findings', () => {
   });
 
   it('pass on the errors of the platform and the last report of a node', () => {
-    expect(explain(n3Missing({ ...closed, lastReport: 'it failed: EIO' })).summary).toContain('EIO');
+    expect(
+      explain(n3Missing({ ...closed, hasFailed: true, lastReport: 'it failed: EIO' })).summary,
+    ).toContain('EIO');
     expect(
       explain(n3Missing({ ...cut, probe: { result: 'unresolved', error: 'ENOTFOUND' } })).summary,
     ).toContain('does not resolve (ENOTFOUND)');

@@ -23,7 +23,7 @@ import {
   viewOf,
   works,
 } from './cluster-view.js';
-import { contactFaults } from './contact-rules.js';
+import { contactFaults, isExpectedBack } from './contact-rules.js';
 import { differences } from './differences.js';
 import { historyOf } from './history.js';
 import { departureOf, leaderFault, quorumFault, unreadiness } from './progress-rules.js';
@@ -77,7 +77,7 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
     !states.some((each) => each.code === code && each.nodes[0] === nodes[0]);
   const failed = [...states.filter(isCritical), ...contact.filter(isSymptom).filter(isNew)];
   const notes = contact.filter((each) => typeof each === 'string');
-  const isAway = (id: string) => notes.some((note) => note.startsWith(`${id} `));
+  const isAway = (id: string) => view.nodes.some((node) => node.id === id && isExpectedBack(node, view));
   const silent = view.nodes.filter(
     ({ id, status }) => !status && !isAway(id) && !failed.some(({ nodes }) => nodes.includes(id)),
   );

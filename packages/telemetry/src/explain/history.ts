@@ -6,6 +6,7 @@ import type { ClusterView, Observed } from './cluster-view.js';
 const phrases: Readonly<Record<string, string>> = {
   leaderChanged: 'learned of a new leader',
   campaigned: 'started an election',
+  tookOver: 'started a requested election',
   steppedDown: 'stepped down as leader',
   disconnected: 'lost its connection to',
   restarted: 'noticed a restart of',

@@ -37,7 +37,7 @@ export function departureOf({ nodes, observer, links }: ClusterView): Symptom | 
 /** Reports a leader that is missing for longer than an election takes, or elections that keep happening. */
 export function leaderFault(view: ClusterView): Symptom | Note | undefined {
   const { voters, quorum, reports, links, observer, leader, history } = view;
-  const elections = history.filter(({ kind, detail }) => kind === 'campaigned' && !/transfer/.test(detail));
+  const elections = history.filter(({ kind }) => kind === 'campaigned');
   const common = {
     code: 'NO_LEADER',
     nodes: [],

@@ -2,7 +2,7 @@
 
 import * as net from 'node:net';
 import * as tls from 'node:tls';
-import { isSynodError, type NodeId, type PeerAddress } from '@synod/core';
+import { type DisconnectCode, isSynodError, type NodeId, type PeerAddress } from '@synod/core';
 import type { ClusterNode, NodeEvent, PeerCalls } from '@synod/node';
 import type { PeerStats } from '@synod/transport-ws';
 import type { PeerSignals, PortProbe } from '../documents/explain-documents.js';
@@ -10,6 +10,11 @@ import type { Occurrences } from './occurrences.js';
 import type { ProcessMonitor } from './process-monitor.js';
 import { formatShare, limits, median } from './quantities.js';
 import { WaitMeter } from './wait-meter.js';
+
+interface Disconnect {
+  readonly reason: string;
+  readonly code?: DisconnectCode | undefined;
+}
 
 const pingsKept = 10;
 const promptMs = 40;
@@ -45,7 +50,9 @@ export class LinkMonitor {
   readonly #history: Occurrences;
   #isConnected: boolean;
   /** What the peer's last ping said: a text that differs for each of its starts, and its problem. */
-  #greeting: { readonly start: string; readonly report: string; wasShutDown?: true } | undefined;
+  #greeting:
+    | { readonly start: string; readonly hasFailed: boolean; readonly report: string; wasShutDown?: true }
+    | undefined;
   /** The last reading of the connection's counters, and what follows from the last two. */
   #reading: { readonly atMs: number; readonly bytes: number } | undefined;
   #flow: PeerSignals['flow'];
@@ -53,7 +60,7 @@ export class LinkMonitor {
   /** Recent round-trip times. An unanswered ping is recorded as `Infinity`. */
   #roundTripsMs: number[] = [];
   #clockOffsetMs: number | undefined;
-  #failure: string | undefined;
+  #failure: Disconnect | undefined;
   #refusal: { by: 'us' | 'peer'; code: string; reason: string } | undefined;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
   #probe: PortProbe | undefined;
@@ -89,10 +96,10 @@ export class LinkMonitor {
       this.#answered();
     } else if (event.type === 'down' || event.type === 'peerDown' || event.type === 'retrying') {
       this.#isConnected = false;
-      this.#failure = event.reason;
+      this.#failure = event;
       this.#roundTripsMs = [];
       this.#flow = this.#reading = this.#clockOffsetMs = undefined;
-      if (event.type === 'peerDown') this.#lost(event.reason);
+      if (event.type === 'peerDown') this.#lost(event);
     } else if ((event.type === 'refused' || event.type === 'peerRefused') && !this.#isConnected) {
       this.#refusal = { by: 'by' in event ? event.by : 'us', ...event.refusal };
       this.#refusedAtMs = performance.now();
@@ -102,14 +109,14 @@ export class LinkMonitor {
 
   /** Records a ping from the peer, with the text from its {@link LinkMonitor.ping}. */
   pinged(greeting: string): void {
-    const [start = '', ...words] = greeting.split(/[\p{Cc} ]+/u);
+    const [start = '', state, ...words] = greeting.split(/[\p{Cc} ]+/u);
     const before = this.#greeting;
     if (before !== undefined && before.start !== start) {
       this.#history.add(before.wasShutDown ? 'restarted' : 'crashed', () => before.report, this.peer.id);
       this.#history.forget('disconnected', this.peer.id);
       this.#meter = new WaitMeter('network');
     }
-    this.#greeting = { start, report: words.join(' ') };
+    this.#greeting = { start, hasFailed: state === 'FAILED', report: words.join(' ') };
   }
 
   /** Records the counters of the connection. */
@@ -133,8 +140,8 @@ export class LinkMonitor {
   /**
    * Pings the peer, and returns the round trip in milliseconds; `undefined` if the peer does not answer.
    *
-   * @param greeting - A word that differs for each start of this node, and then its current problem, if any. So the
-   * peer can tell when this node has restarted, and why it may have ended.
+   * @param greeting - A word that differs for each start of this node, `FAILED` or `RUNNING`, and its current problem,
+   * if any. So the peer can tell when this node has restarted, and why it may have ended.
    */
   async ping(peers: PeerCalls, greeting: string): Promise<number | undefined> {
     if (!this.#isConnected) return undefined;
@@ -194,7 +201,9 @@ export class LinkMonitor {
       lastReport: this.#greeting?.report || undefined,
       loss: this.#roundTripsMs.filter((ms) => ms > pingLateMs).length / pingsKept,
       clockOffsetMs: this.#clockOffsetMs,
-      failure: this.#failure,
+      hasFailed: this.#greeting?.hasFailed,
+      failure: this.#failure?.reason,
+      failureCode: this.#failure?.code,
       refusal: this.#refusal && { ageMs: ageOf(this.#refusedAtMs), ...this.#refusal },
       probe: this.#probe,
     };
@@ -213,12 +222,9 @@ export class LinkMonitor {
       );
   }
 
-  #lost(reason: string): void {
-    // WebSocket's status 1001 means "going away". A node that has failed sends it too, but has said why before.
-    if (
-      !/\(1001: \S+ (was closed|is shutting down)|closed its transport$/.test(reason) ||
-      this.#greeting?.report.startsWith('it failed')
-    )
+  #lost({ reason, code }: Disconnect): void {
+    // A node that has failed closes its transport in order too, but has said so before.
+    if (code !== 'SHUT_DOWN' || this.#greeting?.hasFailed)
       return this.#history.add('disconnected', () => reason, this.peer.id);
     this.#absence = 'shutDown';
     this.#history.add('shutDown', () => '', this.peer.id);

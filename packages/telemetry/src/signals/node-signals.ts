@@ -57,6 +57,7 @@ export class NodeSignals {
   #ticks = 0;
   /** The problem that this node reports to its peers. */
   #report = '';
+  #hasFailed = false;
   /** Wall clock minus monotonic clock. */
   #clockBaseMs = Date.now() - performance.now();
   #stalls = 0;
@@ -109,10 +110,11 @@ export class NodeSignals {
     else if (event.type === 'leaderChanged' && event.leader !== undefined)
       this.#leaderIs(event.leader, event.term);
     else if (event.type === 'campaignStarted' && this.#term !== undefined)
-      this.#history.add('campaigned', () => event.reason);
+      this.#history.add(event.transfer ? 'tookOver' : 'campaigned', () => event.reason);
     else if (event.type === 'roleChanged' && event.from === 'leader')
       this.#history.add('steppedDown', () => event.reason);
     else if (event.type === 'failed' && 'reason' in event) {
+      this.#hasFailed = true;
       this.#report = `it failed: ${event.reason}`;
       for (const link of this.#links.values()) void this.#ping(link);
     }
@@ -212,7 +214,10 @@ export class NodeSignals {
   }
 
   #ping(link: LinkMonitor): Promise<number | undefined> {
-    return link.ping(this.#node.peers, `${this.#start} ${this.#report}`);
+    return link.ping(
+      this.#node.peers,
+      `${this.#start} ${this.#hasFailed ? 'FAILED' : 'RUNNING'} ${this.#report}`,
+    );
   }
 
   #sampleNode(): void {

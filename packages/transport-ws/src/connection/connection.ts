@@ -4,7 +4,14 @@
  * nothing is delivered or sent.
  */
 import type { Socket } from 'node:net';
-import { type Clock, DecodeError, type HelloRefusal, type NodeId, type PeerHello } from '@synod/core';
+import {
+  type Clock,
+  DecodeError,
+  type DisconnectCode,
+  type HelloRefusal,
+  type NodeId,
+  type PeerHello,
+} from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import { Exchange } from '../calls/exchange.js';
 import { indefiniteFailure } from '../calls/exchange-error.js';
@@ -30,7 +37,7 @@ export interface ConnectionOwner {
   /** A hello was refused by this side or by the peer; `onEnded` follows. */
   onRefused(connection: Connection, by: 'us' | 'peer', peer: NodeId | undefined, refusal: HelloRefusal): void;
   /** The connection ended. Called once. */
-  onEnded(connection: Connection, reason: string): void;
+  onEnded(connection: Connection, reason: string, code: DisconnectCode | undefined): void;
   /** The socket is closed. Called once, after `onEnded`. */
   onClosed(connection: Connection): void;
 }
@@ -158,14 +165,17 @@ export class Connection implements ExchangeLink {
    *
    * @param reason - Why, for the logs of both sides.
    * @param mode - How to close it.
+   * @param code - Why, for programs on this side.
    */
-  end(reason: string, mode: CloseMode): void {
+  end(reason: string, mode: CloseMode, code?: DisconnectCode): void {
     if (this.ended) return;
     this.#state = 'ended';
     this.#cancelTimer();
     this.outbox.close();
     this.exchange?.end(
-      mode === 'closing' ? indefiniteFailure('CLOSED', reason) : indefiniteFailure('PEER_LOST', reason),
+      mode === 'closing' || mode === 'removed'
+        ? indefiniteFailure('CLOSED', reason)
+        : indefiniteFailure('PEER_LOST', reason),
     );
     const socket = this.#socket;
     if (mode === 'cut' || socket.readyState === socket.CONNECTING) {
@@ -174,7 +184,7 @@ export class Connection implements ExchangeLink {
       socket.close(closeCode[mode], printable(reason).slice(0, closeReasonUnitsMax));
       this.#cancelTimer = this.#settings.clock.after(lingerMs, () => socket.terminate());
     }
-    this.#owner.onEnded(this, reason);
+    this.#owner.onEnded(this, reason, code);
   }
 
   #attach(): void {
@@ -182,7 +192,7 @@ export class Connection implements ExchangeLink {
     socket.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
     socket.on('error', (error) => this.#onSocketError(error));
     socket.on('close', (code, reason) => {
-      this.end(describeClose(code, reason), 'cut');
+      this.end(describeClose(code, reason), 'cut', code === closeCode.closing ? 'SHUT_DOWN' : undefined);
       this.#state = 'closed';
       this.#cancelTimer();
       this.#owner.onClosed(this);
@@ -255,6 +265,7 @@ export class Connection implements ExchangeLink {
         this.end(
           `${step.by === 'us' ? 'refused' : 'refused by the peer'}: ${step.refusal.reason}`,
           'refused',
+          step.refusal.code === 'WRONG_CERTIFICATE' ? 'TLS_FAILED' : undefined,
         );
         return;
     }
@@ -322,7 +333,7 @@ export class Connection implements ExchangeLink {
   #onSocketError(error: Error): void {
     if ('code' in error && String(error.code).startsWith('WS_ERR_'))
       this.#reject('MALFORMED_FRAME', describe(error), 'protocolError');
-    else this.end(describe(error), 'protocolError');
+    else this.end(describe(error), 'protocolError', codeOf(error));
   }
 
   /**
@@ -404,11 +415,12 @@ export function startHeartbeat(clock: Clock, ownMs: number, peerMs: number, call
 /** Close codes. Codes below 4000 come from RFC 6455 §7.4.1; the others are private. */
 const closeCode = {
   closing: 1001,
-  goingAway: 1001,
   protocolError: 1002,
   binaryOnly: 1003,
   refused: 4001,
   replaced: 4002,
+  removed: 4003,
+  goingAway: 4004,
 } as const;
 
 /** Code that the WebSocket reports when a connection ended without a close frame (RFC 6455 §7.1.5). */
@@ -416,6 +428,17 @@ const abnormalCloseCode = 1006;
 
 /** How a connection is closed: with a close frame of the given code, or by terminating it (`cut`). */
 type CloseMode = keyof typeof closeCode | 'cut';
+
+/** Node's codes for errors of TLS, and OpenSSL's for certificates that it cannot verify. */
+const tlsErrorCodes = /^(ERR_(SSL|TLS)_|EPROTO$|UNABLE_TO_|INVALID_(CA|PURPOSE)$|PATH_LENGTH_)|CERT|CRL/;
+
+function codeOf(error: Error): DisconnectCode | undefined {
+  const code = 'code' in error ? String(error.code) : '';
+  if (code === 'ECONNREFUSED') return 'PORT_CLOSED';
+  // Node adds the host only if the peer hangs up during the TLS handshake, as a node without TLS does.
+  const isHandshakeCut = code === 'ECONNRESET' && 'host' in error;
+  return isHandshakeCut || tlsErrorCodes.test(code) ? 'TLS_FAILED' : undefined;
+}
 
 /**
  * Describes why the other end closed the connection, for logs.

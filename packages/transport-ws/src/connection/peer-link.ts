@@ -4,7 +4,14 @@
  */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { type HelloRefusal, type Lane, type NodeId, type PeerHello, SynodError } from '@synod/core';
+import {
+  type DisconnectCode,
+  type HelloRefusal,
+  type Lane,
+  type NodeId,
+  type PeerHello,
+  SynodError,
+} from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
 import { jitterOf } from '../callbacks.js';
 import { definiteFailure } from '../calls/exchange-error.js';
@@ -138,12 +145,12 @@ export class PeerLink {
    *
    * @param reason - Why.
    */
-  stop(reason: string): void {
+  stop(reason: string, mode: 'closing' | 'removed' = 'closing'): void {
     this.#stopped = true;
     this.#cancelRetry?.();
-    this.#pending?.end(reason, 'closing');
+    this.#pending?.end(reason, mode);
     this.connection?.flush();
-    this.connection?.end(reason, 'closing');
+    this.connection?.end(reason, mode);
   }
 
   /**
@@ -225,12 +232,12 @@ export class PeerLink {
    * @param reason - Why there is no connection.
    * @param refused - Whether the connection was refused.
    */
-  retry(reason: string, refused: boolean): void {
+  retry(reason: string, refused: boolean, code: DisconnectCode | undefined): void {
     if (this.connection === undefined) this.lastFailure = reason;
     if (!this.dials || this.#stopped || this.#hasConnection) return;
     const delayMs = refused ? this.#backoff.afterRefusal() : this.#backoff.afterFailure();
     this.#cancelRetry = this.#settings.clock.after(delayMs, () => this.#dial());
-    this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, delayMs });
+    this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, code, delayMs });
   }
 
   /** Records why a payload was dropped, or `undefined` if it was sent. The first of a run of drops causes an event. */

@@ -102,7 +102,7 @@ export class TlsIdentity {
         if (!verifies || this.#accepts(new X509Certificate(raw), peer)) return undefined;
         const reason = `the certificate at the address of ${peer} does not name ${peer}: correct the address, or issue a certificate with the DNS name ${peer}`;
         onWrongCertificate(reason);
-        return new Error(reason);
+        return Object.assign(new Error(reason), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
       },
     });
   }

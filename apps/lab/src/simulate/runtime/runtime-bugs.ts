@@ -203,8 +203,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inTransport('no-reconnect', 'does not reconnect after an established connection was lost', {
     file: 'transport-ws/websocket-transport.ts',
-    from: 'handler.onPeerDown(link.peer, reason);',
-    to: 'handler.onPeerDown(link.peer, reason); return;',
+    from: 'handler.onPeerDown(link.peer, reason, code);',
+    to: 'handler.onPeerDown(link.peer, reason, code); return;',
   }),
   inTransport('frame-too-long', 'adds a payload to a frame that has no space for it', {
     file: 'transport-ws/connection/lane-queue.ts',
