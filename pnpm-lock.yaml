@@ -205,14 +205,42 @@ importers:
         specifier: 8.3.8
         version: 8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(yaml@2.9.1)
 
+  apps/etcd-tests:
+    dependencies:
+      '@synod/cluster':
+        specifier: workspace:*
+        version: link:../cluster
+      '@synod/testing':
+        specifier: workspace:*
+        version: link:../../packages/testing
+    devDependencies:
+      '@synod/balancer':
+        specifier: workspace:*
+        version: link:../../packages/balancer
+      '@synod/etcd-client':
+        specifier: workspace:*
+        version: link:../../packages/etcd-client
+      '@synod/etcd-server':
+        specifier: workspace:*
+        version: link:../../packages/etcd-server
+      '@synod/linearizability':
+        specifier: workspace:*
+        version: link:../../packages/linearizability
+      '@synod/transport-ws':
+        specifier: workspace:*
+        version: link:../../packages/transport-ws
+      cockatiel:
+        specifier: 3.2.1
+        version: 3.2.1
+      etcd3:
+        specifier: 1.1.2
+        version: 1.1.2
+
   apps/lab:
     dependencies:
       '@synod/balancer':
         specifier: workspace:*
         version: link:../../packages/balancer
-      '@synod/cluster':
-        specifier: workspace:*
-        version: link:../cluster
       '@synod/core':
         specifier: workspace:*
         version: link:../../packages/core
@@ -222,6 +250,9 @@ importers:
       '@synod/etcd-server':
         specifier: workspace:*
         version: link:../../packages/etcd-server
+      '@synod/etcd-tests':
+        specifier: workspace:*
+        version: link:../etcd-tests
       '@synod/integrity':
         specifier: workspace:*
         version: link:../../packages/integrity
@@ -274,9 +305,6 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      cockatiel:
-        specifier: 3.2.1
-        version: 3.2.1
       etcd3:
         specifier: 1.1.2
         version: 1.1.2

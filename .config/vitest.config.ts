@@ -22,8 +22,8 @@ const essentials = [
   'apps/dashboard/test/real-cluster.test.ts',
   'apps/cluster/test/backup.test.ts',
   'apps/cluster/test/faults.test.ts',
-  'apps/lab/test/client/jobs.test.ts',
-  'apps/lab/test/etcd/etcdctl.test.ts',
+  'apps/etcd-tests/test/client/jobs.test.ts',
+  'apps/etcd-tests/test/etcd/etcdctl.test.ts',
   'packages/etcd-server/test/embed.e2e.test.ts',
   'packages/storage-wal/test/kill.e2e.test.ts',
 ];
@@ -55,7 +55,7 @@ const notNow = isLong
   : [
       'apps/cluster/test/overwrites.test.ts',
       'apps/lab/src/simulate/bugs/bug-search.test.ts',
-      'apps/lab/test/client/faults.test.ts',
+      'apps/etcd-tests/test/client/faults.test.ts',
       'docs/test/frameworks.test.ts',
       'packages/balancer/test/nginx.e2e.test.ts',
     ];
@@ -130,7 +130,7 @@ class SlowFilesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const isSlow = ({ project, moduleId }: TestSpecification) =>
       project.name === 'processes-paxos' ||
-      /\/apps\/lab\/test\/client\/|\/docs\/test\/examples/.test(moduleId);
+      /\/apps\/etcd-tests\/test\/client\/|\/docs\/test\/examples/.test(moduleId);
     const sorted = await super.sort(files);
     return [...sorted.filter(isSlow), ...sorted.filter((file) => !isSlow(file))];
   }

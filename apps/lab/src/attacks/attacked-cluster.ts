@@ -1,9 +1,9 @@
 /** The attacked cluster: three node processes and a gateway. Peers and clients authenticate with different tokens. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { programFile } from '@synod/etcd-tests';
 import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import { programFile } from '../synod-program.js';
 
 /** The fields of a node's status that are read here. */
 export interface AttackedNodeStatus {

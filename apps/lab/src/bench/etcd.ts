@@ -1,6 +1,7 @@
 /** Measures what a user gets through the package `synod` and through etcd's API, beside etcd itself. */
+
+import { serverKinds } from '@synod/etcd-tests';
 import { killSubprocesses, runCommand } from '@synod/testing/processes';
-import { serverKinds } from '../etcd/etcd-cluster.js';
 import { buildLoadProgram, runJsonLoad, runLoad } from '../etcd/load.js';
 import { Comparison, measureGrowth, measureSpeed } from '../etcd/measurements.js';
 import type { Row } from '../measuring.js';

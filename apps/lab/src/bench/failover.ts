@@ -1,9 +1,8 @@
 /** Measures the failover of a real cluster: three processes, each with its log on the real disk. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EtcdCluster, restart } from '../etcd/etcd-cluster.js';
+import { EtcdCluster, HttpClient, restart } from '@synod/etcd-tests';
 import { median, type Row } from '../measuring.js';
-import { HttpClient } from '../synod-program.js';
 import type { BenchOptions } from './harness.js';
 
 const rounds = 5;

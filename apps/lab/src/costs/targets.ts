@@ -1,9 +1,10 @@
 /** Starts the program, `embed` or `open` in a process that has the limits of a container with 512 MiB. */
+
+import { HttpClient, programFile } from '@synod/etcd-tests';
 import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import type { Machine } from 'synod';
 import { connect } from 'synod/client';
 import { WebSocket } from 'ws';
-import { HttpClient, programFile } from '../synod-program.js';
 
 /** The memory limit of a target, in MiB. */
 export const limitMiB = 512;

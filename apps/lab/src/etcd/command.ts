@@ -2,10 +2,10 @@
 import { writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { describeThrown } from '@synod/core/toolkit';
+import { serverKinds } from '@synod/etcd-tests';
 import { cleanUp, runCommand, temporaryDirectory } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
-import { serverKinds } from './etcd-cluster.js';
 import { buildLoadProgram } from './load.js';
 import {
   Comparison,

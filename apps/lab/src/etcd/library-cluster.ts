@@ -2,8 +2,8 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EngineKind } from '@synod/core';
+import { nodeIds } from '@synod/etcd-tests';
 import { reserveAddress, Subprocess } from '@synod/testing/processes';
-import { nodeIds } from './etcd-cluster.js';
 import type { LibraryOptions } from './library-process.js';
 import type { LoadRunner, Timing } from './load.js';
 

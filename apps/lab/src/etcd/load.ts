@@ -4,9 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { HttpClient } from '@synod/etcd-tests';
 import { runCommand, Subprocess } from '@synod/testing/processes';
 import { concurrently, quantile } from '../measuring.js';
-import { HttpClient } from '../synod-program.js';
 
 /** The flags of the load generator, which are described in its `main.go`. */
 export interface Load {

@@ -5,10 +5,9 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { EtcdCluster, programFile, restart, type ServerKind } from '@synod/etcd-tests';
 import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/processes';
 import { alignedTable, median, type Row, show } from '../measuring.js';
-import { programFile } from '../synod-program.js';
-import { EtcdCluster, restart, type ServerKind } from './etcd-cluster.js';
 import { startLibraryNodes } from './library-cluster.js';
 import { type Load, type LoadRunner, runLoad } from './load.js';
 

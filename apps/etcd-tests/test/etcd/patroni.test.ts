@@ -4,7 +4,7 @@ import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requireProgram, reserveAddress, runCommand, Subprocess } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
-import { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../../src/etcd-cluster.js';
 
 interface Database {
   readonly patroni: Subprocess;

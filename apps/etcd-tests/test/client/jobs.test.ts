@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect, type RunStatus } from '@synod/etcd-client';
 import { eventually, requireProgram, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
-import { serverKinds } from '../../src/etcd/etcd-cluster.js';
+import { serverKinds } from '../../src/etcd-cluster.js';
 import { type FaultyCluster, startFaultyCluster } from '../etcd/faulty-cluster.js';
 import { range } from './target.js';
 import { reportsOf, type Worker, Workers } from './workers.js';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cleanUp, eventually, requireKubernetes, waitFor } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
-import { EtcdCluster, restart } from '../../src/etcd/etcd-cluster.js';
+import { EtcdCluster, restart } from '../../src/etcd-cluster.js';
 import { type ControlPlane, type Resource, startControlPlane } from './control-plane.js';
 
 const inDefault = (kind: string) => `/api/v1/namespaces/default/${kind}`;

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Subprocess } from '@synod/testing/processes';
 import { onTestFinished } from 'vitest';
-import type { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
+import type { EtcdCluster } from '../../src/etcd-cluster.js';
 import { steppedClock } from '../etcd/faulty-cluster.js';
 import type { Change } from '../etcd/observations.js';
 import { TcpProxy } from './target.js';

@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import * as net from 'node:net';
 import { reservePorts } from '@synod/testing/processes';
-import type { MemberPlace } from '../../src/etcd/etcd-cluster.js';
+import type { MemberPlace } from '../../src/etcd-cluster.js';
 
 /** Maximum number of bytes that a proxy buffers for one direction before it stops reading. */
 const heldBytesMax = 16 * 1024 * 1024;

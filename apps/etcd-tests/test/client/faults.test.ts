@@ -7,7 +7,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, requireProgram, waitFor } from '@synod/testing/processes';
 import { expect, it } from 'vitest';
-import { type EtcdCluster, serverKinds } from '../../src/etcd/etcd-cluster.js';
+import { type EtcdCluster, serverKinds } from '../../src/etcd-cluster.js';
 import { grpcClient, postJson } from '../etcd/clients.js';
 import { type FaultyCluster, startFaultyCluster } from '../etcd/faulty-cluster.js';
 import { type Change, checkAppliedOnce, checkLock, counterPrefix } from '../etcd/observations.js';

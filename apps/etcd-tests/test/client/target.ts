@@ -16,7 +16,7 @@ import {
 } from '@synod/etcd-client/wire';
 import { waitFor } from '@synod/testing/processes';
 import type { TestContext } from 'vitest';
-import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd/etcd-cluster.js';
+import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd-cluster.js';
 
 /** A running cluster: three members, or one for the quick tests. Its authentication tokens expire after two seconds. */
 export interface Target {

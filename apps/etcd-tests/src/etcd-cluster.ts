@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { reserveAddress, Subprocess, waitFor } from '@synod/testing/processes';
-import { HttpClient, programFile } from '../synod-program.js';
+import { HttpClient, programFile } from './synod-program.js';
 
 /** The program `etcd`, and `synod etcd` with each engine. */
 export const serverKinds = ['etcd', 'raft', 'paxos'] as const;

@@ -10,7 +10,7 @@ import {
   nodeIds,
   restart,
   type ServerKind,
-} from '../../src/etcd/etcd-cluster.js';
+} from '../../src/etcd-cluster.js';
 import { postJson } from './clients.js';
 import { ProxiedNetwork } from './proxied-network.js';
 

@@ -6,7 +6,7 @@ import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { cleanUp, eventually, requireProgram, temporaryDirectory } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, test } from 'vitest';
-import { EtcdCluster } from '../../src/etcd/etcd-cluster.js';
+import { EtcdCluster } from '../../src/etcd-cluster.js';
 import { collect } from './target.js';
 
 const authority = createAuthority({ name: 'test', days: 1 });

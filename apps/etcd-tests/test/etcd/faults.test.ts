@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '@synod/testing/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Member } from '../../src/etcd/etcd-cluster.js';
+import type { Member } from '../../src/etcd-cluster.js';
 import { grpcClient, jsonClient } from './clients.js';
 import { type Fault, type FaultyCluster, startFaultyCluster } from './faulty-cluster.js';
 import {

@@ -1,8 +1,7 @@
 /** Five real nodes in partitioned and slow networks. The simulations of partial connectivity check the recovery times. */
 import { eventually } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
-import { EtcdCluster, type Member, nodeIds, type ServerKind } from '../../src/etcd/etcd-cluster.js';
-import { median } from '../../src/measuring.js';
+import { EtcdCluster, type Member, nodeIds, type ServerKind } from '../../src/etcd-cluster.js';
 import { postJson } from './clients.js';
 import { ProxiedNetwork } from './proxied-network.js';
 
@@ -28,24 +27,16 @@ it('paxos: the only node that reaches a majority accepts writes, although it mis
   await expectEverywhere(cluster, ['before', 'during']);
 });
 
-// Part of `npm test -- --long`, because it takes ten seconds and compares times.
-it.runIf(process.env.SYNOD_LONG)(
-  'a write in a slow network takes one round trip (needs --long)',
-  async () => {
-    const delayMs = 40;
-    const { leader } = await start('raft', delayMs);
-    const timesMs: number[] = [];
-    for (let write = 0; write < 80; write++) {
-      const began = performance.now();
-      await put(leader, 'slow');
-      timesMs.push(performance.now() - began);
-    }
-    // The first writes are a warm-up. The tolerance allows for HTTP, a real disk and late timers.
-    const medianMs = median(timesMs.slice(20));
-    expect(medianMs).toBeGreaterThan(2 * delayMs - 1);
-    expect(medianMs).toBeLessThan(2 * delayMs * 1.25 + 20);
-  },
-);
+// commit-latency.test.ts checks in virtual time that it takes no more than one round trip.
+it('a write in a slow network is not acknowledged before the followers can have answered', async () => {
+  const delayMs = 40;
+  const { leader } = await start('raft', delayMs);
+  for (let write = 0; write < 20; write++) {
+    const beganMs = performance.now();
+    await eventually(() => put(leader, 'slow'));
+    expect(performance.now() - beganMs).toBeGreaterThan(2 * delayMs - 1);
+  }
+});
 
 /** Starts a cluster, and returns its leader, one follower, and the names of the three other nodes. */
 async function start(kind: ServerKind, delayMs = 0) {

@@ -2,7 +2,7 @@
 import * as path from 'node:path';
 import { eventually, requireProgram, reserveAddress, Subprocess } from '@synod/testing/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { EtcdCluster, serverKinds, untilReady } from '../../src/etcd/etcd-cluster.js';
+import { EtcdCluster, serverKinds, untilReady } from '../../src/etcd-cluster.js';
 
 let cluster: EtcdCluster;
 let endpoints: readonly string[];

@@ -1,0 +1,3 @@
+import { library } from '../../.config/tsup.preset.ts';
+
+export default library({ plugins: [] });
