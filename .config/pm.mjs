@@ -33,6 +33,21 @@ export function workspaces() {
   return found;
 }
 
+/** Returns the files of the project, relative to the root. It needs no git, so it also works in a downloaded archive. */
+export function projectFiles() {
+  // .gitignore uses only names, paths and `*`.
+  const lines = fs.readFileSync(path.join(root, '.gitignore'), 'utf8').match(/^[^#\s]+/gm);
+  const patterns = lines.map((line) => line.replace(/\/$/, '').replace(/\./g, '[.]').replace(/\*/g, '[^/]*'));
+  const ignored = new RegExp(`(^|/)(${patterns.join('|')})$|^[.](git|idea|vscode)$`);
+  const filesIn = (directory) =>
+    fs.readdirSync(path.join(root, directory), { withFileTypes: true }).flatMap((entry) => {
+      const file = path.posix.join(directory, entry.name);
+      if (ignored.test(file)) return [];
+      return entry.isDirectory() ? filesIn(file) : [file];
+    });
+  return filesIn('.');
+}
+
 /** Installs the dependencies unless they are up to date. Resolves when they are installed. */
 export async function setup() {
   const wanted = setupHash();

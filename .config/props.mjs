@@ -1,23 +1,19 @@
 // `npm run props -- [--runs 300] [--seed N] [FILES]`: runs all tests with fast-check properties. Each is repeated with
 // new seeds until it fails, or run once with the seed from a failure message. FILES selects the test files whose path
 // contains one of these texts.
-import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import * as path from 'node:path';
 import { parseArgs } from 'node:util';
-import { pnpm, root, say, setup } from './pm.mjs';
+import { pnpm, projectFiles, root, say, setup } from './pm.mjs';
 
 const { values, positionals } = readArguments();
 const runs = values.runs ?? (values.seed === undefined ? '100' : '1');
 requireInteger('--runs', runs, 1);
 if (values.seed !== undefined) requireInteger('--seed', values.seed, -(2 ** 31));
 
-const listed = execFileSync(
-  'git',
-  ['grep', '--files-with-matches', '--untracked', "from 'fast-check'", '--', '*.test.ts', '*.test.tsx'],
-  { cwd: root, encoding: 'utf8' },
-);
-const files = listed
-  .trim()
-  .split('\n')
+const files = projectFiles()
+  .filter((file) => /\.test\.tsx?$/.test(file))
+  .filter((file) => fs.readFileSync(path.join(root, file), 'utf8').includes("from 'fast-check'"))
   .filter((file) => positionals.length === 0 || positionals.some((part) => file.includes(part)));
 if (files.length === 0) {
   say(`no test file with properties has ${positionals.join(' or ')} in its path`);

@@ -2,7 +2,7 @@
 // progress, and ends with the failures, the command that repeats each of them, and the totals.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
-import { parseArgs } from 'node:util';
+import { parseArgs, stripVTControlCharacters } from 'node:util';
 import { pnpm, readJson, root, say, setup, tryPnpm } from './pm.mjs';
 
 /** The turbo task of each check. */
@@ -127,25 +127,50 @@ function failureOfTask({ taskId }) {
   return { title: taskId, command: `node .config/pm.mjs exec turbo run '${taskId}'` };
 }
 
-/** Runs a group of tests, if it was chosen. test-reporter.ts prints their progress and writes their outcome. */
+/** Runs a group of tests, if it was chosen. */
 async function runTests(group) {
   if (!names.includes(group)) return;
   const file = path.join(root, '.config', '.cache', `${group}.json`);
   fs.rmSync(file, { force: true });
-  const flags = ['--config=.config/vitest.config.ts', '--reporter=./.config/test-reporter.ts'];
+  const flags = ['--config=.config/vitest.config.ts', '--reporter=default', '--silent=passed-only'];
+  flags.push('--reporter=json', `--outputFile=${file}`);
   flags.push(...groups[group].map((project) => `--project=${project}`));
-  const settings = { SYNOD_REPORT: JSON.stringify({ group, file, startedAt }) };
+  const settings = {};
   if (group === 'essentials') settings.SYNOD_ESSENTIALS = '1';
   if (!process.stdout.isTTY) settings.NO_COLOR = '1';
+  progress(`${group}: started`);
   const code = await pnpm(['exec', 'vitest', 'run', ...flags], settings);
   stopIfInterrupted(code);
-  const written = fs.existsSync(file);
-  const { passed, failures, skipped } = written ? readJson(file) : { passed: 0, failures: [], skipped: [] };
+  const { numPassedTests: passed = 0, testResults = [] } = fs.existsSync(file) ? readJson(file) : {};
+  const failures = testResults.flatMap(failuresOfFile);
   outcome.passed += passed;
   outcome.failures.push(...failures);
-  outcome.skipped.push(...skipped);
+  outcome.skipped.push(...testResults.flatMap(skipReasons));
+  progress(`${group}: ${code === 0 ? 'passed' : 'FAILED'}`);
   if ((code !== 0 || passed === 0) && failures.length === 0)
     outcome.failures.push({ title: `vitest, with exit code ${code}`, command: `npm test -- ${group}` });
+}
+
+/** Returns the failed tests of a file in vitest's report, or the file itself if an import or a hook has failed. */
+function failuresOfFile({ name, status, message, assertionResults: tests }) {
+  if (status !== 'failed') return [];
+  const file = path.relative(root, name);
+  const ofFile = `${options.long ? 'SYNOD_LONG=1 ' : ''}npm run tool -- vitest ${file}`;
+  const failure = (place, error = '') => ({
+    title: `${place}\n  ${stripVTControlCharacters(error).split('\n')[0].slice(0, 200)}`,
+    // property-runner.ts adds a command with the seed to the message.
+    command: /To repeat this failure: (.*)/.exec(error)?.[1] ?? ofFile,
+  });
+  const failed = tests.filter((test) => test.status === 'failed');
+  if (failed.length === 0) return [failure(file, message)];
+  return failed.map(({ fullName, failureMessages }) => failure(`${file} > ${fullName}`, failureMessages[0]));
+}
+
+/** The reason is "(needs ...)" in the name of a skipped test or of its suite. */
+function skipReasons({ name, assertionResults: tests }) {
+  return tests
+    .filter(({ status }) => status !== 'passed' && status !== 'failed')
+    .map(({ fullName }) => /\((needs [^)]*)\)/.exec(fullName)?.[1] ?? `in ${path.relative(root, name)}`);
 }
 
 function stopIfInterrupted(code) {

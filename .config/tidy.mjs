@@ -1,10 +1,9 @@
 // Checks the project rules that no linter supports: purity of the protocol packages, sizes, names, entry points, and no
 // paths or settings of a particular machine. Code rules use syntax trees, so comments and strings do not matter.
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import ts from 'typescript';
-import { root, workspaces } from './pm.mjs';
+import { projectFiles, root, workspaces } from './pm.mjs';
 
 const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability', 'simulator', 'testing'];
 /** The state machine of the store is pure, unlike the rest of its package. */
@@ -100,15 +99,6 @@ process.exitCode = problems.length > 0 ? 1 : 0;
 
 function report(file, line, text) {
   problems.push(`${file}:${line}: ${text}`);
-}
-
-function projectFiles() {
-  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '-z'], {
-    cwd: root,
-    encoding: 'utf8',
-    maxBuffer: 1 << 26,
-  });
-  return listed.split('\0').filter((file) => file !== '' && fs.existsSync(path.join(root, file)));
 }
 
 function checkFile(file) {

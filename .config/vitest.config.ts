@@ -150,6 +150,7 @@ export default defineConfig({
   ssr: { resolve: { conditions: sourceFirst, externalConditions: sourceFirst } },
   test: {
     restoreMocks: true,
+    slowTestThreshold: 30_000,
     sequence: { sequencer: SlowFilesFirst },
     expect: { poll: { timeout: 30_000 } },
     server: { deps: { inline: [/^@synod\//] } },
