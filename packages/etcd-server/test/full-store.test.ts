@@ -66,8 +66,8 @@ test('an operator frees an embedded store through its request handler', async ()
   await put('1');
   await expect(put('2')).rejects.toMatchObject({ code: 'NO_SPACE' });
   expect(await send('GET', 'alarms')).toEqual({ alarms: [{ node: 'n1', type: 'NOSPACE' }] });
-  expect((await fetch(`${url}/prefix?prefix=large`, { method: 'DELETE' })).status).toBe(401);
-  expect(await send('GET', 'prefix?prefix=large')).toMatchObject({ keys: [{ keyBase64: btoa('large/1') }] });
-  expect(await send('DELETE', 'prefix?prefix=large')).toMatchObject({ deleted: 1 });
+  expect((await fetch(`${url}/kv?prefix=large`, { method: 'DELETE' })).status).toBe(401);
+  expect(await send('GET', 'kv?prefix=large')).toMatchObject({ keys: [{ keyBase64: btoa('large/1') }] });
+  expect(await send('DELETE', 'kv?prefix=large')).toMatchObject({ deleted: 1 });
   await eventually(() => put('2'));
 });
