@@ -38,7 +38,7 @@ describe('the backup format', () => {
     const content = [new Uint8Array(70).fill(1), Uint8Array.of(2, 3)];
     const bytes = Buffer.concat([...backupBytes({ header, content })]);
     const lines = bytes.toString('hex').match(/.{1,64}/g) ?? [];
-    await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../../test/golden/backup-frames-v1.hex');
+    await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../test/golden/backup-frames-v1.hex');
   });
 
   it('can be decoded from chunks of any size', () => {
