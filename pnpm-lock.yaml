@@ -577,15 +577,9 @@ importers:
       '@synod/telemetry':
         specifier: workspace:*
         version: link:../telemetry
-      '@synod/transport-ws':
-        specifier: workspace:^
-        version: link:../transport-ws
       msgpackr:
         specifier: 2.1.4
         version: 2.1.4
-      ws:
-        specifier: 8.23.0
-        version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@synod/linearizability':
         specifier: workspace:^
@@ -596,9 +590,6 @@ importers:
       '@synod/testing':
         specifier: workspace:^
         version: link:../testing
-      '@types/ws':
-        specifier: 8.18.2
-        version: 8.18.2
 
   packages/telemetry:
     dependencies:

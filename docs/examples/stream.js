@@ -31,7 +31,6 @@ export const stream = machine({
       trim(state);
     },
   },
-  views: { log: (state) => state.log },
 });
 
 /** Deletes the events that all consumers have handled. */

@@ -1,3 +1,3 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/testing.ts', 'src/client.ts', 'src/main.ts'] });
+export default library({ entry: ['src/index.ts', 'src/testing.ts', 'src/main.ts'] });

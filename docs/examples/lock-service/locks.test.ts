@@ -18,7 +18,7 @@ test('a lock survives the leader', async () => {
   await cluster.node('n1').commands.acquire(request);
   if (cluster.leader !== undefined) await cluster.stop(cluster.leader);
   const [node] = cluster.nodes;
-  assert.deepEqual(await node?.read((state) => Object.keys(state.held)), ['printer']);
+  assert.deepEqual(await node?.read((state) => [...state.held.keys()]), ['printer']);
   await cluster.close();
 });
 

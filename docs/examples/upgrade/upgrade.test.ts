@@ -13,11 +13,12 @@ test('a rolling upgrade keeps the visits', async (context) => {
 
   const n1 = await upgrade('n1');
   await n1.commands.visit('/home');
+  assert.equal(await n1.read((state) => state.pages.get('/home')), 2);
   await assert.rejects(n1.commands.reset('/home'), { code: 'UNKNOWN_COMMAND' });
 
   await upgrade('n2');
   await upgrade('n3');
   while (n1.version < 2) await setTimeout(10);
-  assert.equal(await n1.read((state) => state.pages.get('/home')), 2);
+  assert.equal(await n1.read((state) => state.total), 2);
   assert.equal(await n1.commands.reset('/home'), true);
 });

@@ -1,10 +1,10 @@
 import { machine } from 'synod';
 
 export const visits1 = machine({
-  initial: { pages: {} as Record<string, number> },
+  initial: { pages: new Map<string, number>() },
   commands: {
     visit(state, page: string) {
-      state.pages[page] = (state.pages[page] ?? 0) + 1;
+      state.pages.set(page, (state.pages.get(page) ?? 0) + 1);
     },
   },
 });

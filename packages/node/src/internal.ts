@@ -28,7 +28,6 @@ export { timingOf } from './node-options.js';
 export { warn, warnOfLowMemory } from './process/node-warnings.js';
 export {
   descriptorLimit,
-  freeMemory,
   heapLimit,
   memoryLimit,
   memoryShare,

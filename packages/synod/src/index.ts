@@ -78,7 +78,6 @@ export type {
   StopDocument,
 } from '@synod/telemetry';
 export * from './backup.js';
-export type { ServeOptions } from './clients/client-server.js';
 export { embed, embedShared } from './embed.js';
 export * from './errors.js';
 export type { EventCursor, EventLog, LoggedEvent } from './machine/event-log.js';

@@ -35,8 +35,8 @@ import type { OpenOptions } from './node/open-machine.js';
  * await node.members.replace('n3', 'n4');
  * ```
  */
-export async function open<State, Commands, Views>(
-  options: OpenOptions<State, Commands, Views>,
+export async function open<State, Commands>(
+  options: OpenOptions<State, Commands>,
   limits?: CallOptions,
 ): Promise<Node<State, Commands>> {
   return await limitTask({ what: 'open', options }, limits, async (signal) => {

@@ -20,7 +20,7 @@ const keyLengthMax = 256;
 const callOptionNames = ['timeoutMs', 'signal', 'key'];
 
 /** Checks an idempotency key. */
-export function parseKey(key: unknown): string {
+function parseKey(key: unknown): string {
   if (typeof key === 'string' && key !== '' && key.length <= keyLengthMax) return key;
   throw new InvalidArgumentError(
     `key is ${describeValue(key)}: it must be a string of 1 to ${keyLengthMax} characters`,
@@ -35,11 +35,11 @@ export interface CallSettings {
 }
 
 /** Checks the options of a call. */
-export function parseCallOptions(options: Partial<CallSettings> = {}, msMax = timerDelayMsMax): CallSettings {
+export function parseCallOptions(options: Partial<CallSettings> = {}): CallSettings {
   const { timeoutMs = callTimeoutMs, signal, key } = parseKnown(options, 'options', callOptionNames);
   checkSignal(signal);
   if (key !== undefined) parseKey(key);
-  return { timeoutMs: Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, msMax)), signal, key };
+  return { timeoutMs: Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax)), signal, key };
 }
 
 /** Options of a watch, with their defaults. */

@@ -93,7 +93,11 @@ it('ends the start of a cluster for tests at its signal, and releases its ports'
 describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>([
   ['embed', embed],
   ['open', (options, limits) => open({ machine: counter, ...options }, limits)],
-])('%s', (_, start) => {
+])('%s', (product, start) => {
+  /** Only the store has a port for clients. */
+  const listening = (port: number) =>
+    product === 'embed' ? { serve: { port } } : { peers: { n1: `ws://127.0.0.1:${port}` } };
+
   it('ends every call at its time limit or signal', async () => {
     const root = await temporaryDirectory('limits');
     const port = await reservePorts(2);
@@ -124,7 +128,7 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
     const directory = join(root, 'n1');
     const file = join(root, 'backup');
     const calls = {
-      start: (limits: Limits) => start({ id: 'n1', directory, serve: { port } }, limits),
+      start: (limits: Limits) => start({ id: 'n1', directory, ...listening(port) }, limits),
       verify: (limits: Limits) => verifyBackup(file, limits),
       restore: (limits: Limits) => restore({ file, directory: join(root, 'new'), ids: ['n1'] }, limits),
       recover: (limits: Limits) => recoverQuorum({ directory }, limits),
@@ -163,7 +167,8 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
       address: `ws://127.0.0.1:${port + 1}`,
     };
     await expect(start(options, { timeoutMs: 100 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
-    await expect(start({ ...options, serve: { port } })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
+    if (product === 'embed')
+      await expect(start({ ...options, serve: { port } })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
   });
 
   it('lets only one of several backups have a name', async () => {
@@ -178,9 +183,9 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
   it('has one code for a busy port, and one for a wrong path', async () => {
     const root = await temporaryDirectory('limits');
     const port = await reservePorts(1);
-    await using node = await start({ id: 'n1', directory: join(root, 'n1'), serve: { port } });
-    for (const busy of [{ serve: { port } }, { peers: { n2: `ws://127.0.0.1:${port}` } }])
-      await expect(start({ id: 'n2', directory: join(root, 'n2'), ...busy })).rejects.toMatchObject({
+    await using node = await start({ id: 'n1', directory: join(root, 'n1'), ...listening(port) });
+    for (const busy of [listening(port), { peers: { n1: `ws://127.0.0.1:${port}` } }])
+      await expect(start({ id: 'n1', directory: join(root, 'other'), ...busy })).rejects.toMatchObject({
         code: 'LISTEN_FAILED',
         retryable: true,
       });

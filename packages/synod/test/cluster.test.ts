@@ -82,7 +82,7 @@ describe.each<EngineKind>(['raft', 'paxos'])('a cluster with %s', (engine) => {
     await cluster.node('n1').commands.acquire({ name: 'db', owner: 'a', ttlMs: 100 });
     await cluster.stop(await untilLeader(cluster));
     const [node] = cluster.nodes;
-    for await (const held of node?.watch((state) => Object.keys(state.held)) ?? [])
+    for await (const held of node?.watch((state) => [...state.held.keys()]) ?? [])
       if (held.length === 0) break;
   });
 });

@@ -37,6 +37,9 @@ const idioms: readonly ((state: State, n: number) => unknown)[] = [
   (state, n) => (state.rows = state.rows.map((old) => (old.id === n ? { ...old, tags: [] } : old))),
   (state, n) => state.rows.sort((one, other) => ((one.id * n) % 7) - ((other.id * n) % 7)),
   (state, n) => state.rows.splice(n % 4, n % 3, ...state.moved.rows.slice(0, 2)),
+  (state, n) => (state.rows = [...state.rows.slice(n % 3), ...state.rows.slice(0, 2)]),
+  (state, n) => (state.moved = { ...state.moved, rows: [row(n), ...state.moved.rows.slice(0, 3)] }),
+  (state) => (state.map = new Map([...state.map].reverse())),
   (state, n) => state.rows[n % 5]?.tags.push(n),
   (state) => ([state.moved, state.rows] = [{ rows: state.rows }, state.moved.rows]),
   (state, n) => (state.byId = { ...state.byId, [`k${n}`]: row(n) }),
@@ -126,7 +129,6 @@ function run(seed: number, fault?: 'no chain' | 'a counter'): number {
         session: 1,
         lowest: Math.max(1, node.sent - 5),
         after: 0,
-        isResent: false,
         calls,
       });
     } else if (action < 23)

@@ -58,17 +58,14 @@ const texts = machine({
   commands: { text: (state, length: number) => `${++state.count}`.repeat(length) },
 });
 
-it.each([undefined, { token: 'page', number: 1, lowest: 1 }])(
-  'an entry has the name, and the result once (client: %o)',
-  (client) => {
-    const { submit } = replicas(texts);
-    submit({ type: 'open', node: 'n1', token: 'process', version: 1 });
-    const calls = [{ number: 1, name: 'text', input: 5000, key: 'key', client }];
-    const { bytes, log } = submit({ type: 'calls', session: 1, lowest: 1, after: 0, isResent: false, calls });
-    expect(Math.floor(bytes / 1000)).toBe(5);
-    expect(log.map(describeEntry)).toEqual(['text']);
-  },
-);
+it('an entry has the name, and the result once', () => {
+  const { submit } = replicas(texts);
+  submit({ type: 'open', node: 'n1', token: 'process', version: 1 });
+  const calls = [{ number: 1, name: 'text', input: 5000, key: 'key' }];
+  const { bytes, log } = submit({ type: 'calls', session: 1, lowest: 1, after: 0, calls });
+  expect(Math.floor(bytes / 1000)).toBe(5);
+  expect(log.map(describeEntry)).toEqual(['text']);
+});
 
 it('a counter is written once in an entry, unless a copy was made from it meanwhile', () => {
   const live = { count: 0, text: 'x'.repeat(600) };
@@ -81,7 +78,7 @@ it('a counter is written once in an entry, unless a copy was made from it meanwh
   submit({ type: 'open', node: 'n1', token: 'process', version: 1 });
   const names = [...Array(50).fill('add'), 'save', ...Array(50).fill('add')];
   const calls = names.map((name, at) => ({ number: at + 1, name, input: undefined, key: undefined }));
-  const { log } = submit({ type: 'calls', session: 1, lowest: 1, after: 0, isResent: false, calls });
+  const { log } = submit({ type: 'calls', session: 1, lowest: 1, after: 0, calls });
   expect(state.committed.root.state).toMatchObject({ live: { count: 100 }, saved: [live, { count: 50 }] });
   expect(Buffer.concat(log).toString().match(/count/g)).toHaveLength(2);
 });

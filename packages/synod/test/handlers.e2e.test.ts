@@ -9,7 +9,6 @@ import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
 
 const isLong = Boolean(process.env.SYNOD_LONG);
 const program = fileURLToPath(new URL('support/release-node.mjs', import.meta.url));
-const smallHeap = ['--max-old-space-size=200'];
 const timeout = 180_000;
 
 afterEach(cleanUp);
@@ -22,9 +21,9 @@ class ReleaseNode {
   readonly #start: (more?: object) => Subprocess;
   #requests = 0;
 
-  constructor(options: object, TZ: string, flags: readonly string[]) {
+  constructor(options: object, TZ: string) {
     this.#start = (more) =>
-      new Subprocess([process.execPath, ...flags, program, JSON.stringify({ ...options, ...more })], {
+      new Subprocess([process.execPath, program, JSON.stringify({ ...options, ...more })], {
         keepsInputOpen: true,
         env: { TZ },
       });
@@ -56,14 +55,13 @@ class ReleaseNode {
 }
 
 /** Starts nodes of which the first leads. */
-async function cluster(size: 1 | 3, engine = 'raft', flags: readonly string[] = []) {
+async function cluster(size: 1 | 3, engine = 'raft') {
   const folder = await temporaryDirectory('handlers');
   const zones = ['UTC', 'Asia/Tokyo', 'America/Lima'].slice(0, size);
   const peers: Record<string, string> = {};
   for (const at of zones.keys()) peers[`n${at}`] = `ws://${await reserveAddress()}`;
   const nodes = zones.map(
-    (zone, at) =>
-      new ReleaseNode({ id: `n${at}`, directory: join(folder, `${at}`), peers, engine }, zone, flags),
+    (zone, at) => new ReleaseNode({ id: `n${at}`, directory: join(folder, `${at}`), peers, engine }, zone),
   );
   const [first = expect.unreachable(), second = first, last = first] = nodes;
   await Promise.all(nodes.map((node) => node.ask('call', 'start', [])));
@@ -80,19 +78,7 @@ async function cluster(size: 1 | 3, engine = 'raft', flags: readonly string[] = 
       return ended.length === 0 && output().includes(text);
     });
   const crashes = () => nodes.reduce((sum, node) => sum + node.crashes, 0);
-  const addLearner = async () => {
-    const address = `ws://${await reserveAddress()}`;
-    const learner = new ReleaseNode(
-      { id: 'n3', directory: join(folder, '3'), address, join: peers.n0, engine },
-      'UTC',
-      flags,
-    );
-    await learner.ask('version');
-    await first.ask('add', 'n3');
-    await learner.ask('call', 'start', []);
-    return learner;
-  };
-  return { addLearner, nodes, first, second, last, output, supervise, crashes };
+  return { nodes, first, second, last, output, supervise, crashes };
 }
 
 /** Compares the digests of all replicated data, including the sessions. */
@@ -110,121 +96,27 @@ async function expectEqualStates(nodes: readonly ReleaseNode[]): Promise<void> {
   expect(digests.size).toBe(1);
 }
 
-const warnings = {
-  slow: 'has blocked the leader',
-  endless: 'has blocked the leader',
-  exit: 'has called process.exit',
-};
-const cases = (['endless', 'slow', 'exit'] as const).flatMap((fault) =>
-  ['command', 'timer'].map((kind) => ({ fault, kind })),
-);
-
-it.for(isLong ? cases : cases.slice(0, 1))(
-  'a $kind with the fault $fault leaves the cluster working',
-  { timeout },
-  async ({ fault, kind }) => {
-    const { last, supervise, crashes } = await cluster(3);
-    const { term } = await last.status();
-    const code = fault === 'exit' ? 'COMMAND_FAILED' : 'HANDLER_STOPPED';
-    if (kind === 'timer') await last.ask('call', 'start', [fault, fault, fault]);
-    else
-      await Promise.all([
-        expect(last.ask('call', fault)).rejects.toMatchObject({ code, effect: 'none' }),
-        last.ask('load', 100),
-      ]);
-    await supervise(`${fault} ${warnings[fault]}`);
-    await last.ask('load', 100);
-    expect(await last.ask('right')).toBe(await last.ask('made'));
-    expect((await last.status()).term - term).toBeLessThanOrEqual(3);
-    expect(crashes()).toBe(0);
-  },
-);
-
 it.for(isLong ? ([1, 3] as const) : ([1] as const))(
-  'imported functions cannot end the process, and timers that crash are postponed, with %i nodes',
+  'a timer that crashes its process backs off, with %i nodes',
   { timeout },
   async (size) => {
     const { last, supervise, crashes } = await cluster(size);
-    for (const fault of ['importedExit', 'importedKill'])
-      await expect(last.ask('call', fault)).rejects.toThrow(`${fault} has called process.exit`);
-    await last.ask('call', 'start', ['crash', 'crashToo', 'crash', 'crashToo', 'healthy']);
-    await supervise('the timer crashToo has blocked the leader');
+    await last.ask('call', 'start', ['crash', 'healthy']);
+    await supervise('the timer crash, which is postponed by 15000 ms');
+    expect(crashes()).toBeLessThanOrEqual(3);
     await supervise('the healthy timer fires');
     await last.ask('load', 100);
-    expect(crashes()).toBeLessThanOrEqual(3);
-  },
-);
-
-it.runIf(isLong).for(['memory', 'objects'])(
-  'a busy command with the fault %s ends one process, also if it is called again (needs --long)',
-  { timeout },
-  async (fault) => {
-    const { nodes, second, last } = await cluster(3, 'raft', smallHeap);
-    expect(await last.ask('hide', fault, 100)).toEqual([100, 'HANDLER_STOPPED']);
-    await expect(second.ask('call', fault)).rejects.toMatchObject({
-      code: 'HANDLER_STOPPED',
-      effect: 'none',
-    });
-    await last.ask('call', 'run', 'another input');
-    await last.process.printed(/run has blocked the leader/);
-    expect(nodes.slice(1).map((node) => node.process.isRunning)).toEqual([true, true]);
   },
 );
 
 describe.runIf(isLong)('under long faults (needs --long)', { timeout }, () => {
-  it.for([
-    ['endless', 100, 'hide', 'raft', 0],
-    ['scoped', 100, 'hide', 'raft', 0],
-    ['crash', 10, 'hide', 'raft', 2],
-    ['crash', 100, 'hide', 'paxos', 2],
-    ['crash', 100, 'hideInBusy', 'raft', 2],
-    ['crash', 190, 'hideInBusy', 'paxos', 2],
-  ] as const)(
-    'the fault %s in call %i of a busy command fails only that call (%s, %s)',
-    async ([fault, at, request, engine, crashesMax]) => {
-      const { nodes, addLearner, output } = await cluster(3, engine);
-      // The caller must never lead, because its calls would end with its process.
-      const caller = await addLearner();
-      let failures: unknown;
-      let crashes = 0;
-      void caller
-        .ask(request, fault, at)
-        .catch(String)
-        .then((value) => (failures = value));
-      await waitFor('the outcomes', () => {
-        for (const { process } of nodes.filter((node) => !node.process.isRunning)) {
-          crashes++;
-          process.start();
-        }
-        return failures;
-      });
-      expect(failures).toEqual([at, 'HANDLER_STOPPED']);
-      expect(crashes).toBeLessThanOrEqual(crashesMax);
-      expect(output()).not.toContain('uncaught');
-    },
-  );
-
-  it('a busy command that leaves an unhandled rejection ends one process', async () => {
-    const { nodes, last, output } = await cluster(3);
-    for (const at of [10, 100]) expect(await last.ask('hideInBusy', 'rejection', at)).toEqual([]);
-    await waitFor('the warning', () => output().includes('run has started asynchronous work'));
-    expect(nodes.map((node) => node.process.isRunning)).toEqual([false, true, true]);
+  it('a timer that outlasts the election timeout leaves the cluster working', async () => {
+    const { last, supervise } = await cluster(3);
+    await last.ask('call', 'start', ['slow']);
+    await supervise('the timer slow has blocked the leader');
+    await last.ask('load', 100);
+    expect(await last.ask('right')).toBe(100);
   });
-
-  it.for(['endless', 'memory'])(
-    'a migrate with the fault %s does not stop a node that reads',
-    async (migration) => {
-      const { last } = await cluster(3, 'raft', smallHeap);
-      await last.restart({ migration });
-      await last.ask('load', 1);
-      await expect(last.ask('rows', 8000)).rejects.toMatchObject({ code: 'TIMED_OUT' });
-      await last.process.printed(/reads on n2 wait until version 2 is active/);
-      const runs = last.process.output.match(/migrate runs/g);
-      await last.ask('load', 100);
-      await expect(last.ask('rows', 1000)).rejects.toMatchObject({ code: 'TIMED_OUT' });
-      expect(last.process.output.match(/migrate runs/g)).toEqual(runs);
-    },
-  );
 
   it.for(['raft', 'paxos'])(
     '100,000 calls run once and in order through kills and transfers, with %s',
@@ -247,7 +139,6 @@ describe.runIf(isLong)('under long faults (needs --long)', { timeout }, () => {
     ['slow', 'migrate runs', 2],
     ['endless', 'migrate has not returned', 1],
     ['crash', 'migrate has not returned', 1],
-    ['exit', 'migrate has called process.exit', 1],
   ] as const)(
     'a migration with the fault %s runs once, and calls continue',
     async ([migration, text, version]) => {

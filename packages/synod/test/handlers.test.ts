@@ -1,6 +1,6 @@
 /** What handlers may do, in `play`, `simulate` and a cluster. */
 import { randomUUID } from 'node:crypto';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { type HandlerContext, type LogLine, machine, type Result } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 
@@ -15,18 +15,6 @@ it('clocks, random numbers, the locale and outer variables leave the replicas eq
   let runs = 0;
   const ordinary = running(() => [new Date().toLocaleString(), Math.random(), randomUUID(), runs++]);
   expect((await simulate(ordinary, options)).answered).toBeGreaterThan(0);
-});
-
-it('a handler that calls process.exit only fails its call', async () => {
-  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  const { exit } = process;
-  await using cluster = await openCluster(
-    running(() => process.exit(1)),
-    { size: 1 },
-  );
-  await expect(cluster.node('n1').commands.run(undefined)).rejects.toThrow(/run has called process.exit/);
-  expect(warnings.mock.calls.join()).toMatch(/run has called process.exit/);
-  expect(process.exit).toBe(exit);
 });
 
 it('the check of a simulation can return a boolean or throw', async () => {

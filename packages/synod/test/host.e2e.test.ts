@@ -5,30 +5,21 @@ import { expect, it } from 'vitest';
 
 const programs = {
   'a process can make its globals read-only': `
-    for (const name of ['exit', 'abort']) Object.defineProperty(process, name, { writable: false });
-    const { kill } = process;
-    Object.defineProperty(process, 'kill', { get: () => kill, set: () => assert.fail() });
+    Object.defineProperty(globalThis, 'structuredClone', { writable: false });
     Object.freeze(Error.prototype);
-    await assert.rejects(handle(() => process.exit(1)), ({ cause }) => /^run has called/.test(cause.message));
     const { cause } = await handle(() => null.field).catch((error) => error);
     assert.match(cause.stack, /TypeError.*field/);
     assert.deepEqual(Object.keys(cause), ['message', 'name']);
-    process.kill(process.pid, 0);
-    Object.preventExtensions(process);
-    await assert.rejects(handle(() => process.exit(1)), /has called process.exit/);
-    Object.freeze(process);
     assert.equal(await handle(() => 1), 1);`,
-  'replaced globals leave no trace': `
-    const before = Object.getOwnPropertyDescriptors(process);
-    process.on('newListener', (name) => console.log(name));
+  'a handler sees the real process, and leaves structuredClone as it was': `
+    const functions = () => [process.exit, process.kill, process.emit];
+    const before = functions();
+    const native = structuredClone;
     let kept;
-    await handle(() => void (kept = { kill: process.kill, structuredClone }));
-    assert.deepEqual(Object.getOwnPropertyDescriptors(process), before);
-    kept.kill(process.pid, 0);
-    assert.throws(() => kept.structuredClone(Symbol()), { name: 'DataCloneError' });
-    await assert.rejects(handle(() => kept.kill(process.pid, 0)), /has called process.exit/);
-    await handle(() => void (process.abort = assert.fail));
-    assert.equal(process.abort, assert.fail);`,
+    await handle(() => assert.deepEqual(functions(), before));
+    await handle(() => void (kept = structuredClone));
+    assert.equal(structuredClone, native);
+    assert.throws(() => kept(Symbol()), { name: 'DataCloneError' });`,
   'no callback runs in the asynchronous context of another call': `
     const user = () => storage.getStore();
     const asBoth = (call) => Promise.all(['alice', 'bob'].map((name) => storage.run(name, call, user)));

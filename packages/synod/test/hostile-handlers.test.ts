@@ -1,9 +1,7 @@
 /** Whatever a handler does, its call gets an outcome, and the other calls and timers go on. */
 import { setImmediate } from 'node:timers/promises';
-import { NotLeaderError } from '@synod/node';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { machine } from '../src/index.js';
-import { Proposer } from '../src/node/proposer.js';
 import { play } from '../src/testing.js';
 import { manualCluster } from './support/manual-cluster.js';
 import { replicas } from './support/replicas.js';
@@ -57,24 +55,31 @@ it('the timer of an empty text does not replace that of a number', () => {
   expect(state.committed.root.timers.size).toBe(2);
 });
 
-it('each of many slow calls in one request is stopped once, and the calls around them succeed', async () => {
-  vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+it('a slow command or timer takes effect, and a warning names it', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   const { start, pass, clock } = manualCluster('raft', ['n1']);
   let runs = 0;
-  const slow = () => void runs++;
+  const slow = () => ++runs;
   const now = clock.now.bind(clock);
   clock.now = () => now() + 1600 * runs;
-  const node = await start('n1', machine({ initial: {}, commands: { slow, quick: () => 'done' } }));
+  const { commands } = await start(
+    'n1',
+    machine({
+      initial: {},
+      timers: { sweep: slow },
+      commands: { slow, quick: (_, ms: number, { after }) => after(ms, 'sweep', 0) },
+    }),
+  );
   await pass(3000);
-  const { commands } = node;
-  const outcomes: unknown[] = [];
-  // The first request is refused, so the calls are sent again and watched.
-  vi.spyOn(Proposer.prototype, 'submit').mockRejectedValueOnce(new NotLeaderError('deposed', undefined));
-  for (const call of [commands.quick, ...Array.from({ length: 70 }, () => commands.slow), commands.quick])
-    void call(undefined, { timeoutMs: 200_000 })
-      .catch(({ code }) => code)
-      .then((outcome) => outcomes.push(outcome));
-  await pass(10_000);
-  expect(outcomes).toEqual(['done', ...Array(70).fill('HANDLER_STOPPED'), 'done']);
-  expect(runs).toBe(70);
+  const [, result] = await Promise.all([
+    commands.quick(2000),
+    commands.slow(),
+    commands.quick(2000),
+    pass(3000),
+  ]);
+  expect([result, runs]).toEqual([1, 2]);
+  expect(warnings.mock.calls.join('\n').match(/.* has blocked the leader for \d+ ms/g)).toEqual([
+    'slow has blocked the leader for 1600 ms',
+    'the timer sweep has blocked the leader for 1600 ms',
+  ]);
 });

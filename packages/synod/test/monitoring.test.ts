@@ -6,6 +6,7 @@ import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { machine } from '../src/index.js';
 import { openCluster } from '../src/testing.js';
+import { locks } from './support/locks.js';
 
 const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
 const token = 'token-of-the-operators';
@@ -69,4 +70,24 @@ it('works behind a router that removes its path and parses the body', async () =
     body: '{"role":"king"}',
   });
   expect(await response.text()).toContain('king');
+});
+
+it('the first diagnosis knows what callers have experienced before it', async () => {
+  await using cluster = await openCluster(locks, { size: 1 });
+  const node = cluster.node('n1');
+  const request = { name: 'db', owner: 'a', ttlMs: 1000 };
+  const impatient = new AbortController();
+  const aborted = node.commands.acquire(request, { signal: impatient.signal });
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  impatient.abort();
+  await Promise.allSettled([
+    node.commands.acquire({ ...request, name: 'x'.repeat(3e6) }),
+    aborted,
+    node.read((state) => Object(state).missing.name),
+  ]);
+  const { verdict, history } = await node.explain();
+  expect(verdict).not.toBe('healthy');
+  expect(history.map(({ fact }) => fact.split(',')[0])).toEqual(
+    expect.arrayContaining(['TOO_LARGE', 'TIMED_OUT', 'QUERY_FAILED']),
+  );
 });

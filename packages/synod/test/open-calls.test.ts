@@ -6,7 +6,7 @@ import { decodeRequest } from '../src/machine/requests.js';
 import type { SessionData } from '../src/machine/sessions.js';
 import { OpenCalls } from '../src/node/open-calls.js';
 
-const data: SessionData = { uptimeMs: 0, nodes: new Map(), clients: new Map(), keys: new Map() };
+const data: SessionData = { uptimeMs: 0, nodes: new Map(), keys: new Map() };
 
 function calls() {
   const clock = new ManualClock();
@@ -30,6 +30,18 @@ function calls() {
   return { clock, sent, leader, open, call, refusers };
 }
 
+/** Applies an entry with the result of a call in session 7. */
+function answer(open: OpenCalls, last: number, result: number): void {
+  const session = {
+    id: 7,
+    token: 'process',
+    version: 1,
+    last,
+    requests: new Map().set(last, [0, [last, result]]),
+  };
+  open.noticed(['stored', 7, last], { ...data, nodes: new Map([['n1', session]]) });
+}
+
 /** Resolves when the calls of this turn have been sent. */
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 const refusal = (effect: 'none' | 'unknown') => new SynodError({ code: 'NOT_LEADER', message: 'no', effect });
@@ -45,7 +57,7 @@ describe('an open call', () => {
     open.leaderChanged('n3');
     await turn();
     expect(sent).toEqual([[], [1], [1]]);
-    open.noticed(['answered', 7, 1, { result: 5 }], data);
+    answer(open, 1, 5);
     await expect(result).resolves.toBe(5);
   });
 
@@ -55,7 +67,7 @@ describe('an open call', () => {
     const results = [call(), call(), Promise.resolve().then(call)];
     await turn();
     expect(sent).toEqual([[1, 2, 3]]);
-    for (const number of [3, 1, 2]) open.noticed(['answered', 7, number, { result: number }], data);
+    for (const number of [3, 1, 2]) answer(open, number, number);
     await expect(Promise.all(results)).resolves.toEqual([1, 2, 3]);
   });
 

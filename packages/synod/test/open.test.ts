@@ -8,8 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { reserveAddress } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { WebSocket } from 'ws';
-import { connect } from '../src/client.js';
 import { open } from '../src/index.js';
 import { locks } from './support/locks.js';
 
@@ -32,11 +30,13 @@ it('a single node needs no addresses, and finds its state after a restart', asyn
   await expect(first.commands.acquire(request)).rejects.toMatchObject({ code: 'CLOSED', effect: 'none' });
 
   await using second = await open({ machine: locks, id: 'n1', directory });
-  expect(await second.read((state) => state.held)).toEqual({ db: { owner: 'a', token: lock.token } });
+  expect(await second.read((state) => Object.fromEntries(state.held))).toEqual({
+    db: { owner: 'a', token: lock.token },
+  });
   expect(await second.commands.acquire({ ...request, owner: 'b' })).toMatchObject({ granted: false });
 });
 
-it('a node that other machines can reach needs a token for peers, and authorize for clients', async () => {
+it('a node that other machines can reach needs a token for peers', async () => {
   const opened = (options: object) => open({ machine: locks, id: 'n1', directory, ...options });
   const everywhere = { host: '0.0.0.0', port: 0 };
   const refusal = (remedy: string) => ({ code: 'UNPROTECTED', message: expect.stringContaining(remedy) });
@@ -46,20 +46,15 @@ it('a node that other machines can reach needs a token for peers, and authorize 
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   await expect(opened({ listen: { server, path: '/synod' } })).rejects.toMatchObject(refusal('set token'));
-  for (const serve of [everywhere, { server, path: '/state' }])
-    await expect(opened({ serve })).rejects.toMatchObject(refusal('set serve.authorize'));
-  for (const choice of [{ authorize: () => false }, { insecureAllowAnyClient: true }])
-    await (await opened({ serve: { server: createServer(), path: '/state', ...choice } })).close();
 });
 
-it('peers, clients and operators share the server of the application', async () => {
+it('peers and operators share the server of the application', async () => {
   const token = 'a-secret-of-this-test-cluster';
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const address = `ws://${host}/synod`;
-  const serve = { server, path: '/state', commands: ['acquire'], authorize: () => true } as const;
   await using first = await open({
     machine: locks,
     id: 'n1',
@@ -67,7 +62,6 @@ it('peers, clients and operators share the server of the application', async () 
     address,
     listen: { server },
     token,
-    serve,
   });
   const operators = await first.requestHandler({ token, path: '/ops' });
   server.on('request', (incoming, response) =>
@@ -84,10 +78,8 @@ it('peers, clients and operators share the server of the application', async () 
     token,
   });
 
-  const client = connect<typeof locks>(`ws://${host}/state`, { WebSocket });
-  onTestFinished(() => client.close());
-  await client.commands.acquire(request);
-  expect(await second.read((state) => state.held.db?.owner)).toBe('a');
+  await first.commands.acquire(request);
+  expect(await second.read((state) => state.held.get('db')?.owner)).toBe('a');
   expect((await fetch(`http://${host}/ops/v1/health`)).status).toBe(200);
   expect(await (await fetch(`http://${host}/shop`)).text()).toBe('application');
 });

@@ -15,9 +15,9 @@ describe('a lock service', () => {
     game.advance(999);
     expect(game.commands.acquire(acquire).granted).toBe(true);
     game.advance(999);
-    expect(Object.keys(game.state.held)).toEqual(['db']);
+    expect([...game.state.held.keys()]).toEqual(['db']);
     game.advance(1);
-    expect(game.state.held).toEqual({});
+    expect(game.state.held).toEqual(new Map());
     const second = game.commands.acquire({ ...acquire, owner: 'b' });
     expect(second.token).toBeGreaterThan(first.token);
     expect(game.commands.release({ name: 'db', token: first.token })).toBe(false);
@@ -27,7 +27,7 @@ describe('a lock service', () => {
   it('accepts any name for a lock', () => {
     const game = play(locks);
     expect(game.commands.acquire({ ...acquire, name: 'constructor' }).granted).toBe(true);
-    expect(() => game.commands.acquire({ ...acquire, name: '__proto__' })).toThrow(/use a Map/);
+    expect(game.commands.acquire({ ...acquire, name: '__proto__' }).granted).toBe(true);
   });
 });
 

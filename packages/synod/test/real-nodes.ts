@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { type EngineKind, isSynodError } from '@synod/core';
 import { reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { expect, type TestContext, vi } from 'vitest';
-import { WebSocket } from 'ws';
-import { connect as connectToMachine } from '../src/client.js';
 import { type Client, connect, type EmbeddedStore, embed, machine, open } from '../src/index.js';
 
 export type Product = 'store' | 'open';
@@ -29,7 +27,7 @@ export interface StartOptions {
   readonly address?: string;
   readonly join?: string;
   readonly cluster?: string;
-  /** Port for clients. */
+  /** Port for the clients of a store. */
   readonly port?: number;
 }
 
@@ -45,7 +43,6 @@ const notes = machine({
       return index;
     },
   },
-  views: { texts: (state) => [...state.texts].sort() },
 });
 
 function notesOf(client: Client): Notes {
@@ -126,7 +123,7 @@ export class Site {
       },
     };
     const started = await untilJoined<Omit<RealNode, 'refusals'>>(() =>
-      this.product === 'store' ? startStore(options, port) : startMachine(options, port),
+      this.product === 'store' ? startStore(options, port) : startMachine(options),
     );
     started.node.failed.catch((error: unknown) => this.failures.set(`${folder}/${id}`, error));
     this.#opened.push(started.node);
@@ -138,19 +135,11 @@ export class Site {
     return Promise.all(Object.keys(options.peers ?? {}).map((id) => this.start(folder, id, options)));
   }
 
-  /** Connects a client that is not a node. */
+  /** Connects a client to the store. */
   connect(port: number): Notes {
-    if (this.product === 'store') {
-      const client = connect(`http://127.0.0.1:${port}`);
-      this.#opened.push(client);
-      return notesOf(client);
-    }
-    const client = connectToMachine<typeof notes>(`ws://127.0.0.1:${port}`, { WebSocket });
+    const client = connect(`http://127.0.0.1:${port}`);
     this.#opened.push(client);
-    return {
-      write: (text) => vi.waitFor(() => client.commands.add(text, { timeoutMs }), timeoutMs),
-      read: () => client.read('texts', { timeoutMs }),
-    };
+    return notesOf(client);
   }
 }
 
@@ -171,9 +160,8 @@ async function startStore(options: Options, port: number | undefined) {
   return { node, ...notesOf(node.client) };
 }
 
-async function startMachine(options: Options, port: number | undefined) {
-  const serve = { port: port ?? 0, commands: ['add'], views: ['texts'] } as const;
-  const node = await open({ ...options, machine: notes, ...(port && { serve }) });
+async function startMachine(options: Options) {
+  const node = await open({ ...options, machine: notes });
   return {
     node,
     write: (text: string) => node.commands.add(text, { timeoutMs }),

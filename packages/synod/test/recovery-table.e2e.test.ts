@@ -133,6 +133,8 @@ const alwaysRun = [
 ];
 
 const rows = table
+  // Only the store has clients that are not nodes.
+  .filter(({ product, survivor }) => product === 'store' || survivor !== 'client')
   .map((row) => [Object.values(row).join(' '), row] as const)
   .filter(([title]) => process.env.SYNOD_LONG !== undefined || alwaysRun.includes(title));
 
@@ -147,7 +149,7 @@ function startOld(site: Site, id: string): Promise<RealNode> {
 async function runOld(site: Site) {
   const voters = await Promise.all(founders.map((id) => startOld(site, id)));
   const n1 = first(voters);
-  const client = site.connect(site.port('clients'));
+  const client = site.product === 'store' ? site.connect(site.port('clients')) : n1;
   await client.write('kept');
   const [n4, n5] = await Promise.all([startOld(site, 'n4'), startOld(site, 'n5')]);
   await n5.read();

@@ -1,7 +1,8 @@
 /** Entries of the log on several replicas: repeated calls, sessions, snapshots and digests. */
 import { describe, expect, it } from 'vitest';
 import { machine } from '../src/index.js';
-import { readOutcomes } from '../src/machine/sessions.js';
+import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
+import { readOutcomes, Sessions } from '../src/machine/sessions.js';
 import { copyReplica, replicas } from './support/replicas.js';
 
 const adding = (factor: number) =>
@@ -31,7 +32,6 @@ function replica(factor = 1) {
       session,
       lowest,
       after,
-      isResent: false,
       calls: [{ number, name: 'add', input: 5, key: undefined }],
     });
   return { replicated, outcomes, apply, add };
@@ -76,6 +76,21 @@ describe('a session', () => {
       [2, 1, { result: 10 }],
     ]);
   });
+});
+
+it('the results for idempotency keys are limited by bytes, until they expire', () => {
+  const { root } = new ReplicatedMachine();
+  const result = 'x'.repeat(2 ** 20);
+  let sessions = new Sessions(root);
+  const call = (key: string) =>
+    sessions.executeOnce(root, { name: 'fetch', input: 0, key }, () => ({ result }));
+  for (let number = 0; number < 130; number++) call(`${number}`);
+  sessions = new Sessions(root);
+  sessions.expire(root, 0, 599_999);
+  expect([call('new'), call('0')]).toMatchObject([{ code: 'OVERLOADED' }, { key: '0' }]);
+  sessions.expire(root, 599_999, 600_000);
+  expect(root.keys.size).toBe(0);
+  expect(call('new')).toEqual({ key: 'new' });
 });
 
 describe('the digest', () => {

@@ -3,7 +3,6 @@
 import { Random } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { inspectMessage } from '../src/clients/inspect-message.js';
 import { decode, encode } from '../src/state/codec.js';
 import { type Container, isContainer } from '../src/state/container.js';
 import { digestOf } from '../src/state/digest.js';
@@ -258,12 +257,10 @@ describe('plain data', () => {
     );
   });
 
-  it('is accepted from a client, and hides no forbidden extension after it', () => {
+  it('is encoded in at most three times its estimated size', () => {
     fc.assert(
       fc.property(plainData, (value) => {
         const copy = copyPlain(value, 'the value');
-        inspectMessage(Buffer.from(encode(copy)));
-        expect(() => inspectMessage(Buffer.from(encode([copy, /a/])))).toThrow(/extension 120/);
         expect(encode(copy).length).toBeLessThanOrEqual(3 * plainSize(copy));
       }),
     );

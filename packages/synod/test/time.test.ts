@@ -6,7 +6,7 @@ import { locks } from './support/locks.js';
 import { manualCluster } from './support/manual-cluster.js';
 
 const ids = ['n1', 'n2', 'n3'];
-const isHeld = (state: typeof locks.initial) => 'db' in state.held;
+const isHeld = (state: typeof locks.initial) => state.held.has('db');
 
 describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
   it('a timer fires in time after a restart, however long the cluster ran before', async () => {

@@ -117,125 +117,26 @@ it('no encoded text begins with a byte order mark, which msgpackr drops without 
 
 type Tree = Record<string, unknown>;
 
-/** Follows keys as a careless handler does, and writes at their end. */
-function writeAt(start: unknown, keys: readonly string[]): void {
-  let place = start as Tree;
-  for (const key of keys) {
-    place[key] ??= {};
-    place = place[key] as Tree;
-  }
-  place.isAdmin = true;
-}
-
 function storeIn(state: Tree, value: Tree): Tree {
   state.added = value;
   return value;
 }
 
-const hostileKeys = ['__proto__', 'constructor', 'prototype', 'toString', 'push', 'get', 'call'];
-const hostilePaths = hostileKeys.flatMap((first) => [
-  [first],
-  ...hostileKeys.map((second) => [first, second]),
-]);
-
 it.each<[string, (state: Tree) => unknown]>([
-  ['an old array', (state) => state.list],
-  ['an old map', (state) => state.map],
-  ['a new object', (state) => Object.assign(state, { added: { one: 1 } }).added],
-  ['a new array', (state) => Object.assign(state, { added: [] }).added],
-  ['a new map', (state) => Object.assign(state, { added: new Map() }).added],
-  ['an object in a new array', (state) => (Object.assign(state, { added: [{ one: 1 }] }).added as Tree[])[0]],
-  ['a new element', (state) => (state.list as Tree[]).fill({ one: 1 }).pop()],
+  ['the state', (state) => state],
+  ['a new object', (state) => Object.assign(state, { added: {} }).added],
   ['the value of an assignment', (state) => (state.added ??= {})],
-  ['a part of the value of an assignment', (state) => storeIn(state, { inner: {} }).inner],
-])('no keys lead from %s to a built-in object', (_, start) => {
-  const builtIns = [Object, Array, Map, Function].flatMap((type): object[] => [type, type.prototype]);
-  const methods = [Object.prototype.toString, Array.prototype.push, Array.prototype.toString, Function.call];
-  for (const keys of hostilePaths) {
-    run<Tree>({ list: [1], map: new Map() }, (state) => writeAt(start(state), keys));
-    expect([...builtIns, ...methods].filter((each) => Object.keys(each).length > 0)).toEqual([]);
-  }
+])('__proto__ is refused as a key of %s', (_, start) => {
+  const outcome = run<Tree>({}, (state) => Reflect.set(start(state) as Tree, '__proto__', { isAdmin: true }));
+  expect(outcome).toMatchObject({ error: { code: 'NOT_PLAIN_DATA' } });
 });
 
-it.each<[string, () => void]>([
-  ['a local object', () => writeAt({}, ['__proto__'])],
-  ['a string', () => writeAt('text', ['constructor', 'prototype', '__proto__'])],
-  ['a replaced method', () => Reflect.set(Object.prototype, 'valueOf', 1)],
-])('a change of Object.prototype through %s is undone', (_, change) => {
-  expect(run({}, change)).toMatchObject({ error: { code: 'NOT_PLAIN_DATA' } });
-  expect([Object.keys(Object.prototype), typeof {}.valueOf]).toEqual([[], 'function']);
+it('__proto__ leads from no container of the state to a prototype', () => {
+  const outcome = run({ object: {}, list: [], map: new Map(), set: new Set() }, (state) =>
+    Object.values(state).filter((each) => Reflect.get(each, '__proto__') !== undefined),
+  );
+  expect(outcome).toMatchObject({ result: [[]] });
 });
-
-const attacks = [
-  'lists.x.constructor.keys',
-  'since.__proto__.isAdmin',
-  'since.constructor.now',
-  'bytes.buffer.constructor.prototype.slice',
-  'bytes.__proto__.__proto__.fill',
-  'name.__proto__.__proto__.constructor.is',
-  'name.__proto__.__proto__.get',
-  'name.constructor.__proto__',
-  'name.trim.constructor.prototype.call',
-  'lists.x.toString.call',
-  'name.at.x',
-  `name.at.${'x'.repeat(5000)}`,
-  'name.at.__proto__',
-  'name.at.call.apply',
-];
-
-it.each(['input', 'JSON', 'value', 'key', 'keyOfInput'] as const)(
-  'a path from the %s changes no built-in object',
-  (source) => {
-    const types = [Object, Function, String, Date, ArrayBuffer, Object.getPrototypeOf(Uint8Array)];
-    const methods = [Object.prototype.toString, String.prototype.at, Function.call];
-    const builtIns = () =>
-      [...types, ...types.map((type) => type.prototype), ...methods].flatMap((each) => [
-        Object.getPrototypeOf(each),
-        ...Object.getOwnPropertyNames(each).map((name) => Object.getOwnPropertyDescriptor(each, name)?.value),
-      ]);
-    const before = builtIns();
-    for (const path of attacks) {
-      const initial = {
-        name: 'a',
-        since: new Date(0),
-        bytes: Uint8Array.of(1),
-        paths: [path],
-        keys: { [path]: 1 },
-      };
-      const set = (state: typeof initial, input: { path: string }) => {
-        const text = {
-          input: () => input.path,
-          JSON: () => JSON.parse(input.path),
-          keyOfInput: () => Object.keys(input)[0],
-          value: () => state.paths[0],
-          key: () => Object.keys(state.keys)[0],
-        }[source]();
-        const keys: string[] = text.split('.');
-        const last = keys.pop() ?? '';
-        const start: Tree = {
-          lists: { x: { count: 0 } },
-          name: state.name,
-          since: state.since,
-          bytes: state.bytes,
-        };
-        keys.reduce((place, key) => place[key] as Tree, start)[last] = {};
-      };
-      const escaped = JSON.stringify(path).replaceAll('o', '\\u006f');
-      const input = {
-        input: { path },
-        JSON: { path: escaped },
-        value: {},
-        key: {},
-        keyOfInput: { [path]: 1 },
-      }[source];
-      const { execute } = replicas(machine({ initial, commands: { set } }));
-      // Twice, because the check remembers keys.
-      for (const { type } of [execute('set', input), execute('set', input)])
-        expect([path, type, isDeepStrictEqual(builtIns(), before)]).toEqual([path, 'failed', true]);
-    }
-    expect(methods.filter(Object.isFrozen)).toEqual([]);
-  },
-);
 
 const collections = () => ({
   sets: [new Set(['a']), new Set(['a', 'b']), new Set(['a'])],
@@ -249,6 +150,19 @@ it.each<(state: ReturnType<typeof collections>) => unknown>([
   (state) => [state.user.n++, state.user.tags.push('y'), state.sets[0]?.add('z').size, inspect(state)],
   (state) => [structuredClone(state), JSON.stringify(state)],
   ({ maps: [map] }) => map?.forEach((_value, key, same) => void same.delete(key)),
+  ({ user }) => [isDeepStrictEqual({ n: 1, tags: ['x'] }, user), isDeepStrictEqual(['y'], user.tags)],
+  ({ user, maps, sets }) =>
+    [user, maps, maps[0], sets[0]].map((each, at) => [
+      each?.constructor === [Object, Array, Map, Set][at],
+      each?.valueOf === Object.prototype.valueOf,
+      `${each}`,
+    ]),
+  ({ user }) => ['toString' in user, Object.hasOwn(user, 'toString'), Object.keys(user)],
+  ({ user }) => Object.assign(user, { valueOf: undefined }).valueOf,
+  // These methods exist from Node.js 26 on.
+  ({ maps: [map] }) => ['k', 'new'].map((key) => Object(map).getOrInsert?.(key, { n: 5 })),
+  ({ maps: [map] }) => ['k', 'new'].map((key) => Object(map).getOrInsertComputed?.(key, Array.of)),
+  (state) => isDeepStrictEqual(storeIn(state, {}), {}),
   (state) => storeIn(state, {}) instanceof Object,
   ({ user }) => user.tags.push.apply(user.tags, ['y', 'z']),
   (state) => {

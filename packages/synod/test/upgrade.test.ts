@@ -42,9 +42,9 @@ it('a rolling upgrade switches once all nodes have the new version, under calls'
   for (const id of ['n3', 'n2']) {
     await cluster.stop(id);
     const node = await cluster.start(id, second);
-    // The old version is active, but this node reads the state as the new one sees it.
+    // The old version is active, so this node reads the old form of the state.
     expect(await node.commands.add('b')).toBeLessThanOrEqual(2);
-    expect(await node.read((state) => state.total)).toBe(++calls);
+    expect(await node.read((state) => state)).toEqual({ counts: { a: 2, b: ++calls - 2 } });
     await expect(node.commands.reset()).rejects.toMatchObject({ code: 'UNKNOWN_COMMAND', effect: 'none' });
   }
   await cluster.stop('n1');
@@ -56,6 +56,23 @@ it('a rolling upgrade switches once all nodes have the new version, under calls'
   }
   expect(await last.commands.add('c')).toBe(calls + 1);
   expect(await last.read((state) => [...state.counts])).toEqual([['c', 1]]);
+});
+
+it('a query that needs the new form of the state waits for it, and its timeout says why', async () => {
+  const { start, pass } = manualCluster('raft', ['n1', 'n2']);
+  const [n1, n2] = await Promise.all([start('n1', first), start('n2', first)]);
+  await Promise.all([n1.commands.add('a'), pass(3000)]);
+  await n1.stop();
+  const node = await start('n1', second);
+  const select = ({ counts }: typeof second.initial) => counts.get('a');
+  const watched = node.watch(select).next();
+  const failure = node.read(select).catch(String);
+  await pass(11_000);
+  expect(await failure).toMatch(/fails on the state of version 1 .* check node.version/);
+  await n2.stop();
+  await start('n2', second);
+  await pass(8000);
+  expect((await watched).value).toBe(1);
 });
 
 it('a node without the active version stops, and says what to do', async () => {
@@ -112,6 +129,7 @@ it('a migration that throws leaves the old version active', async () => {
     /cannot be migrated to version 2, so version 1 stays active: not today/,
   );
   expect(await node.commands.add('a')).toBe(2);
+  expect(await node.read((state) => state.counts)).toEqual({ a: 2 });
 });
 
 it('a new cluster begins with the newest version', async () => {

@@ -139,7 +139,7 @@ it('every kind of change outdates every kind of query that it affects', () => {
     );
     const queries = new Queries(state, new ManualClock());
     const all = selects.map((select) => new Query(select));
-    const values = () => all.map((query) => queries.run(query, { readyMs: 0 }).value);
+    const values = () => all.map((query) => queries.run(query).value);
     values();
     expect(execute('change', undefined).type).toBe('done');
     expect(values(), `${change}`).toEqual(selects.map((select) => state.read(select)));
@@ -150,11 +150,10 @@ it('an expensive query pauses, so that it takes at most a fifth of the time', ()
   const clock = new ManualClock();
   const queries = new Queries(new MachineState(store), clock);
   const query = new Query(() => void clock.advance(10));
-  const pace = { readyMs: 0 };
   for (let run = 0; run < 100; run++) {
-    clock.advance(Math.max(0, pace.readyMs - clock.now()));
+    clock.advance(Math.max(0, query.readyMs - clock.now()));
     queries.outdate(query);
-    queries.run(query, pace);
+    queries.run(query);
   }
   expect(clock.now()).toBeGreaterThan(3800);
 });

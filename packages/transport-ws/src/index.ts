@@ -33,7 +33,6 @@ export { type DropReason, type RejectReason, rejectReasons, type TransportEvent 
 export type { Pem, TransportTls } from './handshake/transport-tls.js';
 export { TransportListenError } from './listener/listener.js';
 export type { HandshakeRateLimits } from './listener/listener-limits.js';
-export { type Mount, mountAt } from './listener/shared-server.js';
 export { createWebSocketTransport } from './node-transport.js';
 export {
   defaultTransportLimits,

@@ -333,7 +333,7 @@ function parseHostAndPort(given: ListenOptions, subject: string): { host: string
 }
 
 /** Checks that a caller's value is an HTTP server. */
-export function parseServer(server: Server, subject: string): Server {
+function parseServer(server: Server, subject: string): Server {
   // An application of Express is an event emitter too, but has no address.
   if (typeof server?.emit === 'function' && typeof server.address === 'function') return server;
   throw new InvalidArgumentError(

@@ -143,7 +143,6 @@ describe.each([
 });
 
 it.each([
-  ['open', 'connectionsMax', { connectionsMax: 5 }],
   ['embed', 'connectionsMax', { connectionsMax: 5 }],
   ['open', 'backupsKept', { backupsKept: 5 }],
   ['embed', 'streamsMax', { streamsMax: 5 }],

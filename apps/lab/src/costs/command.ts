@@ -7,7 +7,7 @@ import { cleanUp, residentBytes } from '@synod/testing/processes';
 import { Command } from 'commander';
 import { countFrom, parseCount, someOf } from '../flags.js';
 import { varyChoices } from '../steps/requests.js';
-import { etcdFloods, httpFloods, machineFloods } from './floods.js';
+import { etcdFloods, httpFloods } from './floods.js';
 import { limitMiB, startTarget, type Target } from './targets.js';
 
 /** The subcommand `costs`. It needs Linux. */
@@ -15,11 +15,7 @@ export const command = new Command('costs')
   .description(
     `Floods a node that has ${limitMiB} MiB. Exits with 1 if it ends, exceeds that, or fails a logged-in client.`,
   )
-  .option('--targets <list>', 'program, embed, open', someOf(['program', 'embed', 'open']), [
-    'program',
-    'embed',
-    'open',
-  ])
+  .option('--targets <list>', 'program, embed', someOf(['program', 'embed']), ['program', 'embed'])
   .option(
     '--rounds <count>',
     'floods of each kind; every second one varies the costliest so far',
@@ -41,8 +37,8 @@ export const command = new Command('costs')
     }) => {
       const random = new Random(flags.seed);
       for (const name of flags.targets) {
-        const target = await startTarget(name, flags.login === true);
-        const kinds = Object.entries({ ...httpFloods, ...(name === 'open' ? machineFloods : etcdFloods) });
+        const target = await startTarget(name);
+        const kinds = Object.entries({ ...httpFloods, ...etcdFloods });
         for (const [kind, create] of kinds.filter(([each]) => flags.only.test(each))) {
           let worst = { choices: [] as number[], cost: 0 };
           for (let round = 0; round < flags.rounds && target.process.isRunning; round++) {

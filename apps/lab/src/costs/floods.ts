@@ -34,22 +34,6 @@ export const httpFloods: Readonly<Record<string, Flood>> = {
   },
 };
 
-/** Input for the port of `open`. */
-export const machineFloods: Readonly<Record<string, Flood>> = {
-  MessagePack: (pick) => {
-    const unit = pick('\x80', '\x90', '\x01', '\xc4\0', '\xa2ab', '\xdd\x01\xff\xff\xff');
-    const list = Buffer.concat([
-      Buffer.from([0xdd, 0, 0, 0, 0]),
-      fill(unit, pick(200, 60_000, 400_000, 1.9e6)),
-    ]);
-    list.writeUInt32BE((list.length - 5) / unit.length, 1);
-    const head = (at: number) => `\x96${String.fromCharCode(at + 1)}\xa4call\xa3add`;
-    const call = (at: number) =>
-      Buffer.concat([Buffer.from(head(at), 'latin1'), list, Buffer.from('d40000cd2710', 'hex')]);
-    return [upgradeRequest, ...Array.from({ length: pick(1, 8) }, (_, at) => webSocketFrame(call(at)))];
-  },
-};
-
 /** Input for a port with etcd's API. */
 export const etcdFloods: Readonly<Record<string, Flood>> = {
   'wrong passwords': (pick) => [

@@ -1,10 +1,6 @@
-/** Starts the program, `embed` or `open` in a process that has the limits of a container with 512 MiB. */
-
+/** Starts the program or `embed` in a process that has the limits of a container with 512 MiB. */
 import { HttpClient, programFile } from '@synod/etcd-tests';
 import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
-import type { Machine } from 'synod';
-import { connect } from 'synod/client';
-import { WebSocket } from 'ws';
 
 /** The memory limit of a target, in MiB. */
 export const limitMiB = 512;
@@ -19,8 +15,8 @@ export interface Target {
   write(): Promise<unknown>;
 }
 
-/** @param isPublic - Whether `open` accepts every client. */
-export async function startTarget(name: string, isPublic: boolean): Promise<Target> {
+/** Starts a target, and logs in. */
+export async function startTarget(name: string): Promise<Target> {
   const port = await reservePorts(2);
   const directory = await temporaryDirectory('costs');
   const url = `http://127.0.0.1:${port}`;
@@ -31,11 +27,7 @@ export async function startTarget(name: string, isPublic: boolean): Promise<Targ
     peers: { n1: peer.replace('http', 'ws') },
     token: 'p'.repeat(32),
   });
-  const serve = `port: ${port}, commands: ['add'], authorize: ({ url }) => ${isPublic} || url === '/secret'`;
-  const call =
-    name === 'embed'
-      ? `embed({ ...${node}, serve: { port: ${port} } })`
-      : `open({ ...${node}, serve: { ${serve} }, machine: machine({ initial: { sum: 0 }, commands: { add: (state) => ++state.sum } }) })`;
+  const call = `embed({ ...${node}, serve: { port: ${port} } })`;
   const program =
     name === 'program'
       ? [
@@ -46,7 +38,7 @@ export async function startTarget(name: string, isPublic: boolean): Promise<Targ
           `--advertise-client-urls=${url}`,
           `--listen-peer-urls=${peer}`,
         ]
-      : ['--input-type=module', '-e', `import { embed, machine, open } from 'synod'; await ${call}`];
+      : ['--input-type=module', '-e', `import { embed } from 'synod'; await ${call}`];
   const limits = [
     `--max-old-space-size=${limitMiB / 2}`,
     `--import=data:text/javascript,process.constrainedMemory=()=>${limitMiB * 2 ** 20}`,
@@ -55,20 +47,9 @@ export async function startTarget(name: string, isPublic: boolean): Promise<Targ
     cwd: new URL('.', import.meta.url),
     env: { NODE_ENV: 'production' },
   });
-  const client = name === 'open' ? machineClient(port) : await etcdClient(url);
+  const client = await etcdClient(url);
   await waitFor('a first write', () => client.write().catch(() => false));
   return { process: child, port, ...client };
-}
-
-function machineClient(port: number) {
-  const open = () =>
-    connect<Machine<object, { add(): number }>>(`ws://127.0.0.1:${port}/secret`, { WebSocket });
-  const kept = open();
-  const write = async () => {
-    const fresh = open();
-    return await Promise.all([kept, fresh].map(({ commands }) => commands.add())).finally(fresh.close);
-  };
-  return { token: '', write };
 }
 
 async function etcdClient(url: string) {

@@ -68,13 +68,6 @@ function heapUsage(): ReturnType<typeof memoryUsage> {
   return { heapTotal: heap.total_heap_size, heapUsed: heap.used_heap_size, external: heap.external_memory };
 }
 
-/** Returns the bytes that this process can allocate before it reaches one of its limits. Garbage counts as used. */
-export function freeMemory(): number {
-  const { heapTotal, external } = memoryUsage();
-  const inHeap = 'bun' in process.versions ? Infinity : heapLimit() - oldGenerationBytes();
-  return Math.max(0, Math.min(inHeap, memoryLimit() - heapTotal - external));
-}
-
 /** Returns the gauge that all nodes of this process share. */
 export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;

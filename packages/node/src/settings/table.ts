@@ -109,7 +109,7 @@ export const storeSettings = {
   strictReconfigCheck: boolean(true, asInEtcd),
   /** Maximum number of learners up to which `MemberAdd` adds another. */
   learnersMax: integer(1, [0], { etcd: 'max-learners' }),
-  /** Maximum number of client connections, also in `open`. Keep it below the limit on open files: the log needs some too. */
+  /** Maximum number of client connections. Keep it below the limit on open files: the log needs some too. */
   connectionsMax: integer(16_384, [1], {
     ...ofClientPort,
     // The general default is high, because each etcd client and each JSON watch keeps a connection open.

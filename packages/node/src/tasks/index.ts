@@ -4,7 +4,7 @@
  */
 
 export { type LimitedTask, limitTask } from './limit-task.js';
-export { loadCode, tryDescriptors } from './load-code.js';
+export { loadCode } from './load-code.js';
 export { sleep } from './sleep.js';
 export { addWork, finishSteps, isStepFull, nextStep } from './steps.js';
 export { isShortage, typedSystemError } from './system-errors.js';

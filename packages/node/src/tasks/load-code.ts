@@ -29,13 +29,13 @@ export async function loadCode<Module>(
   return module;
 }
 
-/** Opens a path, by default the null device, several times at once and closes it again. Returns the error, if any. */
-export function tryDescriptors(count: number, path?: string): unknown {
+/** Opens the null device several times at once and closes it again. Returns the error, if any. */
+function tryDescriptors(count: number): unknown {
   if (typeof process !== 'object' || process.getBuiltinModule === undefined || count === 0) return undefined;
   try {
     const fs = process.getBuiltinModule('node:fs');
-    const file = fs.openSync(path ?? (process.platform === 'win32' ? '\\\\.\\nul' : '/dev/null'), 'r');
-    const error = tryDescriptors(count - 1, path);
+    const file = fs.openSync(process.platform === 'win32' ? '\\\\.\\nul' : '/dev/null', 'r');
+    const error = tryDescriptors(count - 1);
     fs.closeSync(file);
     return error;
   } catch (error) {

@@ -5,17 +5,16 @@
  */
 import type { SynodError } from '@synod/core';
 import { ChangeWriter } from '../state/change-writer.js';
+import { cloningDrafts } from '../state/clone-drafts.js';
 import { type Container, childAt } from '../state/container.js';
-import { digestOf } from '../state/digest.js';
 import { copyPlain, plainSize } from '../state/plain-data.js';
 import type { Change } from '../state/state-tree.js';
-import { cloningDrafts, Transaction } from '../state/transaction.js';
+import { Transaction } from '../state/transaction.js';
 import { WorkingTree } from '../state/working-tree.js';
-import type { HandlerGuard } from './handler-guard.js';
 import { type Entry, encodeBody } from './log-format.js';
 import { errorOf, type Outcome } from './outcome.js';
 import type { ReplicatedMachine, Root } from './replicated-machine.js';
-import type { Command, NumberedCommand, Request, Stamp } from './requests.js';
+import type { Command, Request, Stamp } from './requests.js';
 import { type Handler, type HandlerRun, handlerOf, runHandler } from './run-handler.js';
 import { type Notice, Sessions } from './sessions.js';
 import { type TimerRecord, Timers, timerId } from './timers.js';
@@ -27,10 +26,10 @@ export interface EvaluatorParts {
   readonly committed: ReplicatedMachine;
   /** Maximum size of the body in one entry. Default 512 KiB. */
   readonly partBytes?: number;
-  /** Absent in tests, where handlers have no time limit. */
-  readonly guard?: HandlerGuard | undefined;
   /** Called when a timer has failed. Its changes are dropped, and it runs again later. */
   timerFailed(error: SynodError): void;
+  /** Reports a handler that endangers its leader. */
+  warn?(message: string): void;
 }
 
 /** One step of a request. */
@@ -40,6 +39,10 @@ export interface Evaluation {
   readonly isComplete: boolean;
   /** Outcome of a request without a session. It counts only once the entries have taken effect. */
   readonly outcome?: Outcome | undefined;
+  /** Whether the entries must take effect before another handler runs, because that may end the process. */
+  readonly mustCommit?: boolean;
+  /** The handler that has run last. A slow one ends its step. */
+  readonly lastHandler?: string | undefined;
 }
 
 /** What a step collects. */
@@ -51,6 +54,9 @@ interface Step {
   readonly writer: ChangeWriter;
   readonly notices: Notice[];
   readonly names: Set<string>;
+  readonly hasTime: () => boolean;
+  mustCommit: boolean;
+  lastHandler: string | undefined;
   outcome?: Outcome;
 }
 
@@ -59,8 +65,6 @@ const handlerBytesMax = 64 * 1024 * 1024;
 const stepBytesMax = 1024 * 1024;
 /** Depth of the root, which leaves results and inputs their full nesting depth inside of sessions and timers. */
 const rootDepth = -10;
-/** A timer that is due this soon after a change of the leader may have fired there, in milliseconds of uptime. */
-const suspectTimersMs = 2000;
 /** The first failure of a timer is reported, and then one of this many: at most about one in ten minutes. */
 const failuresPerReport = 64;
 
@@ -75,10 +79,6 @@ export class Evaluator {
   readonly #sessions: Sessions;
   /** The steps in flight, oldest first, with the id of their last entry. */
   readonly #inFlight: (readonly [id: number, changes: readonly Change[], notices: readonly Notice[]])[] = [];
-  /** The changes of a step that has ended before its first handler. They become part of the next entry. */
-  #unsent: ChangeWriter | undefined;
-  /** Uptime of the last request that an earlier leader may have run. */
-  #repeatedMs: number;
   #head: number;
   #nextId: number;
   #index: number;
@@ -92,19 +92,22 @@ export class Evaluator {
     this.#parts = parts;
     this.#active = parts.versions.get(root.version);
     this.#sessions = new Sessions(root);
-    this.timers = new Timers(root.timers);
+    this.timers = new Timers(root, root.version === 0);
     this.frozenUntilMs = root.migration?.untilMs ?? 0;
-    this.#repeatedMs = root.version === 0 ? Number.NEGATIVE_INFINITY : root.uptimeMs;
     this.#head = root.head;
     this.#nextId = firstId;
     this.#index = root.index;
     parts.committed.view = this;
   }
 
-  /** Advances the time, which never goes back. Then runs the timers that are due or, if there are none, the request. */
-  evaluate(request: Request, stamp: Stamp): Evaluation {
+  /**
+   * Advances the time, which never goes back. Then runs the timers that are due or, if there are none, the request.
+   *
+   * @param hasTime - Returns whether another handler may run in this step.
+   */
+  evaluate(request: Request, stamp: Stamp, hasTime = () => true): Evaluation {
     if (request.type === 'upgrade') return this.#upgrade(request);
-    const writer = this.#unsent ?? new ChangeWriter(this.#tree, this.#parts.committed.root);
+    const writer = new ChangeWriter(this.#tree, this.#parts.committed.root);
     const { initial, version, timers } = this.#active;
     if (this.#field('version') === 0)
       this.#edit(writer, (root) => Object.assign(root, { state: copyPlain(initial, 'initial'), version }));
@@ -118,17 +121,25 @@ export class Evaluator {
       const { log } = this.#parts.versions.newest;
       const context = { now, leaderToken, epoch, log, timers };
       const state = this.#field('state');
-      const step: Step = { root, state, context, writer, notices: [], names: new Set() };
+      const step: Step = {
+        root,
+        state,
+        context,
+        writer,
+        notices: [],
+        names: new Set(),
+        hasTime,
+        mustCommit: false,
+        lastHandler: undefined,
+      };
       const isComplete = cloningDrafts(() => this.#handle(step, request));
       if (root.index !== this.#index) root.index = this.#index;
       return { step, isComplete };
     });
-    const { names, notices, outcome } = step;
-    this.#unsent = isComplete || names.size + notices.length > 0 ? undefined : writer;
-    if (this.#unsent !== undefined) return { entries: [], isComplete };
+    const { names, notices, outcome, mustCommit, lastHandler } = step;
     const entries = this.#chain([...names].join(', '), encodeBody(writer.tokens, notices));
     this.#inFlight.push([this.#head, writer.changes, notices]);
-    return { entries, isComplete, outcome };
+    return { entries, isComplete, outcome, mustCommit, lastHandler };
   }
 
   /** Applies the changes of an entry, and returns its notices; `undefined` if the view does not contain them. */
@@ -172,21 +183,8 @@ export class Evaluator {
   }
 
   #call(step: Step, request: Extract<Request, { type: 'calls' }>): boolean {
-    const { guard } = this.#parts;
-    const { root, notices } = step;
-    const isSuspect = request.isResent || request.calls.some(({ name }) => guard?.suspects(name));
-    if (request.isResent) this.#repeatedMs = root.uptimeMs;
-    let stopped: Outcome | undefined;
-    const execute = (command: Command) => stopped ?? this.#execute(step, command);
-    const mustPause = ({ name, input, number, client }: NumberedCommand) => {
-      // A stopped call ends the step. If a later one had to be stopped too, all outcomes of the step would be dropped.
-      if (stopped !== undefined || this.#isFull(step)) return true;
-      const run = { name, caller: client?.token ?? request.session, number: client?.number ?? number, input };
-      stopped = guard?.refusalOf(run);
-      return stopped === undefined && guard?.begin(run) === false;
-    };
-    const run = () => this.#sessions.execute(root, request, notices, execute, mustPause);
-    return guard?.run(isSuspect, run) ?? run();
+    const execute = (command: Command) => this.#execute(step, command);
+    return this.#sessions.execute(step.root, request, step.notices, execute, () => isFull(step));
   }
 
   #execute(step: Step, { name, input }: Command): Outcome {
@@ -194,6 +192,7 @@ export class Evaluator {
     const { newest } = this.#parts.versions;
     const handler = handlerOf(commands, name);
     step.names.add(name);
+    step.lastHandler = name;
     if (handler !== undefined) return this.#run(step, name, handler, input);
     const message = handlerOf(newest.commands, name)
       ? `${name} is a command of version ${newest.version}, but version ${version} is active: start all members with the new version`
@@ -203,36 +202,30 @@ export class Evaluator {
 
   /** Fires timers that are due. Returns whether none is left. */
   #fireTimers(step: Step): boolean {
-    const { guard } = this.#parts;
-    const isSuspect = (timer: TimerRecord | undefined) =>
-      timer !== undefined &&
-      (timer.stops !== undefined ||
-        timer.dueMs <= this.#repeatedMs + suspectTimersMs ||
-        guard?.suspects(`the timer ${timer.name}`) === true);
-    let due = this.timers.due(step.root);
-    const areSuspects = isSuspect(due?.[1]);
-    const run = () => {
-      for (; due !== undefined; due = this.timers.due(step.root)) {
-        if (this.#isFull(step) || (!areSuspects && isSuspect(due[1]))) return false;
-        const [id, timer] = due;
-        const run = { name: `the timer ${timer.name}`, caller: digestOf(id), number: timer.dueMs, input: id };
-        const hasStopped = guard?.refusalOf(run) !== undefined;
-        // Other timers with the same handler probably have the same fault.
-        if (hasStopped || guard?.hasJustStopped(run.name))
-          this.timers.postpone(step.root, id, timer, (timer.stops ?? 0) + Number(hasStopped));
-        else if (guard?.begin(run) === false) return false;
-        else this.#fire(step, id, timer);
-        step.names.add(run.name);
-      }
-      return true;
-    };
-    return guard?.run(areSuspects, run) ?? run();
+    const { root, names } = step;
+    for (const [name, delayMs] of this.timers.postponeLost(root)) {
+      names.add(`postpone the timer ${name}`);
+      step.mustCommit = true;
+      this.#parts.warn?.(
+        `a leader was lost while it fired the timer ${name}, which is postponed by ${delayMs} ms. If this repeats, its handler blocks or crashes the process: deploy a fix`,
+      );
+    }
+    for (;;) {
+      const due = this.timers.due(root);
+      step.mustCommit ||= this.timers.changeAttempt(root, due);
+      if (step.mustCommit && names.size === 0) names.add('begin to fire timers');
+      if (due === undefined) return true;
+      if (step.mustCommit || isFull(step)) return false;
+      this.#fire(step, ...due);
+    }
   }
 
   #fire(step: Step, id: string, timer: TimerRecord): void {
     const { name, input, failures } = timer;
     const subject = `the timer ${name}`;
     const handler = handlerOf(this.#active.timers, name);
+    step.names.add(subject);
+    step.lastHandler = subject;
     this.timers.set(step.root, id, undefined);
     const outcome: Outcome =
       handler === undefined
@@ -263,10 +256,6 @@ export class Evaluator {
         ms === undefined ? undefined : { name, input, dueMs: root.uptimeMs + ms, failures: 0 },
       );
     return { result };
-  }
-
-  #isFull({ names, writer }: Step): boolean {
-    return names.size > 0 && (writer.bytes >= stepBytesMax || this.#parts.guard?.hasTime() === false);
   }
 
   #field<Name extends 'state' | 'version'>(name: Name): Root[Name] {
@@ -303,4 +292,8 @@ export class Evaluator {
     }
     return entries;
   }
+}
+
+function isFull({ names, writer, hasTime }: Step): boolean {
+  return names.size > 0 && (writer.bytes >= stepBytesMax || !hasTime());
 }

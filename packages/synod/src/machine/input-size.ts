@@ -23,18 +23,10 @@ const decodedBytesMax = 16 * inputBytesMax;
  * @throws SynodError with the code `TOO_LARGE`.
  */
 export function checkInputSize(command: string, input: unknown): number {
-  const size = checkDecodedSize(command, input);
+  const size = checkBytes(`the input of ${command}`, plainSize(input), decodedBytesMax);
   if (3 * size > inputBytesMax)
     checkBytes(`the encoded input of ${command}`, encode(input).length, inputBytesMax);
   return size;
-}
-
-/**
- * Checks only the decoded size of an input. Unlike {@link checkInputSize}, it is safe to call on a value that may not
- * be plain data.
- */
-export function checkDecodedSize(command: string, input: unknown): number {
-  return checkBytes(`the input of ${command}`, plainSize(input), decodedBytesMax);
 }
 
 function checkBytes(subject: string, bytes: number, most: number): number {

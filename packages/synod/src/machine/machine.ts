@@ -72,8 +72,9 @@ export interface CommandContext<Timers> extends HandlerContext {
   /**
    * Starts a timer. If a timer with the same name and input is already pending, that timer is restarted.
    *
-   * @param ms - Delay in milliseconds, at least 1. The timer fires once and never early. It is delayed by any time
-   * during which the cluster has no leader, and by up to two more seconds for each election.
+   * @param ms - Delay in milliseconds, of any length. With 0 or less, the timer is due at once, or after 1 ms if a timer
+   * starts it. It fires once and never early. It is delayed by any time during which the cluster has no leader, and by
+   * up to two more seconds for each election.
    * @param input - Input for its handler.
    */
   after<Name extends keyof Timers>(ms: number, timer: Name, input: Timers[Name]): void;
@@ -95,7 +96,7 @@ export interface TimerContext extends CommandContext<Record<string, unknown>> {
   /**
    * Starts this timer again with the same input.
    *
-   * @param ms - Delay in milliseconds, at least 1.
+   * @param ms - Delay in milliseconds. Less than 1 counts as 1.
    */
   again(ms: number): void;
 }
@@ -123,7 +124,7 @@ export type CommandSchemas<Commands> = {
 };
 
 /** Definition of a state machine. */
-export interface MachineDefinition<State extends object, Timers, Commands, Old, Views> {
+export interface MachineDefinition<State extends object, Timers, Commands, Old> {
   /** State of a new cluster. Plain data: objects, arrays, Map, Set, Date, Uint8Array, bigint and other primitives. */
   readonly initial: State;
   /**
@@ -141,13 +142,6 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
   readonly schemas?: CommandSchemas<NoInfer<Commands>>;
   /** Names of the commands that delete data. They are accepted even on a full disk, which they can thereby free. */
   readonly freeingCommands?: readonly string[];
-  /**
-   * Named queries that web pages and other clients can read and watch. Each takes the state and, if it wants, an input.
-   * See the option `serve` of `open`.
-   */
-  readonly views?: Views & Record<string, (state: State, input: never) => unknown>;
-  /** Validators of the inputs of views. */
-  readonly viewSchemas?: CommandSchemas<NoInfer<Views>>;
   /**
    * Number of this version. Raise it when the form or meaning of the data changes. A new or edited handler needs no
    * new version. Default: the version of `previous` plus 1, or 1 without `previous`.
@@ -171,9 +165,9 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old, 
 }
 
 /** A state machine, for `open`, `openCluster` and `play`. */
-export interface Machine<State, Commands, Views = unknown>
+export interface Machine<State, Commands>
   extends Required<
-    Pick<MachineDefinition<object, never, never, never, never>, 'freeingCommands' | 'version' | 'log'>
+    Pick<MachineDefinition<object, never, never, never>, 'freeingCommands' | 'version' | 'log'>
   > {
   /** State of a new cluster. */
   readonly initial: State;
@@ -183,10 +177,6 @@ export interface Machine<State, Commands, Views = unknown>
   readonly timers: Readonly<Record<string, unknown>>;
   /** Validators of inputs. */
   readonly schemas: Readonly<Record<string, unknown>>;
-  /** Queries that clients can read and watch. */
-  readonly views: Views;
-  /** Validators of the inputs of views. */
-  readonly viewSchemas: Readonly<Record<string, unknown>>;
   /** The previous version of the machine. */
   readonly previous: Machine<unknown, unknown> | undefined;
   /** Converts the state of the previous version. */
@@ -230,16 +220,16 @@ export type Calls<Commands> = {
  * @example Locks that expire.
  * ```ts
  * const locks = machine({
- *   initial: { held: {} as Record<string, { owner: string; token: number }> },
+ *   initial: { held: new Map<string, { owner: string; token: number }>() },
  *   timers: {
  *     expire(state, name: string) {
- *       delete state.held[name];
+ *       state.held.delete(name);
  *     },
  *   },
  *   commands: {
  *     acquire(state, { name, owner }: { name: string; owner: string }, { index, after }) {
- *       const lock = state.held[name] ?? { owner, token: index };
- *       state.held[name] = lock;
+ *       const lock = state.held.get(name) ?? { owner, token: index };
+ *       state.held.set(name, lock);
  *       if (lock.owner === owner) after(5000, 'expire', name);
  *       return lock;
  *     },
@@ -247,14 +237,13 @@ export type Calls<Commands> = {
  * });
  * ```
  */
-export function machine<State extends object, Timers, Commands, Old, Views>(
-  definition: MachineDefinition<State, Timers, Commands, Old, Views>,
-): Machine<State, Commands, Views> {
+export function machine<State extends object, Timers, Commands, Old>(
+  definition: MachineDefinition<State, Timers, Commands, Old>,
+): Machine<State, Commands> {
   const { initial, commands, timers = {}, schemas = {} } = parseObject(definition, 'the definition');
-  const { previous, migrate, viewSchemas = {}, freeingCommands = [], log = printLog } = definition;
+  const { previous, migrate, freeingCommands = [], log = printLog } = definition;
   parseFunction(log, 'log');
   if (previous !== undefined) parseMachine(previous, 'previous');
-  const views = definition.views ?? ({} as Views & object);
   const least = (previous?.version ?? 0) + 1;
   const version = parseInteger(definition.version ?? least, 'version', least);
   const made = {
@@ -263,8 +252,6 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     timers: { ...timers },
     schemas: { ...schemas },
     freeingCommands: [...parseArray(freeingCommands, 'freeingCommands')],
-    views,
-    viewSchemas: { ...viewSchemas },
     version,
     previous,
     migrate,
@@ -277,13 +264,12 @@ export function machine<State extends object, Timers, Commands, Old, Views>(
     throw new InvalidArgumentError(
       `initial is ${describeValue(initial)}: it must be an object, such as { items: [] }`,
     );
-  for (const [type, functions] of Object.entries({ command: commands, timer: timers, view: views }))
+  for (const [type, functions] of Object.entries({ command: commands, timer: timers }))
     for (const [name, each] of Object.entries(parseObject(functions, `${type}s`)))
       parseFunction(each, `the ${type} ${name}`);
   for (const name of freeingCommands)
     parseChoice(name, 'an element of freeingCommands', Object.keys(commands));
-  parseSchemas(schemas, 'schemas', commands);
-  parseSchemas(viewSchemas, 'viewSchemas', views);
+  parseSchemas(schemas, commands);
   return made;
 }
 
@@ -291,8 +277,8 @@ function printLog({ now, handler, message }: LogLine): void {
   printLine(`${new Date(now).toISOString()} ${handler}: ${message}`);
 }
 
-function parseSchemas(schemas: object, subject: string, functions: object): void {
-  for (const [name, schema] of Object.entries(parseKnown(schemas, subject, Object.keys(functions))))
+function parseSchemas(schemas: object, commands: object): void {
+  for (const [name, schema] of Object.entries(parseKnown(schemas, 'schemas', Object.keys(commands))))
     if (!('~standard' in Object(schema)))
       throw new InvalidArgumentError(
         `the schema of ${name} is ${describeValue(schema)}: it must implement Standard Schema`,

@@ -39,7 +39,7 @@ export interface Played<State, Commands> {
  * const game = play(locks);
  * game.commands.acquire({ name: 'db', owner: 'a' });
  * game.advance(5000);
- * game.state.held; // {}
+ * game.state.held.size; // 0
  * ```
  */
 export function play<State, Commands>(machine: Machine<State, Commands>): Played<State, Commands> {

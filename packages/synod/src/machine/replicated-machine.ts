@@ -7,10 +7,10 @@ import { StateTree } from '../state/state-tree.js';
 import { decodeBody, decodeEntry, otherFormat } from './log-format.js';
 import type { MigrationAttempt } from './requests.js';
 import type { Notice, SessionData } from './sessions.js';
-import type { TimerRecord } from './timers.js';
+import type { TimerData } from './timers.js';
 
 /** The replicated data. */
-export interface Root extends SessionData, Record<string, unknown> {
+export interface Root extends SessionData, TimerData, Record<string, unknown> {
   state: Record<string, unknown>;
   /** Version of the machine that the state belongs to; 0 until the first entry has written the initial state. */
   version: number;
@@ -22,7 +22,6 @@ export interface Root extends SessionData, Record<string, unknown> {
   epoch?: number;
   nowMs: number;
   uptimeMs: number;
-  readonly timers: Map<string, TimerRecord>;
   migration?: MigrationAttempt | undefined;
   /** Id of the last entry that took effect. */
   readonly head: number;
@@ -53,7 +52,6 @@ export class ReplicatedMachine implements StateMachine<boolean> {
     uptimeMs: 0,
     timers: new Map(),
     nodes: new Map(),
-    clients: new Map(),
     keys: new Map(),
     head: 0,
     parts: [],

@@ -16,20 +16,6 @@ export interface Command {
   readonly input: unknown;
   /** Idempotency key. */
   readonly key: string | undefined;
-  /** Present if a remote client made the call. */
-  readonly client?: ClientCall | undefined;
-}
-
-/** Identifies a call of a remote client, whichever node submits it. */
-export interface ClientCall {
-  /** Random string that identifies the client. */
-  readonly token: string;
-  /** Sequence number of the call. */
-  readonly number: number;
-  /** Number of the oldest call for whose result the client still waits. */
-  readonly lowest: number;
-  /** Whether the client has sent it before. The leader learns that only for the whole request. */
-  readonly isResent?: boolean;
 }
 
 /** A command and its sequence number within the session. */
@@ -78,16 +64,14 @@ export type Request =
       readonly lowest: number;
       /** Number of the call that must be executed before these; 0 if there is none. */
       readonly after: number;
-      /** Whether any of the calls was sent before. */
-      readonly isResent: boolean;
       readonly calls: readonly NumberedCommand[];
     };
 
 /** Encodes a request for another node. */
 export function encodeRequest(request: Extract<Request, { type: 'open' | 'calls' }>): Uint8Array {
   if (request.type === 'open') return encode([request.type, request.node, request.token, request.version]);
-  const { type, session, lowest, after, isResent, calls } = request;
-  return encode([type, session, lowest, after, isResent, calls.map(partsOf)]);
+  const { type, session, lowest, after, calls } = request;
+  return encode([type, session, lowest, after, calls.map(partsOf)]);
 }
 
 /** Decodes a request. Throws a DecodeError if it was not written by {@link encodeRequest}. */
@@ -96,21 +80,18 @@ export function decodeRequest(bytes: Uint8Array): Request {
   const [node, token, version] = fields as [NodeId, string, number];
   if (type === 'open') return { type, node, token, version };
   if (type !== 'calls') throw new DecodeError(`a request has the unknown type ${String(type)}`);
-  const [session, lowest, after, isResent, calls] = fields as [number, number, number, boolean, unknown];
-  return { type, session, lowest, after, isResent, calls: listOf(calls).map(commandOf) };
+  const [session, lowest, after, calls] = fields as [number, number, number, unknown];
+  return { type, session, lowest, after, calls: listOf(calls).map(commandOf) };
 }
 
-function partsOf({ number, name, input, key, client }: NumberedCommand): readonly unknown[] {
-  if (client !== undefined) return [number, name, input, key, client.token, client.number, client.lowest];
+function partsOf({ number, name, input, key }: NumberedCommand): readonly unknown[] {
   return key === undefined ? [number, name, input] : [number, name, input, key];
 }
 
 function commandOf(parts: unknown): NumberedCommand {
-  const [number, name, input, key, token, call, lowest] = listOf(parts);
+  const [number, name, input, key] = listOf(parts);
   if (typeof number !== 'number' || typeof name !== 'string') throw new DecodeError('a command has no name');
-  const isClient = typeof token === 'string' && typeof call === 'number' && typeof lowest === 'number';
-  const client = isClient ? { token, number: call, lowest } : undefined;
-  return { number, name, input, key: typeof key === 'string' ? key : undefined, client };
+  return { number, name, input, key: typeof key === 'string' ? key : undefined };
 }
 
 function listOf(value: unknown): readonly unknown[] {

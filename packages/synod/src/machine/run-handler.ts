@@ -1,19 +1,17 @@
 /** Runs handlers on the state. */
 import { format } from 'node:util';
 import { InvalidArgumentError, Random } from '@synod/core';
-import { describeAsyncValue, timerDelayMsMax } from '@synod/core/toolkit';
-import { warn } from '@synod/node/internal';
+import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import { copyPlain } from '../state/plain-data.js';
-import { replaceGlobal } from '../state/replace-global.js';
 import { type Edits, Transaction } from '../state/transaction.js';
 import type { WorkingTree } from '../state/working-tree.js';
 import type { HandlerContext, LogLine } from './machine.js';
 import { type Failure, failureOf } from './outcome.js';
 import type { TimerRecord } from './timers.js';
 
-/** A handler of a command or timer, or a view. */
+/** A handler of a command or timer. */
 export type Handler = (state: unknown, input: unknown, context?: object) => unknown;
 
 /** A timer that a handler starts or cancels. */
@@ -67,45 +65,10 @@ export function runHandler(tree: WorkingTree, state: Container, run: HandlerRun)
   }
 }
 
-/** Looks up one of the commands, timers or views of a machine. It can call the others through `this`. */
+/** Looks up one of the commands or timers of a machine. It can call the others through `this`. */
 export function handlerOf(functions: unknown, name: string): Handler | undefined {
   const handlers = functions as Readonly<Record<string, Handler>>;
   return Object.hasOwn(handlers, name) ? handlers[name]?.bind(handlers) : undefined;
-}
-
-/** Present while {@link withoutExit} runs. */
-let refuseExit: (() => never) | undefined;
-
-/**
- * Runs code of the application, in which the functions that end the process throw instead. Code that has imported `kill`
- * or `exit` by name still calls the originals, of which the first calls `_kill` and the second emits an event.
- */
-export function withoutExit<Value>(nameOf: () => string, run: () => Value): Value {
-  if (refuseExit !== undefined) return run();
-  const { exitCode, emit } = process;
-  const restores = ['exit', 'abort', 'kill', '_kill', 'emit'].map((name) => {
-    const original = Reflect.get(process, name);
-    return replaceGlobal(process, name, (...values: unknown[]) => {
-      if (name !== 'emit' || values[0] === 'exit') refuseExit?.();
-      return Reflect.apply(original, process, values);
-    });
-  });
-  refuseExit = () => {
-    const message = `${nameOf()} has called process.exit, abort or kill, which would end one leader after another: throw an error instead`;
-    Object.assign(process, { _exiting: false, exitCode });
-    warn(message);
-    throw new Error(message);
-  };
-  // The application can notice a listener, so it is used only if `emit` cannot be replaced.
-  const listens = process.emit === emit && !Object.isFrozen(process);
-  if (listens) process.prependListener('exit', refuseExit);
-  try {
-    return run();
-  } finally {
-    if (listens) process.off('exit', refuseExit);
-    refuseExit = undefined;
-    for (const restore of restores) restore();
-  }
 }
 
 /** Returns the context of one run of a handler. All its properties are its own, so that a handler can spread it. */
@@ -113,8 +76,10 @@ function contextOf(run: HandlerRun, changes: TimerChange[]): object {
   const { index, timer } = run;
   const { now, leaderToken, epoch } = run.context;
   let random: Random | undefined;
+  // Time stands still while the due timers fire, so timers that start each other without a delay would never end.
+  const delayMsMin = timer === undefined ? 0 : 1;
   const after = (ms: number, name: string, input: unknown) =>
-    void changes.push(changeOf(run, name, input, parseDelay(ms, name)));
+    void changes.push(changeOf(run, name, input, Math.max(delayMsMin, parseDelay(ms, name))));
   return {
     now,
     index,
@@ -150,8 +115,8 @@ function changeOf(run: HandlerRun, name: string, input: unknown, ms: number | un
 }
 
 function parseDelay(ms: number, timer: string): number {
-  if (typeof ms === 'number' && ms >= 1 && ms <= timerDelayMsMax) return Math.ceil(ms);
+  if (Number.isFinite(ms)) return Math.ceil(ms);
   throw new InvalidArgumentError(
-    `the delay of the timer ${timer} is ${ms}: it must be from 1 to ${timerDelayMsMax} milliseconds`,
+    `the delay of the timer ${timer} is ${describeValue(ms)}: it must be a finite number of milliseconds`,
   );
 }

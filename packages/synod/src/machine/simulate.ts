@@ -84,7 +84,7 @@ const lateTimersMax = 1000;
  * ```ts
  * await simulate(locks, {
  *   commands: { acquire: (random) => ({ name: 'db', owner: `client ${random.integer(1, 4)}` }) },
- *   check: (state) => (Object.keys(state.held).length <= 1 ? undefined : 'there are two locks'),
+ *   check: (state) => (state.held.size <= 1 ? undefined : 'there are two locks'),
  * });
  * ```
  */

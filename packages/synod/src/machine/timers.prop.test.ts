@@ -7,7 +7,7 @@ it('orders timers by due time and then by their last start, also after the heap 
   fc.assert(
     fc.property(fc.array(timer, { minLength: 110, maxLength: 130 }), (starts) => {
       const data = { uptimeMs: 2, timers: new Map() };
-      const timers = new Timers(data.timers);
+      const timers = new Timers(data, true);
       for (const { id, atMs } of starts)
         timers.set(data, id, { name: 'ring', input: id, dueMs: atMs, failures: 0 });
       const current = starts.filter(({ id }, at) => starts.slice(at + 1).every((later) => later.id !== id));

@@ -5,8 +5,8 @@ import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
 
-/** The validators of a machine's commands, or of its views. */
-export type Schemas = Machine<unknown, unknown>['schemas'];
+/** The validators of a machine's commands. */
+type Schemas = Machine<unknown, unknown>['schemas'];
 
 /**
  * Validates and copies an input.

@@ -1,10 +1,8 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { SynodError } from '@synod/core';
 import { describeAsyncValue } from '@synod/core/toolkit';
-import { guardBuiltIns, noticeData } from '../state/built-ins.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
-import { withoutExit } from './run-handler.js';
 
 /** All versions that a node has, oldest first. */
 export class Versions {
@@ -43,8 +41,7 @@ export class Versions {
     for (const machine of this.#versions) {
       if (machine.version <= from || machine.version > to) continue;
       const { version, initial, migrate = (old: object) => ({ ...(initial as object), ...old }) } = machine;
-      const run = () => guardBuiltIns(() => migrate(noticeData(migrated) as never));
-      const next: unknown = withoutExit(() => 'migrate', run);
+      const next: unknown = migrate(migrated as never);
       if (
         typeof next !== 'object' ||
         next === null ||

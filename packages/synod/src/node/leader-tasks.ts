@@ -10,13 +10,12 @@ import { AsyncResource } from 'node:async_hooks';
 import { describeThrown, onAbort } from '@synod/core/toolkit';
 import type { ClusterNode, Platform } from '@synod/node';
 import { sleep } from '@synod/node/internal/tasks';
-import type { EvaluatorParts } from '../machine/evaluator.js';
 import type { Stamp } from '../machine/requests.js';
 import type { LeaderTask } from './node.js';
-import { Proposer } from './proposer.js';
+import { Proposer, type ProposerParts } from './proposer.js';
 
 /** Dependencies that the node provides to the leader's tasks. */
-export interface LeaderParts extends EvaluatorParts {
+export interface LeaderParts extends Omit<ProposerParts, 'stamp' | 'evaluated'> {
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
   /** Reports a task that has thrown. */

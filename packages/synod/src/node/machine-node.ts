@@ -17,8 +17,6 @@ import {
 } from '@synod/node';
 import { closePlatform, limitCall, warn, withAdvice } from '@synod/node/internal';
 import { loadCode } from '@synod/node/internal/tasks';
-import { ClientServer, type ServeOptions } from '../clients/client-server.js';
-import { HandlerGuard } from '../machine/handler-guard.js';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { MachineState } from '../machine/machine-state.js';
 import { ReplicatedMachine } from '../machine/replicated-machine.js';
@@ -54,8 +52,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly #reads: Reads;
   readonly #monitoring: Monitoring;
   #node: ClusterNode<unknown> | undefined;
-  #guard: HandlerGuard | undefined;
-  #server: ClientServer | undefined;
+  #migrations: Migrations | undefined;
+  /** The asynchronous context in which the node was opened. */
+  readonly #scope = new AsyncResource('synod');
   /** Present while this node leads. */
   #tasks: LeaderTasks | undefined;
   /** Ends the application's tasks. */
@@ -78,6 +77,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     this.#reads = new Reads(
       this.#state,
       () => this.#running(),
+      () => this.#migrations?.isDue === true,
       this.#ending.signal,
       this.#monitoring,
       platform,
@@ -118,12 +118,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const { node: options } = this.#parts;
     const node = await this.#openNode(signal).catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
-      this.#server?.close();
       await this.#monitoring.close();
       throw withAdvice(error, options);
     });
     this.#node = node;
-    this.#guard = new HandlerGuard(node, this.#parts.timeOfDay);
     this.#monitoring.attach(node);
     node.onEvent((event) => this.#followEvents(node, event));
     if (node.ended.aborted) this.#ended(node);
@@ -134,8 +132,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       () => this.#checkVersion(node),
       () => undefined,
     );
-    if (this.#parts.machine.previous !== undefined)
-      void new Migrations(node, this.#state, this.#token).run(() => this.#tasks);
+    if (this.#parts.machine.previous !== undefined) {
+      this.#migrations = new Migrations(node, this.#state, this.#token);
+      void this.#migrations.run(() => this.#tasks);
+    }
     return node;
   }
 
@@ -154,19 +154,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       ignoreClosing();
       stop();
     };
-  }
-
-  /** Offers commands and views to clients, once the node is open. */
-  async serve(options: ServeOptions<never, never>, connectionsMax: number): Promise<void> {
-    const node = {
-      machine: this.#parts.machine,
-      calls: this.#calls,
-      reads: this.#reads,
-      isOpen: () => this.#node !== undefined,
-      monitoring: this.#monitoring,
-    };
-    this.#server = new ClientServer(node, options, connectionsMax);
-    await this.#server.open(options);
   }
 
   transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
@@ -210,7 +197,6 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       await saved;
     };
     await node.close({ drain, ...limit }).catch((error: unknown) => {
-      // The port for clients must not keep the process alive.
       this.stop().catch(() => undefined);
       throw error;
     });
@@ -219,9 +205,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
 
   /** Closes the node without transferring the leadership, as in a crash. */
   async stop(): Promise<void> {
-    const stopped = this.#opened().stop();
-    this.#server?.close();
-    await stopped.finally(() => this.#monitoring.close());
+    await this.#opened()
+      .stop()
+      .finally(() => this.#monitoring.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -285,7 +271,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     };
     const timerFailed = ({ message }: Error) =>
       jobFailed(`${message}. It has changed nothing, and runs again later`);
-    const parts = { ...this.#parts, versions, committed, jobFailed, timerFailed, guard: this.#guard };
+    const parts = { ...this.#parts, versions, committed, jobFailed, timerFailed, warn, scope: this.#scope };
     const tasks = new LeaderTasks(parts, node);
     this.#tasks = tasks;
     if (this.#closing.signal.aborted) tasks.stopTicks();
@@ -331,12 +317,11 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       );
   }
 
-  /** Stops answering. Clients connect to another node. */
+  /** Stops answering. */
   #fail(error: SynodError): void {
     if (this.#ending.signal.aborted) return;
     this.#end(error);
     this.#failed.reject(error);
-    this.#server?.close();
   }
 
   #end(error: SynodError): void {

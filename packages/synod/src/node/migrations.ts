@@ -42,6 +42,14 @@ export class Migrations {
     this.#token = token;
   }
 
+  /** Whether this node is about to migrate the state, or is doing so. */
+  get isDue(): boolean {
+    const { committed, version, versions } = this.#state;
+    if (version === versions.newest.version || !this.#node.isLeader) return false;
+    const { migration } = committed.root;
+    return (migration === undefined || migration.token === this.#token) && this.#nextVersion() !== undefined;
+  }
+
   /** Runs until the newest version is active or the node has ended. Never rejects. */
   async run(leading: () => LeaderTasks | undefined): Promise<void> {
     const { id, ended, members, platform } = this.#node;
@@ -58,6 +66,8 @@ export class Migrations {
   async #migrate(tasks: LeaderTasks): Promise<void> {
     const { committed } = this.#state;
     const isOwn = () => committed.root.migration?.token === this.#token;
+    // Other leaders tell by the session whether the process of an attempt has ended.
+    if (committed.root.nodes.get(this.#node.id)?.token !== this.#token) return;
     if (!isOwn() && this.#nextVersion() === undefined) return;
     await this.#node.barrier();
     if (!isOwn() && !this.#mayBegin(tasks.stamp().nowMs)) return;
@@ -115,9 +125,10 @@ export class Migrations {
   /** Returns the newest version that all members have, if the state should be migrated to it now. */
   #nextVersion(): number | undefined {
     const { committed, versions } = this.#state;
+    const others = this.#members().filter((id) => id !== this.#node.id);
     const version = Math.min(
       versions.newest.version,
-      ...this.#members().map((id) => committed.root.nodes.get(id)?.version ?? 0),
+      ...others.map((id) => committed.root.nodes.get(id)?.version ?? 0),
     );
     return version > this.#state.version && this.#node.platform.clock.now() >= this.#againMs
       ? version

@@ -42,7 +42,7 @@ export class Monitoring extends NodeObserver {
 
   /** Counts an error that a caller gets. What a handler throws is an answer, unless it is a sign of a bug. */
   failed(what: string, error: unknown, waitedMs = 0): void {
-    if (isBug(error) && !isSynodError(error)) this.count('VIEW_FAILED', `${what}: ${error}`);
+    if (isBug(error) && !isSynodError(error)) this.count('QUERY_FAILED', `${what}: ${error}`);
     if (!isSynodError(error) || /^(CLOSED|INVALID_INPUT)$/.test(error.code)) return;
     const { code, message, cause } = error;
     if (code === 'COMMAND_FAILED' && !isBug(cause)) return;
@@ -52,8 +52,8 @@ export class Monitoring extends NodeObserver {
   }
 
   /** Counts a failure for the diagnosis. */
-  count(code: string, message: string, address?: string): void {
-    this.traffic.refusal(code, address, () => message);
+  count(code: string, message: string): void {
+    this.traffic.refusal(code, undefined, () => message);
   }
 
   /** @param indexOf - Returns the log index of the call once it is applied. */

@@ -59,14 +59,15 @@ export interface Node<State, Commands> extends ApplicationNode {
   readonly commands: Calls<Commands>;
 
   /**
-   * Reads from the state. The answer is linearizable, on every node.
+   * Reads from the state. The answer is linearizable, on every node. During a rolling upgrade, the state has the form of
+   * {@link Node.version}, and a query that throws a `TypeError` on the old form waits for the new one.
    *
    * @param select - Returns what to read, as plain data. Must be synchronous and must not change the state.
    * @returns A copy of what `select` returns.
    *
    * @example
    * ```ts
-   * const names = await node.read((state) => Object.keys(state.held));
+   * const names = await node.read((state) => [...state.held.keys()]);
    * ```
    */
   read<Value>(select: (state: State) => Value, options?: ReadOptions): Promise<Value>;
@@ -82,7 +83,7 @@ export interface Node<State, Commands> extends ApplicationNode {
    *
    * @example
    * ```ts
-   * for await (const owner of node.watch((state) => state.held['db']?.owner)) console.log(owner);
+   * for await (const owner of node.watch((state) => state.held.get('db')?.owner)) console.log(owner);
    * ```
    */
   watch<Value>(select: (state: State) => Value, options?: WatchOptions): AsyncGenerator<Value, undefined>;

@@ -14,7 +14,7 @@ import { CallTimeoutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { errorOf, type Outcome } from '../machine/outcome.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/requests.js';
-import { type Notice, outcomeOf, readOutcomes, type SessionData } from '../machine/sessions.js';
+import { type Notice, readOutcomes, type SessionData } from '../machine/sessions.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Monitoring } from './monitoring.js';
 
@@ -115,7 +115,7 @@ export class OpenCalls {
    */
   call(command: Command, timeoutMs: number, signal?: AbortSignal, onApplied?: () => void): Promise<unknown> {
     const number = ++this.#last;
-    const { name, input, key, client } = command;
+    const { name, input, key } = command;
     if (input instanceof Promise)
       input
         .then((valid) => this.#admit(number, valid))
@@ -129,7 +129,6 @@ export class OpenCalls {
         name,
         input,
         key,
-        client,
         bytes: 0,
         timeoutMs,
         endMs: startMs + timeoutMs,
@@ -169,7 +168,6 @@ export class OpenCalls {
     }
     if (session !== this.#session) return;
     if (type === 'stored') readOutcomes(data, session, notice[2], this.#answered);
-    else if (type === 'answered') this.#answered(notice[2], outcomeOf(data, notice[3]));
     else if (type === 'early') this.#isStalled ||= this.#calls.size > 0;
     else if (type === 'replaced') {
       this.#session = undefined;
@@ -283,8 +281,7 @@ export class OpenCalls {
     let after = first.number - 1;
     while (after >= this.#lowest && !this.#calls.has(after)) after--;
     if (after < this.#lowest) after = 0;
-    const isResent = calls.some(({ batch, client }) => batch !== undefined || client?.isResent);
-    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, isResent, calls });
+    const request = encodeRequest({ type: 'calls', session, lowest: this.#lowest, after, calls });
     for (const call of calls) {
       call.attempts++;
       call.batch = calls;

@@ -11,45 +11,34 @@ import {
   warnOfLowMemory,
 } from '@synod/node/internal';
 import type { ApplicationOptions } from '@synod/node/system';
-import type { ServeOptions } from '../clients/client-server.js';
 import { type Machine, parseMachine } from '../machine/machine.js';
 import { copyPlain } from '../state/plain-data.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
 
 /** Options of {@link open}. */
-export interface OpenOptions<State, Commands, Views = unknown> extends ApplicationOptions {
+export interface OpenOptions<State, Commands> extends ApplicationOptions {
   /** The state machine. The handlers of the leader decide. */
-  readonly machine: Machine<State, Commands, Views>;
-  /**
-   * Offers commands and views to web pages and other clients, which use `connect` from `synod/client`. Default: none.
-   */
-  readonly serve?: ServeOptions<Commands, Views>;
-  /** Maximum number of connections to `serve`. Keep it below the limit on open files: the log needs some too. Default 1000. */
-  readonly connectionsMax?: number;
+  readonly machine: Machine<State, Commands>;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
   readonly monitoring?: MonitoringOptions;
 }
 
 /** Checks the options, opens the data directory and starts the node. */
-export async function openMachine<State, Commands, Views>(
-  options: OpenOptions<State, Commands, Views>,
+export async function openMachine<State, Commands>(
+  options: OpenOptions<State, Commands>,
   signal: AbortSignal,
 ): Promise<Node<State, Commands>> {
-  const others = ['machine', ...applicationOptionNames, 'serve', 'connectionsMax'];
+  const others = ['machine', ...applicationOptionNames];
   const settings = parseSettings(options, 'node', { program: 'library', others });
-  const { machine, serve, id, monitoring } = options;
-  const given = { connectionsMax: options.connectionsMax };
-  const { connectionsMax } = parseSettings(given, 'store', { program: 'library' });
+  const { machine, id, monitoring } = options;
   const { backupDirectory, backupIntervalMs, backupsKept } = options;
-  checkEffects({ ...given, backupDirectory, backupIntervalMs, backupsKept, clientListen: serve });
+  checkEffects({ backupDirectory, backupIntervalMs, backupsKept });
   copyPlain(parseMachine(machine).initial, 'initial');
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' }, signal);
   let node: MachineNode<State, Commands>;
   try {
     node = new MachineNode({ machine, monitoring, timeOfDay: Date.now, node: prepared });
-    // First, because a node that joins changes its cluster.
-    if (serve !== undefined) await node.serve(serve, connectionsMax);
   } catch (error) {
     await closePlatform(prepared.platform).catch(() => undefined);
     throw error;

@@ -1,16 +1,18 @@
 /** Evaluates the requests that reach the leader in their order, and keeps several of the resulting entries in flight. */
+import type { AsyncResource } from 'node:async_hooks';
 import { isSynodError, type LogIndex, StorageFullError, SynodError } from '@synod/core';
 import { type Deferred, deferred, describeThrown } from '@synod/core/toolkit';
 import { type ClusterNode, NotLeaderError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { sleep } from '@synod/node/internal/tasks';
 import { type Evaluation, Evaluator, type EvaluatorParts } from '../machine/evaluator.js';
-import { sliceMs } from '../machine/handler-guard.js';
 import { type Entry, encodeEntry } from '../machine/log-format.js';
 import type { Outcome } from '../machine/outcome.js';
 import type { Request, Stamp } from '../machine/requests.js';
 
 /** What a proposer works with. */
 export interface ProposerParts extends EvaluatorParts {
+  /** The asynchronous context for handlers. The current one belongs to an arbitrary caller. */
+  readonly scope?: AsyncResource;
   /** Returns the time for a request. */
   stamp(): Stamp;
   /** Called before the first request of a view, and when its timers may have changed. */
@@ -42,8 +44,13 @@ const overheadBytes = 1024;
 /** Time limit of an entry that is one of several parts, and the pause before a view is replaced. In milliseconds. */
 const partTimeoutMs = 60_000;
 const pauseMs = 10;
+/** Time after which the leader lets other work run between two handlers, in milliseconds. */
+const sliceMs = 20;
+/** Shortest time for which a handler is reported as slow, so that a busy machine causes no warnings. In milliseconds. */
+const slowMsMin = 500;
 
-const notReady = (message: string) => new SynodError({ code: 'NOT_READY', message, retryable: true });
+/** Returns the error for a request that its node repeats. */
+export const notReady = (message: string) => new SynodError({ code: 'NOT_READY', message, retryable: true });
 const outdated = notReady('the leader has evaluated the call on an outdated state');
 const migrating = notReady('the state is being migrated');
 
@@ -59,6 +66,8 @@ export class Proposer {
   #inFlightBytes = 0;
   /** Time spent on evaluations since other work could run last, in milliseconds. */
   #busyMs = 0;
+  /** Whether the next evaluation waits until no entry is in flight. */
+  #mustCommit = false;
 
   constructor(node: ClusterNode<unknown>, parts: ProposerParts) {
     this.#node = node;
@@ -111,7 +120,6 @@ export class Proposer {
       if (pauses) await sleep(clock, pauseMs);
       while (this.#inFlightBytes > 0) await sleep(clock, pauseMs);
       await this.#node.read(() => undefined);
-      if (this.#isLeading) await this.#parts.guard?.lead(() => this.#advance());
       if (!this.#isLeading) throw this.#notLeader();
       this.#view = new Evaluator(this.#parts, random.uint48());
       this.#isOpening = false;
@@ -129,11 +137,9 @@ export class Proposer {
     try {
       while (this.#jobs[0] && this.#view && this.#inFlightBytes < inFlightBytesMax) {
         const job = this.#jobs[0];
-        const isAnnouncing = this.#parts.guard?.isReady === false;
-        // The entries of one request should share a write to the disk.
-        if (isAnnouncing && !job.isComplete) break;
         const entry = job.entries.shift();
         if (entry !== undefined) this.#propose(this.#view, job, entry);
+        else if (this.#mustCommit && this.#inFlightBytes > 0) break;
         else if (this.#busyMs < sliceMs) this.#evaluate(this.#view, job);
         else break;
       }
@@ -153,13 +159,27 @@ export class Proposer {
     if (job.stamp.nowMs < view.frozenUntilMs && request.type !== 'migration')
       return fail(this.#take(job), migrating);
     const startMs = clock.now();
-    Object.assign(job, view.evaluate(request, job.stamp));
-    this.#busyMs += clock.now() - startMs;
+    const { stamp } = job;
+    const evaluate = () => view.evaluate(request, stamp, () => clock.now() - startMs < sliceMs);
+    const evaluation = this.#parts.scope?.runInAsyncScope(evaluate) ?? evaluate();
+    const tookMs = clock.now() - startMs;
+    Object.assign(job, evaluation);
+    this.#mustCommit = evaluation.mustCommit === true;
+    this.#warnIfSlow(evaluation.lastHandler, tookMs);
+    this.#busyMs += tookMs;
     if (this.#busyMs < sliceMs) return;
     defer(() => {
       this.#busyMs = 0;
       this.#advance();
     });
+  }
+
+  #warnIfSlow(handler: string | undefined, tookMs: number): void {
+    const { electionTimeoutMs } = this.#node.settings;
+    if (handler === undefined || tookMs < Math.max(slowMsMin, 0.75 * electionTimeoutMs)) return;
+    this.#parts.warn?.(
+      `${handler} has blocked the leader for ${Math.round(tookMs)} ms, and electionTimeoutMs is ${electionTimeoutMs}: split its work, or raise electionTimeoutMs`,
+    );
   }
 
   #propose(view: Evaluator, job: Job, entry: Entry): void {

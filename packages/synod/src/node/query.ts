@@ -13,27 +13,10 @@ export interface Selected {
   readonly bytes: Uint8Array;
 }
 
-/** Limits the processor time of one or more watches. */
-export interface Pace {
-  /** Time before which their queries should not run again. */
-  readyMs: number;
-}
-
-/** What a watch shares with the one who runs it. */
-export interface Progress {
-  /** The pace of queries that are quick, and that of the others, which therefore cannot delay them. */
-  readonly paces: { readonly quick: Pace; readonly slow: Pace };
-  /** Time since which the last value may be outdated; `undefined` while it is up to date. */
-  behindMs: number | undefined;
-}
-
 /** A query that has run for one millisecond pauses for this many, so that it takes at most a fifth of the time. */
 const pauseFactor = 4;
 /** Pauses begin when they add up to this many milliseconds, so that a cheap query reports each change at once. */
 const burstMs = 20;
-
-/** Memory for each container that a query has read, in bytes. */
-const containerBytes = 128;
 
 /** A function of the state, with its latest result. */
 export class Query {
@@ -44,12 +27,10 @@ export class Query {
   readonly reads = new Map<Container, Set<Key> | 'all'>();
   /** Duration of the last run, in milliseconds. */
   costMs = 0;
-  /** Approximate memory for the result of the last run, its encoding and what it has read, in bytes. */
-  bytes = 0;
-  /** Number of watches that use the query. */
-  watches = 0;
-  /** Functions that are called when the result is outdated. */
-  readonly waiters = new Set<() => void>();
+  /** Time before which it should not run again. */
+  readyMs = 0;
+  /** Called when the result is outdated. */
+  wake: (() => void) | undefined;
 
   constructor(select: (state: never) => unknown) {
     this.select = select;
@@ -73,18 +54,17 @@ export class Queries {
     state.committed.tree.onChange = (container, key) => this.#changed(container, key);
   }
 
-  /** Returns the result of a query for the present state. If the query has to run, its pause is added to `pace`. */
-  run(query: Query, pace: Pace): Selected {
+  /** Returns the result of a query for the present state. If the query has to run, its pause grows. */
+  run(query: Query): Selected {
     if (query.selected !== undefined) return query.selected;
     const startMs = this.#clock.now();
     const value = this.#state.read(query.select, (container, key) => this.#read(query, container, key));
     query.selected = { value, bytes: encode(value) };
-    query.bytes = 2 * query.selected.bytes.length + containerBytes * query.reads.size;
     this.#current.add(query);
     const nowMs = this.#clock.now();
     // The shorter of two runs counts, so that a garbage collection does not delay the next value.
-    pace.readyMs =
-      Math.max(pace.readyMs, nowMs - burstMs) + pauseFactor * Math.min(nowMs - startMs, query.costMs);
+    query.readyMs =
+      Math.max(query.readyMs, nowMs - burstMs) + pauseFactor * Math.min(nowMs - startMs, query.costMs);
     query.costMs = nowMs - startMs;
     return query.selected;
   }
@@ -95,7 +75,7 @@ export class Queries {
     query.reads.clear();
     this.#current.delete(query);
     this.#untracked.delete(query);
-    for (const wake of query.waiters) wake();
+    query.wake?.();
   }
 
   /** Discards the result of a query after the next entry of the log. */

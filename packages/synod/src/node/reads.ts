@@ -1,6 +1,6 @@
 /** Reads, watches and event streams of one node. */
 import { AsyncResource } from 'node:async_hooks';
-import { type Clock, type Defer, isSynodError, SynodError } from '@synod/core';
+import { type Clock, type Defer, isSynodError } from '@synod/core';
 import { deferred, onAbort, parseFunction, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { ClosedError, type ClusterNode, type Platform } from '@synod/node';
 import { StaleError } from '../errors.js';
@@ -15,15 +15,14 @@ import {
 } from '../options.js';
 import type { Monitoring } from './monitoring.js';
 import type { EventOptions, ReadOptions, WatchOptions } from './node.js';
-import { type Progress, Queries, Query, type Selected } from './query.js';
+import { notReady } from './proposer.js';
+import { Queries, Query, type Selected } from './query.js';
 
 /**
  * A watch checks this many times per `staleMs` that the state is fresh. The state can be two such periods old when a
  * check begins, and the rest of `staleMs` is the time limit of the check.
  */
 const checksPerStaleMs = 10;
-/** Duration up to which a query counts as quick, in milliseconds. */
-const quickMs = 5;
 
 /** Implements `Node.read`, `Node.watch` and `Node.events`. */
 export class Reads {
@@ -31,10 +30,9 @@ export class Reads {
   readonly #monitoring: Monitoring;
   readonly #state: MachineState;
   readonly #running: () => ClusterNode<unknown>;
+  readonly #isMigrating: () => boolean;
   readonly #clock: Clock;
   readonly #defer: Defer;
-  /** The queries of the views that clients watch. Clients with the same view and input share one. */
-  readonly #views = new Map<string, Query>();
   /** Ends all watches. They throw its reason, unless the node was only closed. */
   readonly #ended: AbortSignal;
 
@@ -42,6 +40,7 @@ export class Reads {
   constructor(
     state: MachineState,
     running: () => ClusterNode<unknown>,
+    isMigrating: () => boolean,
     ended: AbortSignal,
     monitoring: Monitoring,
     { clock, defer }: Platform,
@@ -50,14 +49,10 @@ export class Reads {
     this.#monitoring = monitoring;
     this.#state = state;
     this.#running = running;
+    this.#isMigrating = isMigrating;
     this.#clock = clock;
     this.#defer = defer;
     this.queries = new Queries(state, clock);
-  }
-
-  /** The epoch of the local state. */
-  get epoch(): number {
-    return this.#state.committed.root.epoch ?? 0;
   }
 
   async read<Value>(select: (state: never) => Value, options: ReadOptions = {}): Promise<Value> {
@@ -75,7 +70,7 @@ export class Reads {
     const query = new Query(parseFunction(select, 'the query'));
     // The body of the consumer's loop may change a variable that its query uses.
     const yielding = () => this.queries.outdateSoon(query);
-    const values = this.#watch(query, parseWatchOptions(options), ownProgress(), yielding);
+    const values = this.#watch(query, parseWatchOptions(options), yielding);
     return values as AsyncGenerator<Value, undefined>;
   }
 
@@ -88,43 +83,14 @@ export class Reads {
     return events as AsyncGenerator<LoggedEvent<Event>, undefined>;
   }
 
-  /**
-   * Watches a view for a client, which checks by itself that this node is up to date.
-   *
-   * @param id - Identifies the view and its input.
-   * @param progress - Its paces are shared by all watches of the client.
-   * @returns Each value, with the approximate memory that its query holds, in bytes.
-   */
-  async *watchView(
-    id: string,
-    select: (state: never) => unknown,
-    progress: Progress,
-    signal: AbortSignal,
-  ): AsyncGenerator<{ readonly value: unknown; readonly bytes: number }, undefined> {
-    const query = this.#views.get(id) ?? new Query(select);
-    this.#views.set(id, query);
-    try {
-      for await (const value of this.#watch(query, { signal, staleMs: Number.POSITIVE_INFINITY }, progress))
-        yield { value, bytes: query.bytes };
-    } finally {
-      if (query.watches === 0) this.#views.delete(id);
-    }
-  }
-
-  /** Returns for how many milliseconds the last value of a watch may have been outdated. */
-  lagOf({ behindMs }: Progress): number {
-    return behindMs === undefined ? 0 : this.#clock.now() - behindMs;
-  }
-
   async *#events(
     select: (state: never) => unknown,
     first: EventCursor,
     settings: WatchSettings,
   ): AsyncGenerator<LoggedEvent<unknown>, undefined> {
     let cursor = first;
-    const query = new Query((state) => pageOf(select(state), cursor, this.epoch));
-    const progress = ownProgress();
-    for await (const page of this.#watch(query, settings, progress)) {
+    const query = new Query((state) => pageOf(select(state), cursor, this.#state.committed.root.epoch ?? 0));
+    for await (const page of this.#watch(query, settings)) {
       for (const logged of page as readonly LoggedEvent<unknown>[]) {
         if (settings.signal?.aborted === true) return;
         cursor = { from: logged.position + 1, epoch: logged.epoch };
@@ -132,20 +98,17 @@ export class Reads {
         yield logged;
       }
       // Each event is read only once, so a pause would save nothing.
-      progress.paces.quick.readyMs = 0;
+      query.readyMs = 0;
     }
   }
 
   async *#watch(
     query: Query,
     { signal, staleMs }: WatchSettings,
-    progress: Progress,
     yielding?: () => void,
   ): AsyncGenerator<unknown, undefined> {
-    const paceOf = () => progress.paces[query.costMs <= quickMs ? 'quick' : 'slow'];
-    const run = () => this.queries.run(query, paceOf());
+    const run = () => this.queries.run(query);
     let last: Uint8Array | undefined;
-    query.watches++;
     try {
       while (!this.#isOver(signal)) {
         const selected = await this.#check(run, last === undefined ? undefined : staleMs, signal);
@@ -154,21 +117,16 @@ export class Reads {
         const isNew =
           last === undefined || (selected.bytes !== last && Buffer.compare(selected.bytes, last) !== 0);
         last = selected.bytes;
-        progress.behindMs = undefined;
         if (isNew) {
           yielding?.();
           yield selected.value;
         }
         if (query.selected === selected) await this.#sleep(checkMs, signal, query);
-        progress.behindMs = this.#clock.now();
-        const pace = paceOf();
-        // Another watch with the same pace may have run meanwhile, which extends the pause.
-        do await this.#sleep(Math.min(checkMs, pace.readyMs), signal);
-        while (Math.min(checkMs, pace.readyMs) >= this.#clock.now() + 1 && !this.#isOver(signal));
+        await this.#sleep(Math.min(checkMs, query.readyMs), signal);
       }
       if (!(this.#ended.reason instanceof ClosedError)) this.#ended.throwIfAborted();
     } finally {
-      if (--query.watches === 0) this.queries.outdate(query);
+      this.queries.outdate(query);
     }
   }
 
@@ -210,12 +168,11 @@ export class Reads {
       : undefined;
     const ignoreSignal = onAbort(signal, wake);
     const ignoreEnd = onAbort(this.#ended, wake);
-    query?.waiters.add(wake);
+    if (query !== undefined) query.wake = wake;
     await promise;
     stop?.();
     ignoreSignal();
     ignoreEnd();
-    query?.waiters.delete(wake);
   }
 
   /**
@@ -231,19 +188,7 @@ export class Reads {
     const node = this.#running();
     // The node answers the reads of many callers in the asynchronous context of one of them.
     const scope = new AsyncResource('synod');
-    const run = () => scope.runInAsyncScope(answer);
-    const answer = () => {
-      let message: string | undefined;
-      try {
-        message = this.#state.prepareRead(node);
-        const value = message ?? query();
-        if (message === undefined) return () => value as Value;
-      } catch (error) {
-        this.#monitoring.failed('a read or watch', error);
-        return () => Promise.reject(error);
-      }
-      throw new SynodError({ code: 'NOT_READY', message, retryable: true });
-    };
+    const run = () => scope.runInAsyncScope(() => this.#answer(query));
     const attempt = async (leftMs: number) =>
       staleMs === 0
         ? await node.read(run, { timeoutMs: leftMs, signal })
@@ -258,10 +203,24 @@ export class Reads {
     if (staleMs === 0) this.#monitoring.answered('read', this.#clock.now() - startMs);
     return outcome;
   }
-}
 
-/** Returns the progress of a watch that shares its pace with no other. */
-function ownProgress(): Progress {
-  const pace = { readyMs: 0 };
-  return { paces: { quick: pace, slow: pace }, behindMs: undefined };
+  /** @throws SynodError `NOT_READY` if the read must be repeated. */
+  #answer<Value>(query: () => Value): () => Value | Promise<never> {
+    const { version } = this.#state.committed.root;
+    const newest = this.#state.versions.newest.version;
+    if (version === 0) throw notReady('the initial state is not written yet');
+    if (this.#isMigrating()) throw notReady('the state is being migrated');
+    try {
+      const value = query();
+      return () => value;
+    } catch (error) {
+      // The types of this node's queries are those of its newest version.
+      if (version < newest && error instanceof TypeError)
+        throw notReady(
+          `the query fails on the state of version ${version} (${error.message}): start all members with version ${newest}, or let the query check node.version`,
+        );
+      this.#monitoring.failed('a read or watch', error);
+      return () => Promise.reject(error);
+    }
+  }
 }

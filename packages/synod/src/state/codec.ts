@@ -9,11 +9,11 @@ const options = {
   // Otherwise an object with the keys "constructor" and "toJSON" cannot be encoded.
   useToJSON: false,
 };
-let packr = new Packr(options);
+const packr = new Packr(options);
 
 /**
  * Escape prefix for strings that begin with a byte order mark or with the prefix itself. Without its optional native
- * module, msgpackr drops the mark at the start of a long text, so without escaping, nodes and browsers would decode
+ * module, msgpackr drops the mark at the start of a long text, so without escaping, nodes could decode
  * different values.
  */
 const prefix = '_\uFEFF';
@@ -22,11 +22,6 @@ const prefix = '_\uFEFF';
 export function encode(value: unknown): Uint8Array {
   const bytes = packr.pack(value);
   return hasMark(bytes) ? packr.pack(mapTexts(value, escapeMark)) : bytes;
-}
-
-/** Must be called if {@link encode} may have been interrupted. Later results would refer to its object shapes. */
-export function resetEncoder(): void {
-  packr = new Packr(options);
 }
 
 /** Decodes the result of {@link encode}. Throws a DecodeError if the bytes are damaged. */

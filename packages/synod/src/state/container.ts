@@ -40,6 +40,13 @@ export function keysOf(container: Keyed): Iterable<Key> {
   return isRecord(container) ? Object.keys(container) : container.keys();
 }
 
+/** Returns `false` for an integer key of an object: such keys are always listed in ascending order. */
+export function isOrdered(container: Keyed, name: Key): boolean {
+  // Most keys do not begin with a digit, and are decided at once.
+  if (typeof name !== 'string' || !(name.charCodeAt(0) >= 48 && name.charCodeAt(0) <= 57)) return true;
+  return !isRecord(container) || String(Number(name) >>> 0) !== name || name === '4294967295';
+}
+
 /** Returns whether a key exists. */
 export function hasKey(container: Keyed, key: Key): boolean {
   return isRecord(container) ? Object.hasOwn(container, key as string) : container.has(key);

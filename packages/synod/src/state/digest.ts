@@ -14,7 +14,7 @@ import {
   type Container,
   hasKey,
   isContainer,
-  isRecord,
+  isOrdered,
   type Key,
   type Keyed,
   keysOf,
@@ -192,13 +192,6 @@ function update(summary: Summary, sum: number): void {
   if (parent.first === undefined) return update(parent, parent.sum + term(key, summary.sum) - term(key, old));
   const change = modulo(coefficient(summary.sum) - coefficient(old));
   update(parent, modulo((parent.sum >>> 0) + times(change, power(key - parent.first))));
-}
-
-/** Returns `false` for an integer key of an object: such keys are always listed in ascending order. */
-function isOrdered(container: Keyed, name: Key): boolean {
-  // Most keys do not begin with a digit, and are decided at once.
-  if (typeof name !== 'string' || !(name.charCodeAt(0) >= 48 && name.charCodeAt(0) <= 57)) return true;
-  return !isRecord(container) || String(Number(name) >>> 0) !== name || name === '4294967295';
 }
 
 /** A key in a circular list. */

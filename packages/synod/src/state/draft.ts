@@ -3,7 +3,6 @@
  * handler's changes without applying them.
  */
 import { SynodError } from '@synod/core';
-import { noticeText, readOnly } from './built-ins.js';
 import { type Container, isContainer, type Key } from './container.js';
 import { type CopyListener, isSameValue } from './plain-data.js';
 import type { Change } from './state-tree.js';
@@ -25,6 +24,8 @@ export interface DraftOwner extends CopyListener {
   viewNew(value: unknown): unknown;
   /** Prepares a value that a handler stores, and returns what to store. */
   receive(value: unknown): unknown;
+  /** Returns the draft of a container, if the handler has seen that container. */
+  find(container: unknown): Draft | undefined;
   /** Must be called at each read. Without a key, the read depends on the whole container. Throws after the end. */
   checkReadable(container: Container, key?: Key): void;
   /** Throws if the state cannot be changed. */
@@ -42,6 +43,17 @@ export class StateAccessError extends SynodError {
 /** Key under which a proxy returns its draft. */
 export const draftKey = Symbol('draft');
 
+/** Returns the draft behind a proxy; `undefined` for other values. */
+export function draftOf(value: unknown): Draft | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  return (value as { readonly [draftKey]?: Draft })[draftKey];
+}
+
+/** Returns a property that the proxies of a type inherit. `__proto__` is missing, so that it is refused as a key. */
+export function inherited(prototype: object, name: string | symbol): unknown {
+  return name === '__proto__' ? undefined : Reflect.get(prototype, name);
+}
+
 /** A container with the changes of one handler. */
 export abstract class Draft<Base extends Container = Container> implements Place {
   abstract readonly proxy: object;
@@ -49,6 +61,8 @@ export abstract class Draft<Base extends Container = Container> implements Place
   declare readonly container: Base;
   declare parent: Place | undefined;
   declare key: Key;
+  /** Whether the new content of its array contains it already. Any further occurrence is a copy. */
+  declare isReused: boolean;
   /** The content of the container in the working view. */
   declare readonly base: Base;
   /**
@@ -64,6 +78,7 @@ export abstract class Draft<Base extends Container = Container> implements Place
     this.container = container;
     this.parent = undefined;
     this.key = undefined;
+    this.isReused = false;
     this.base = base;
     this.owner = owner;
     this.depth = depth;
@@ -89,7 +104,7 @@ export abstract class Draft<Base extends Container = Container> implements Place
 
   /** Returns what a handler sees in place of a value of the base. */
   protected view(value: unknown, key: Key, position = key): unknown {
-    if (typeof value !== 'object' || value === null) return noticeText(value);
+    if (typeof value !== 'object' || value === null) return value;
     if (this.depth === undefined) return this.owner.viewNew(value);
     if (isContainer(value)) return this.owner.view(value, this.depth + 1, this, position);
     const copy =
@@ -99,6 +114,28 @@ export abstract class Draft<Base extends Container = Container> implements Place
     return copy;
   }
 
+  /**
+   * Tries to store a value by editing the container that it replaces. After `list = list.filter(…)` or
+   * `byId = { ...byId, added }`, the unchanged records then need not be copied, compared and hashed.
+   *
+   * @returns Whether the old container stays, and gets the content of the value when its draft is settled.
+   */
+  protected storeInPlace(old: unknown, value: unknown): boolean {
+    if (!isContainer(old) || !isContainer(value)) return false;
+    const draft = this.owner.find(old);
+    if (draft === undefined) return false;
+    if (draftOf(value) !== undefined) return value === draft.proxy;
+    return Object.getPrototypeOf(value) === Object.getPrototypeOf(old) && draft.replaceContent(value);
+  }
+
+  /**
+   * Makes {@link Draft.settle} return the changes that lead to the content of a new container of the same type. The proxy
+   * keeps its content, because the handler may have stored it elsewhere.
+   *
+   * @returns `false` if the two have too little in common.
+   */
+  protected abstract replaceContent(value: Container): boolean;
+
   /** Returns the handler's copy of a date or byte array, if the handler has changed it in place. */
   protected changedCopy(original: unknown): object | undefined {
     const copy = this.copies?.get(original)?.copy;
@@ -106,15 +143,11 @@ export abstract class Draft<Base extends Container = Container> implements Place
   }
 }
 
-/** Turns a function of a draft into a method of its proxy. Nothing that is reached from the method can be changed. */
+/** Turns a function of a draft into a method of its proxy. */
 export function draftMethod<Type extends Draft>(run: (draft: Type, args: never[]) => unknown): unknown {
-  // Unlike a function, a method has no `prototype`.
-  const { method } = {
-    method(this: { readonly [draftKey]: Type }, ...args: never[]) {
-      return run(this[draftKey], args);
-    },
+  return function (this: { readonly [draftKey]: Type }, ...args: never[]) {
+    return run(this[draftKey], args);
   };
-  return Object.freeze(Object.setPrototypeOf(method, readOnly(Function.prototype) as object));
 }
 
 /** Returns a container with the keys and values that a proxy currently shows. */

@@ -1,8 +1,18 @@
 /** Drafts of objects, maps and sets: the proxies through which a handler reads and changes them. */
-import { noticeText, readOnly } from './built-ins.js';
-import { deleteKey, hasKey, type Key, type Keyed, setKey, valueAt } from './container.js';
-import { Draft, draftKey, draftMethod, proxyTarget, shallowCopy } from './draft.js';
-import { checkKey, checkName, copyPlain, copyScalar } from './plain-data.js';
+import {
+  deleteKey,
+  hasKey,
+  isContainer,
+  isOrdered,
+  isRecord,
+  type Key,
+  type Keyed,
+  keysOf,
+  setKey,
+  valueAt,
+} from './container.js';
+import { Draft, draftKey, draftMethod, draftOf, inherited, proxyTarget, shallowCopy } from './draft.js';
+import { checkKey, checkName, copyPlain, copyScalar, isSameValue } from './plain-data.js';
 import type { Change } from './state-tree.js';
 import { Overlay } from './working-tree.js';
 
@@ -12,10 +22,17 @@ import { Overlay } from './working-tree.js';
  */
 const contentKey = Symbol('content');
 const targets = { object: proxyTarget({}), map: proxyTarget(new Map()), set: proxyTarget(new Set()) };
+/** Number of changed keys up to which a container is edited in place, even if fewer of its members stay. */
+const fewChangesMax = 16;
 
-/** An object, map or set as a handler sees it, with the changes that are not applied yet. */
+/**
+ * An object, map or set as a handler sees it, with the changes that are not applied yet. One that the handler has stored
+ * itself has no `depth`, and is changed directly.
+ */
 abstract class KeyedDraft extends Draft<Keyed> {
   #overlay: Overlay | undefined;
+  /** The changes that lead to the container that the handler has stored in place of this one. */
+  #content: Overlay | undefined;
   isCleared = false;
 
   /** Number of keys of a map or set. */
@@ -58,7 +75,7 @@ abstract class KeyedDraft extends Draft<Keyed> {
    */
   *keys(): Generator<Key, undefined> {
     this.owner.checkReadable(this.base);
-    for (const key of this.#changed().keys()) yield noticeText(key);
+    yield* this.#changed().keys();
   }
 
   settle(): readonly Change[] | undefined {
@@ -66,10 +83,46 @@ abstract class KeyedDraft extends Draft<Keyed> {
       const copy = this.changedCopy(original);
       if (copy !== undefined && !this.#overlay?.pending(key)) this.write(key, copy);
     });
-    const changes = this.#overlay?.changes();
-    if (changes)
-      for (const each of changes) each.value = copyPlain(each.value, 'the state', this.depth, this.owner);
+    const overlay = this.#content ?? this.#overlay;
+    if (overlay === undefined) return undefined;
+    const changes: Change[] = [];
+    for (const change of overlay.changes()) {
+      const { key, value } = change;
+      const mayStay = isContainer(value) && overlay.pending(key)?.appended === undefined;
+      if (mayStay && this.storeInPlace(valueAt(this.base, key), value)) continue;
+      change.value = copyPlain(value, 'the state', this.depth, this.owner);
+      changes.push(change);
+    }
     return changes;
+  }
+
+  protected replaceContent(keyed: Keyed): boolean {
+    const { base, container } = this;
+    const keys = [...keysOf(keyed)];
+    const isStoredAsItIs = (key: Key) => key === (isRecord(keyed) ? checkName(String(key)) : checkKey(key));
+    if (keys.length === 0 || !keys.every(isStoredAsItIs)) return false;
+    const content = new Overlay(base);
+    const ordered = keys.filter((key) => isOrdered(container, key));
+    let position = 0;
+    let changed = 0;
+    for (const key of keysOf(base)) {
+      if (hasKey(keyed, key)) {
+        // An edit can add keys only at the end.
+        if (isOrdered(container, key) && key !== ordered[position++]) return false;
+      } else {
+        if (++changed > keys.length + fewChangesMax) return false;
+        content.add({ type: 'delete', container, key, value: undefined });
+      }
+    }
+    for (const key of keys) {
+      const value = valueAt(keyed, key);
+      if (hasKey(base, key) && isSameValue(valueAt(base, key), draftOf(value)?.container ?? value)) continue;
+      if (++changed > keys.length / 2 + fewChangesMax) return false;
+      content.add({ type: 'set', container, key, value });
+    }
+    this.#content = content;
+    this.isCleared = false;
+    return true;
   }
 
   #changed(): Overlay {
@@ -83,13 +136,14 @@ abstract class KeyedDraft extends Draft<Keyed> {
   }
 }
 
-/** Draft of an object. Its proxy has no inherited properties, so every name can be a key. */
+/** Draft of an object. */
 export class ObjectDraft extends KeyedDraft implements ProxyHandler<object> {
   readonly proxy: object = new Proxy(targets.object, this);
 
   get(_target: object, name: string | symbol): unknown {
-    if (typeof name === 'string') return this.read(name);
-    return name === draftKey ? this : undefined;
+    if (typeof name === 'symbol') return name === draftKey ? this : undefined;
+    const value = this.read(name);
+    return value !== undefined || this.contains(name) ? value : inherited(Object.prototype, name);
   }
 
   set(_target: object, name: string | symbol, value: unknown): boolean {
@@ -98,7 +152,9 @@ export class ObjectDraft extends KeyedDraft implements ProxyHandler<object> {
   }
 
   has(_target: object, name: string | symbol): boolean {
-    return typeof name === 'string' && this.contains(name);
+    return (
+      typeof name === 'string' && (this.contains(name) || inherited(Object.prototype, name) !== undefined)
+    );
   }
 
   deleteProperty(_target: object, name: string | symbol): boolean {
@@ -111,7 +167,7 @@ export class ObjectDraft extends KeyedDraft implements ProxyHandler<object> {
   }
 
   getOwnPropertyDescriptor(target: object, name: string | symbol): PropertyDescriptor | undefined {
-    if (!this.has(target, name)) return undefined;
+    if (typeof name === 'symbol' || !this.contains(name)) return undefined;
     return { value: this.get(target, name), writable: true, enumerable: true, configurable: true };
   }
 }
@@ -124,7 +180,7 @@ export class CollectionDraft extends KeyedDraft implements ProxyHandler<object> 
     if (name === draftKey) return this;
     if (name === 'size') return this.size;
     if (name === contentKey) return shallowCopy(this.proxy);
-    return (target === targets.map ? mapMethods : setMethods).get(name);
+    return (target === targets.map ? mapMethods : setMethods).get(name) ?? inherited(Object.prototype, name);
   }
 
   ownKeys(): symbol[] {
@@ -156,6 +212,14 @@ const methods: Readonly<Record<string, Method>> = {
   set(draft, [key, value]) {
     draft.write(checkKey(key), value);
     return draft.proxy;
+  },
+  getOrInsert(draft, [key, value]) {
+    if (!draft.contains(key)) draft.write(checkKey(key), value);
+    return draft.read(key);
+  },
+  getOrInsertComputed(draft, [key, compute]) {
+    if (!draft.contains(key)) draft.write(checkKey(key), Reflect.apply(compute as never, undefined, [key]));
+    return draft.read(key);
   },
   add(draft, [element]) {
     const key = checkKey(element);
@@ -189,7 +253,7 @@ function propertiesOf(native: object, iterator: string): ReadonlyMap<string | sy
     const builtIn = name === 'size' ? undefined : Reflect.get(native, name);
     const method = methods[name === Symbol.iterator ? iterator : String(name)];
     const onCopy: Method = (draft, args) => Reflect.apply(builtIn, shallowCopy(draft.proxy), args);
-    if (name === 'constructor' || typeof builtIn !== 'function') properties.set(name, readOnly(builtIn));
+    if (name === 'constructor' || typeof builtIn !== 'function') properties.set(name, builtIn);
     else if (method !== undefined) properties.set(name, draftMethod(method));
     // The other methods of a set, such as `union`, do not change it.
     else if (native === Set.prototype) properties.set(name, draftMethod(onCopy));

@@ -3,9 +3,8 @@
  * array, followed by a tail. Changes at the two ends only move the bounds of the range or change the tail. Any other
  * change of the length or order first moves the elements behind it into the tail.
  */
-import { readOnly } from './built-ins.js';
 import { startOf } from './container.js';
-import { Draft, draftKey, draftMethod, proxyTarget, StateAccessError } from './draft.js';
+import { Draft, draftKey, draftMethod, draftOf, inherited, proxyTarget, StateAccessError } from './draft.js';
 import { copyPlain } from './plain-data.js';
 import type { Change } from './state-tree.js';
 
@@ -38,6 +37,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
   #replaced: Map<number, unknown> | undefined;
   /** An array that the handler has stored is its own tail. */
   #tail: unknown[] = this.depth === undefined ? this.base : [];
+  /** The array that the handler has stored in place of this one. */
+  #content: readonly unknown[] | undefined;
 
   get length(): number {
     return this.#to - this.#from + this.#tail.length;
@@ -49,9 +50,8 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     if (name === 'length') return this.length;
     const position = positionOf(name);
     if (position !== undefined) return this.#viewAt(position);
-    if (name === '__proto__') return undefined;
     // The other array methods read and write through this proxy.
-    return fastMethods.get(name) ?? readOnly(Reflect.get(Array.prototype, name));
+    return fastMethods.get(name) ?? inherited(Array.prototype, name);
   }
 
   set(_target: object, name: string | symbol, value: unknown): boolean {
@@ -128,6 +128,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
 
   settle(): readonly Change[] | undefined {
     if (this.depth === undefined) return undefined;
+    if (this.#content !== undefined) return this.#changesTo(this.#content);
     const stored = (element: unknown) => {
       const value = element instanceof Inserted ? element.value : this.changedCopy(element);
       return value === undefined ? element : copyPlain(value, 'the state', this.depth, this.owner);
@@ -136,26 +137,49 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
         this.#replaced = (this.#replaced ?? new Map()).set(key, original);
     });
-    const base = this.base;
-    const tail = this.#tail.map(stored);
-    const start = this.#start;
     const changes: Change[] = [];
-    const splice = (position: number, count: number, value: readonly unknown[]) => {
-      if (count + value.length > 0)
-        changes.push({ type: 'splice', container: this.container, position, count, value });
-    };
-    for (const [slot, element] of this.#replaced ?? [])
-      if (slot >= this.#from && slot < this.#to) splice(slot - start, 1, [stored(element)]);
-    // The last elements may have been moved into the tail only because something before them has changed.
-    let end = base.length;
-    let kept = tail.length;
-    while (end > this.#to && kept > 0 && Object.is(base[end - 1], tail[kept - 1])) {
-      end = end - 1;
-      kept = kept - 1;
+    for (const [slot, element] of this.#replaced ?? []) {
+      if (slot < this.#from || slot >= this.#to) continue;
+      if (element instanceof Inserted && this.storeInPlace(this.base[slot], element.value)) continue;
+      this.#addSplice(changes, slot, slot + 1, [stored(element)]);
     }
-    splice(this.#to - start, end - this.#to, tail.slice(0, kept));
-    splice(0, this.#from - start, []);
+    this.#addSplice(changes, this.#to, this.base.length, this.#tail.map(stored));
+    this.#addSplice(changes, this.#start, this.#from, []);
     return changes;
+  }
+
+  protected replaceContent(list: unknown[]): boolean {
+    if (!list.some((element) => draftOf(element)?.parent === this)) return false;
+    this.#content = list;
+    return true;
+  }
+
+  #changesTo(content: readonly unknown[]): readonly Change[] {
+    const elements: unknown[] = [];
+    for (const element of content) {
+      const draft = draftOf(element);
+      if (draft?.parent === this && !draft.isReused) {
+        draft.isReused = true;
+        elements.push(draft.container);
+      } else elements.push(copyPlain(element, 'the state', this.depth, this.owner));
+    }
+    const changes: Change[] = [];
+    this.#addSplice(changes, this.#start, this.base.length, elements);
+    return changes;
+  }
+
+  /** Adds the change that replaces a range of slots. It leaves out the elements that stay the same at both ends. */
+  #addSplice(changes: Change[], from: number, to: number, elements: readonly unknown[]): void {
+    const { base, container } = this;
+    const sharedMax = Math.min(to - from, elements.length);
+    let head = 0;
+    let tail = 0;
+    while (tail < sharedMax && Object.is(base[to - 1 - tail], elements[elements.length - 1 - tail])) tail++;
+    while (head + tail < sharedMax && Object.is(base[from + head], elements[head])) head++;
+    const count = to - from - head - tail;
+    if (count === 0 && head + tail === elements.length) return;
+    const value = elements.slice(head, elements.length - tail);
+    changes.push({ type: 'splice', container, position: from + head - this.#start, count, value });
   }
 
   /** Returns the element to store for a value of the handler. */

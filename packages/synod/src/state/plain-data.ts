@@ -24,7 +24,7 @@ export interface CopyListener {
 /** Maximum depth of nested containers. */
 const depthMax = 500;
 /** Maximum size of a bigint in bytes, because its conversion to text takes more than linear time. */
-export const bigintBytesMax = 4096;
+const bigintBytesMax = 4096;
 
 const allowed =
   'use plain objects, arrays, Map, Set, Date, Uint8Array, strings, numbers, bigints, booleans, null and undefined';
@@ -99,9 +99,7 @@ export function checkKey(key: unknown): Key {
 
 /** Returns whether objects with a prototype are plain. They can be of another realm, as in tests with Jest. */
 export function isPlainPrototype(prototype: object | null): boolean {
-  if (prototype === Object.prototype || prototype === null) return true;
-  // The prototype of an object that a handler has just stored has no constructor.
-  return Object.getPrototypeOf(prototype) === null || prototype.constructor === undefined;
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function isScalar(value: unknown): value is Key {

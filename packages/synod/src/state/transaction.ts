@@ -3,13 +3,12 @@
  * remember what it writes. At the end the changes are either applied together or dropped, so a handler that throws
  * leaves no trace, not even in the order of keys.
  */
-import { guardBuiltIns, noticeData } from './built-ins.js';
+import { cloningDrafts } from './clone-drafts.js';
 import type { Container, Key, Keyed } from './container.js';
-import { type Draft, type DraftOwner, draftKey, type Place, StateAccessError } from './draft.js';
+import { type Draft, type DraftOwner, draftOf, type Place, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
-import { checkName, copyPlain, isPlainPrototype } from './plain-data.js';
-import { replaceGlobal } from './replace-global.js';
+import { isPlainPrototype } from './plain-data.js';
 import type { Change } from './state-tree.js';
 import type { WorkingTree } from './working-tree.js';
 
@@ -33,8 +32,6 @@ export class Transaction implements DraftOwner {
   readonly #tree: WorkingTree | undefined;
   readonly #onRead: ReadListener | undefined;
   #isOpen = true;
-  /** The empty objects that the handler has stored. They inherit nothing until the transaction ends. */
-  #dictionaries: object[] | undefined;
   #origins: Map<unknown, Place> | undefined;
 
   /** @param tree - The view on which a handler runs. A query has none: it reads committed data, and writing throws. */
@@ -43,19 +40,14 @@ export class Transaction implements DraftOwner {
     this.#tree = tree;
   }
 
-  /**
-   * Runs a handler or query on a state, and returns what it returns.
-   *
-   * @throws PlainDataError when it has changed a built-in object; and whatever it throws.
-   */
+  /** Runs a handler or query on a state, and returns what it returns. */
   run<Value>(
     state: Container,
     use: (view: never, input: never, context: never) => Value,
     input?: unknown,
     context?: unknown,
   ): Value {
-    const run = () => use(this.view(state) as never, noticeData(input) as never, context as never);
-    return isCloning ? guardBuiltIns(run) : cloningDrafts(() => guardBuiltIns(run));
+    return cloningDrafts(() => use(this.view(state) as never, input as never, context as never));
   }
 
   view(container: Container, depth = 1, parent?: Place, key?: Key): object {
@@ -75,11 +67,14 @@ export class Transaction implements DraftOwner {
   }
 
   receive(value: unknown): unknown {
-    if (typeof value !== 'object' || value === null) return value;
     const draft = draftOf(value);
-    if (draft !== undefined) return draft.depth === undefined ? draft.base : value;
-    this.#protect(value, protectedDepthMax);
-    return value;
+    return draft !== undefined && draft.depth === undefined ? draft.base : value;
+  }
+
+  find(container: unknown): Draft | undefined {
+    if (this.#draftsByBase !== undefined) return this.#draftsByBase.get(container as Container);
+    for (const draft of this.#drafts) if (draft.container === container) return draft;
+    return undefined;
   }
 
   checkReadable(container?: Container, key?: Key): void {
@@ -103,6 +98,7 @@ export class Transaction implements DraftOwner {
    */
   settle(): Edits {
     const edits: Edit[] = [];
+    // A draft comes after its parent, which may give it new content.
     // Copying can create drafts of further containers. They are visited too, and have no changes.
     for (const draft of this.#drafts) {
       const changes = draft.settle();
@@ -114,34 +110,11 @@ export class Transaction implements DraftOwner {
   /** Ends the transaction. If the handler kept a proxy, using that proxy now throws. */
   close(): void {
     this.#isOpen = false;
-    if (this.#dictionaries === undefined) return;
-    for (const object of this.#dictionaries) Reflect.setPrototypeOf(object, Object.prototype);
-    if (storing === this) storing = undefined;
-  }
-
-  /**
-   * Protects the empty objects in a stored value. The value of `(state.counts[day] ??= {})` is the new object and not
-   * its proxy, and the handler goes on to use it with keys from its input.
-   */
-  #protect(value: unknown, depth: number): void {
-    if (typeof value !== 'object' || value === null || depth === 0) return;
-    if (Object.getPrototypeOf(value) !== Object.prototype || draftOf(value) !== undefined) return;
-    let isEmpty = true;
-    for (const name in value) {
-      isEmpty = false;
-      this.#protect(Reflect.get(value, name), depth - 1);
-    }
-    if (!isEmpty || !Reflect.setPrototypeOf(value, dictionary)) return;
-    this.#dictionaries ??= [];
-    this.#dictionaries.push(value);
-    storing = this;
   }
 
   #draft(base: Container, depth: number | undefined): Draft {
-    const known = this.#draftsByBase?.get(base);
+    const known = this.find(base);
     if (known !== undefined) return known;
-    if (this.#draftsByBase === undefined)
-      for (const each of this.#drafts) if (each.container === base) return each;
     const current = this.#tree?.current(base) ?? base;
     let draft: Draft;
     if (Array.isArray(base)) {
@@ -160,57 +133,6 @@ export class Transaction implements DraftOwner {
 
 /** Number of drafts up to which a list is faster than a map. */
 const draftsListMax = 8;
-
-/** Number of levels of a stored value that are searched for empty objects. The limit also ends cycles. */
-const protectedDepthMax = 3;
-
-/** The transaction that has protected an empty object last. */
-let storing: Transaction | undefined;
-
-/** The prototype of a protected object. It has no properties, and checks each key that is added to the object. */
-const dictionary: object = new Proxy(Object.create(null), {
-  // For `instanceof Object`. Properties are looked up in the target, so nothing is inherited.
-  getPrototypeOf: () => Object.prototype,
-  set(_target, name, given: unknown, object: object) {
-    const key = typeof name === 'string' ? checkName(name) : name;
-    const value = storing?.receive(given) ?? given;
-    return Reflect.defineProperty(object, key, {
-      value,
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    });
-  },
-});
-
-let isCloning = false;
-
-/** Replaces `structuredClone`, which refuses proxies, while some work runs. Several handlers can share one call. */
-export function cloningDrafts<Value>(work: () => Value): Value {
-  const native = globalThis.structuredClone;
-  const wasCloning = isCloning;
-  isCloning = true;
-  const clone: typeof native = (value, options) => {
-    try {
-      return native(value, options);
-    } catch (error) {
-      if (!isCloning) throw error;
-      return copyPlain(value, 'the argument of structuredClone') as typeof value;
-    }
-  };
-  const restore = replaceGlobal(globalThis, 'structuredClone', clone);
-  try {
-    return work();
-  } finally {
-    restore();
-    isCloning = wasCloning;
-  }
-}
-
-/** Returns the draft behind a proxy; `undefined` for other objects. */
-function draftOf(value: object): Draft | undefined {
-  return (value as { readonly [draftKey]?: Draft })[draftKey];
-}
 
 /** Returns whether a stored value needs a proxy. Instances of classes get none: they are refused at the end. */
 function isNewContainer(value: unknown): value is Container {

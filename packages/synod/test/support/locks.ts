@@ -2,23 +2,23 @@
 import { machine } from '../../src/index.js';
 
 export const locks = machine({
-  initial: { held: {} as Record<string, { owner: string; token: number }> },
+  initial: { held: new Map<string, { owner: string; token: number }>() },
   timers: {
     expire(state, name: string) {
-      delete state.held[name];
+      state.held.delete(name);
     },
   },
   commands: {
     acquire(state, { name, owner, ttlMs }: { name: string; owner: string; ttlMs: number }, { index, after }) {
-      const lock = state.held[name] ?? { owner, token: index };
-      state.held[name] = lock;
+      const lock = state.held.get(name) ?? { owner, token: index };
+      state.held.set(name, lock);
       if (lock.owner === owner) after(ttlMs, 'expire', name);
       return { granted: lock.owner === owner, ...lock };
     },
     release(state, { name, token }: { name: string; token: number }, { cancel }) {
-      if (state.held[name]?.token !== token) return false;
+      if (state.held.get(name)?.token !== token) return false;
       cancel('expire', name);
-      return delete state.held[name];
+      return state.held.delete(name);
     },
   },
 });

@@ -30,6 +30,10 @@ export function changeRandomly(state: Record<string, Data>, random: Random, step
       seen.push(change(pick(random, stored), newValue(random), random));
       continue;
     }
+    if (random.chance(0.15)) {
+      const [name, old] = pick(random, Object.entries(state));
+      state[name] = filtered(old, random);
+    }
     const top = pick(random, Object.values(state));
     const target = random.chance(0.5) ? top : someData(random, top);
     // Only records are moved, and only to the top, so that nothing comes to contain itself.
@@ -40,6 +44,16 @@ export function changeRandomly(state: Record<string, Data>, random: Random, step
     seen.push(change(target, value, random));
   }
   return seen;
+}
+
+/** Returns a copy with most of the members. Some of them are such copies too. */
+function filtered(data: Data, random: Random): Data {
+  if (data instanceof Set) return new Set([...data].filter(() => random.chance(0.9)));
+  const entries = (data instanceof Map ? [...data] : Object.entries(data))
+    .filter(() => random.chance(0.9))
+    .map(([key, part]) => [key, isData(part) && random.chance(0.3) ? filtered(part, random) : part] as const);
+  if (Array.isArray(data)) return entries.map(([, part]) => part);
+  return data instanceof Map ? new Map(entries) : Object.fromEntries(entries);
 }
 
 function change(target: Data, value: unknown, random: Random): unknown {

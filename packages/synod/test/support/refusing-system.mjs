@@ -103,7 +103,10 @@ async function sockets() {
   let port = Number(argument);
   for (const product in products) {
     const peers = { n1: `ws://localhost:${port++}`, n2: `ws://localhost:${port++}` };
-    for (const id in peers) nodes.push(await start(product, { id, peers, serve: { port: port++ } }));
+    for (const id in peers)
+      nodes.push(
+        await start(product, { id, peers, ...(product === 'store' && { serve: { port: port++ } }) }),
+      );
   }
   const client = connect(nodes[0].endpoint.replace('127.0.0.1', 'localhost'));
   const recover = (each) => write(each).catch((error) => expectTyped(error) ?? recover(each));

@@ -1,34 +1,17 @@
 // One node as a process of its own, with handlers that differ between processes or are faulty. Its argument is JSON with
 // the options of `open`, and with `migration` for version 2. Each line of its input is a request [number, name, ...arguments].
-import { AsyncResource } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
-import { exit, kill } from 'node:process';
 import { createInterface } from 'node:readline';
 import { machine, open } from 'synod';
 
 const { migration, ...options } = JSON.parse(process.argv[2]);
-const { _kill: nativeKill } = process;
-process.on('uncaughtExceptionMonitor', (error) => console.log('uncaught', error));
 const spin = (ms) => {
   for (const end = Date.now() + ms; Date.now() < end; );
 };
 const faults = {
   slow: () => spin(5000),
   endless: () => spin(Number.POSITIVE_INFINITY),
-  scoped: AsyncResource.bind(() => spin(Number.POSITIVE_INFINITY)),
-  memory() {
-    for (const kept = []; ; ) kept.push(Array(100_000).fill(0.5));
-  },
-  objects() {
-    for (let list; ; ) list = { next: list };
-  },
-  exit: () => process.exit(1),
-  importedExit: () => exit(1),
-  importedKill: () => kill(process.pid, 'SIGKILL'),
-  rejection: () => void Promise.reject(new Error('nobody waits for this')),
-  // Cannot be intercepted, like a crash of native code.
-  crash: () => nativeKill(process.pid, 9),
-  crashToo: () => nativeKill(process.pid, 9),
+  crash: () => process.kill(process.pid, 'SIGKILL'),
 };
 /** Each node has other code for the same command. */
 const stamps = {
@@ -46,10 +29,8 @@ const definition = {
   initial: { calls: new Map(), rows: [] },
   timers: { ...faults, healthy: () => console.log('the healthy timer fires') },
   commands: {
-    ...faults,
     start: (_, names, { after }) => names.forEach((name, at) => void after(2000, name, at)),
     fill: ({ rows }) => rows.push(...Array.from({ length: 1000 }, () => ({ text: randomUUID().repeat(28) }))),
-    run: (_, fault) => faults[fault]?.(),
     record(state, call) {
       const { calls } = state;
       calls.set(call, calls.has(call) ? 'twice' : stamps[options.id](state));
@@ -72,23 +53,11 @@ const answers = [];
 const requests = {
   call: (name, input) => node.commands[name](input, { timeoutMs: 60_000 }),
   lead: () => node.transferLeadership(node.id),
-  add: (id) => node.members.add(id),
   version: () => node.version,
   status: async () => (await node.status()).engine,
   backup: (file) => node.backup(file),
-  rows: (timeoutMs) => node.read(({ rows }) => rows.length, { timeoutMs }),
+  rows: () => node.read(({ rows }) => rows.length),
   authors: () => [...new Set(answers.map((answer) => answer.slice(0, 2)))].sort(),
-  /** Hides a fault among calls of the same command. Returns the positions and codes of the calls that fail. */
-  async hide(fault, position) {
-    const call = (_, at) => requests.call('run', at === position ? fault : at);
-    const outcomes = await Promise.allSettled(Array.from({ length: 200 }, call));
-    return outcomes.flatMap(({ reason }, at) => (reason ? [at, reason.code] : []));
-  },
-  /** Keeps the command busy, so that its next runs are not announced. */
-  async hideInBusy(fault, position) {
-    await requests.call('run', 'first');
-    return await requests.hide(fault, position);
-  },
   /** Makes calls, 1000 at a time. */
   async load(count) {
     const end = answers.length + count;

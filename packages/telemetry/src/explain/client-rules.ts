@@ -44,7 +44,7 @@ const refusalKinds: readonly (readonly [pattern: RegExp, reason: string, next: s
   ],
   [/^(REQUEST|READ)_TIMEOUT/, 'they send or read too slowly', 'Check that client and its network.'],
   [
-    /^(INVALID_|MALFORMED_|DECODE_|KEY_|METHOD_|UNSUPPORTED|SEQUENCE_|RESPONSES_|NOT_OFFERED|FUTURE_|UNKNOWN_COMMAND)|_(REFUSED|DISABLED)$/,
+    /^(INVALID_|MALFORMED_|DECODE_|KEY_|METHOD_|UNSUPPORTED|SEQUENCE_|RESPONSES_|FUTURE_|UNKNOWN_COMMAND)|_(REFUSED|DISABLED)$/,
     'their requests are invalid',
     'Correct that client.',
   ],
@@ -54,7 +54,7 @@ const startCodes = /^(STARTING|NOT_ADMITTED|NOT_READY|LEASE_EXPIRED)/;
 /** Codes with which the client of an embedded node reports its locks and its background work. */
 const jobCodes = /^(LOCK|JOB)_/;
 /** Errors of the application's own code, which no delay accounts for. */
-const handlerCodes = /^(COMMAND_FAILED|VIEW_FAILED|HANDLER_)/;
+const handlerCodes = /^(COMMAND_FAILED|QUERY_FAILED)/;
 
 /** Describes the latest failure and long waits of callers. One is no finding, but the cluster is not healthy after it. */
 export function lastTrouble(

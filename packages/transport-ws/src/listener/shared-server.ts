@@ -5,13 +5,11 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
-import { parseFunctions, parseString } from '@synod/core/toolkit';
-import { parseServer } from '../options.js';
 
 /** Receives the requests for one path. */
 export interface Mount {
-  /** Answers a request for the path, or for one below it. Without it, the application gets these requests. */
-  respond?(request: IncomingMessage, response: ServerResponse): void;
+  /** Answers a request for the path, or for one below it. */
+  respond(request: IncomingMessage, response: ServerResponse): void;
   /** Takes over the connection of a request for an upgrade at exactly the path, with any query. */
   upgrade(request: IncomingMessage, head: Buffer): void;
 }
@@ -30,14 +28,12 @@ const mountsOf = new WeakMap<Server, Map<string, Mount>>();
  * @throws InvalidArgumentError when another transport has the path, or one above or below it.
  */
 export function mountAt(server: Server, path: string, mount: Mount): () => void {
-  parseString(path, 'path');
-  parseFunctions(mount, 'mount', ['upgrade']);
-  const mounts = mountsOf.get(parseServer(server, 'server')) ?? wrapEmit(server);
-  for (const [taken, other] of mounts) {
+  const mounts = mountsOf.get(server) ?? wrapEmit(server);
+  for (const taken of mounts.keys()) {
     const isNested = urlBelow(taken, path) !== undefined || urlBelow(path, taken) !== undefined;
-    if (taken === path || (isNested && mount.respond !== undefined && other.respond !== undefined))
+    if (isNested)
       throw new InvalidArgumentError(
-        `the path is ${path}, but another transport or service has ${taken} on this server: choose a separate path`,
+        `the path is ${path}, but another transport has ${taken} on this server: choose a separate path`,
       );
   }
   if (mounts.size === 0) server.on('upgrade', enableUpgrades);
@@ -66,8 +62,7 @@ function wrapEmit(server: Server): Map<string, Mount> {
   const mountFor = (event: string, request: IncomingMessage): Mount | undefined => {
     for (const [path, mount] of mounts) {
       const url = urlBelow(path, request.url);
-      if (event === 'upgrade' ? url?.split('?')[0] === '/' : url !== undefined && mount.respond !== undefined)
-        return mount;
+      if (event === 'upgrade' ? url?.split('?')[0] === '/' : url !== undefined) return mount;
     }
     return undefined;
   };
@@ -89,7 +84,7 @@ function wrapEmit(server: Server): Map<string, Mount> {
     else if (event === 'upgrade') mount.upgrade(request, head);
     else {
       if (event === 'checkContinue') response.writeContinue();
-      mount.respond?.(request, response);
+      mount.respond(request, response);
       if (response.getHeader('connection') === 'close') closing.add(request.socket);
     }
     return true;

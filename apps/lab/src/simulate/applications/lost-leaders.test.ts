@@ -9,67 +9,45 @@ import { loadLibrary } from './application-simulation.js';
 interface Scenario {
   readonly kind: 'command' | 'timer';
   readonly how: 'process' | 'power' | 'partition';
-  readonly isBusy: boolean;
   readonly seed: number;
 }
 
 const seeds = Array.from({ length: process.env.SYNOD_LONG ? 10 : 1 }, (_, at) => at);
 const scenarios = seeds.flatMap((seed) =>
-  (['command', 'timer'] as const).flatMap((kind): Scenario[] => [
-    { kind, how: 'process', isBusy: false, seed },
-    { kind, how: 'power', isBusy: false, seed: seed + 1 },
-    { kind, how: 'process', isBusy: true, seed },
-  ]),
+  (['command', 'timer'] as const).flatMap((kind) =>
+    (['process', 'power', 'partition'] as const).map((how, at): Scenario => ({ kind, how, seed: seed + at })),
+  ),
 );
 
-const partitions = scenarios
-  .filter(({ isBusy }) => !isBusy)
-  .map((each): Scenario => ({ ...each, how: 'partition' }));
+it.each(scenarios)('a run takes effect once although leaders are lost: %j', async (scenario) => {
+  for (const losses of [1, 2]) expect(await run(scenario, losses)).toEqual({ losses, effects: 1 });
+});
 
-it.each([...scenarios, ...partitions])(
-  'a run takes effect although its leader is lost: %j',
+it.each(scenarios.filter(({ kind }) => kind === 'timer'))(
+  'a timer that costs each leader backs off: %j',
   async (scenario) => {
-    const losses = scenario.isBusy ? 2 : 1;
-    expect(await run(scenario, losses)).toEqual({ losses, effects: 1, downMax: expect.any(Number) });
+    // The fourth attempt follows 15 seconds after the third, and the fifth after the end of the run.
+    expect(await run(scenario, 99, 45_000)).toEqual({ losses: 4, effects: 0 });
   },
 );
 
-it.each(scenarios)('a run that ends each leader is stopped: %j', async (scenario) => {
-  const code = scenario.kind === 'command' ? 'HANDLER_STOPPED' : undefined;
-  const { downMax, ...outcome } = await run(scenario, 99);
-  // Simulated nodes have no file for the mark that saves the third loss.
-  expect(outcome).toEqual({ losses: scenario.isBusy ? 3 : 2, effects: 0, code });
-  if (!scenario.isBusy && scenario.how === 'process') expect(downMax).toBe(1);
-});
-
-async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
+async function run({ kind, how, seed }: Scenario, lossesMax: number, calmMs = 25_000) {
   const { machine, open } = await loadLibrary(synod);
-  const result: { losses: number; downMax: number; effects?: number; code?: string } = {
-    losses: 0,
-    downMax: 0,
-  };
-  const down = new Set<string>();
+  const result: { losses: number; effects?: number } = { losses: 0 };
   const createApplication =
     ({ deployment }: Stage): Application =>
     async (process) => {
       const { host } = process;
-      down.delete(host.id);
-      const work = (state: { effects: number; isLate: boolean }, isFatal: boolean) => {
-        state.effects += Number(isFatal && (!state.isLate || lossesMax > 1));
-        if (!isFatal || result.losses === lossesMax || deployment.network.isCut(host.id, 'c1')) return;
+      const work = (state: { effects: number }) => {
+        state.effects++;
+        if (result.losses === lossesMax || deployment.network.isCut(host.id, 'c1')) return;
         result.losses++;
-        result.downMax = Math.max(result.downMax, down.add(host.id).size);
         lose(deployment, host, how);
       };
       const definition = machine({
-        initial: { effects: 0, isLate: false },
-        // Like the expiry of a lock, this timer must pause while a successor waits for the lost leader.
-        timers: { work, expire: (state, isLate: boolean) => void Object.assign(state, { isLate }) },
-        commands: {
-          lock: (_, ms: number, { after }) => after(ms, 'expire', true),
-          command: work,
-          timer: (_, isFatal: boolean, { after }) => after(50, 'work', isFatal),
-        },
+        initial: { effects: 0 },
+        timers: { work },
+        commands: { command: work, timer: (_, ms: number, { after }) => after(ms, 'work', undefined) },
       });
       // The caller is a learner, because the calls of a leader end with its process.
       const { peers, ...options } = deployment.nodeOptions(host);
@@ -78,11 +56,8 @@ async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
       deployment.opened(process, node);
       if (!host.isNode) {
         await timers.setTimeout(4000);
-        if (isBusy) await node.commands[kind](false).then(() => timers.setTimeout(200));
-        await node.commands.lock(500);
-        await node.commands[kind](true, { timeoutMs: 20_000 }).catch(({ code }) =>
-          Object.assign(result, { code }),
-        );
+        const limits = { timeoutMs: 20_000 };
+        await (kind === 'timer' ? node.commands.timer(50, limits) : node.commands.command(undefined, limits));
         for await (const effects of node.watch((state) => state.effects, { signal: process.shutdown.signal }))
           result.effects = effects;
       }
@@ -91,7 +66,7 @@ async function run({ kind, how, isBusy, seed }: Scenario, lossesMax: number) {
     };
   const script = { seed, product: 'machine', nodes: 3, clients: 1, ttlMs: 2000, faults: [] } as const;
   const engine = seed % 2 ? 'paxos' : 'raft';
-  const { finding } = await runApplications(script, { engine, createApplication, calmMs: 25_000 });
+  const { finding } = await runApplications(script, { engine, createApplication, calmMs });
   expect(finding).toBeUndefined();
   return result;
 }

@@ -161,7 +161,6 @@ function append(tasks: Tasks, node: ListNode, list: TrueList): void {
       list.saw(outcome.value - 1, write);
       isServed();
     }
-    if (outcome.error?.code === 'HANDLER_STOPPED') tasks.fail('documented behaviour', outcome.error.message);
     list.writes.answered(write, outcome);
   };
   tasks.repeat(700, call);
