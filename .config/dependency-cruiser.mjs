@@ -63,6 +63,14 @@ export default {
       from: { path: '^packages/balancer/src/', pathNot: ['^packages/balancer/src/fetch/', ...tests] },
       to: { path: '^packages/balancer/src/fetch/' },
     },
+    {
+      name: 'integrity-does-not-load-stream',
+      severity: 'error',
+      comment:
+        'The main entry point of @synod/integrity is pure, so it imports nothing from the folder stream.',
+      from: { path: '^packages/integrity/src/', pathNot: ['^packages/integrity/src/stream/', ...tests] },
+      to: { path: '^packages/integrity/src/stream/' },
+    },
     ...clusterFolders.map((folder, position) => ({
       name: `cluster-${folder}-imports-downwards`,
       severity: 'error',

@@ -19,6 +19,8 @@ const allowedInPure = {
   'packages/core/src/output.ts': ['Promise'],
   // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
   'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
+  // A separate entry point that gives the state machines timers and sockets.
+  'packages/integrity/src/stream/': ['node:', 'setTimeout', 'setImmediate', 'performance', 'Buffer'],
   // Draws the seed for callers that pass none.
   'packages/balancer/src/default-random.ts': ['Math.random'],
   // Detects the native checksum function without importing it, and warns if it is faulty.

@@ -30,7 +30,7 @@ server.on('connection', (socket) => {
 // So does the client's end: it holds what is not acknowledged, and dials again.
 let connections = 0;
 let socket;
-const end = new DeliverySender({ epoch: Date.now(), seed: Math.random().toString(), inFlightBlocks: 16 });
+const end = new DeliverySender({ epoch: Date.now(), seed: Math.random().toString() });
 const sender = runEnd(end, {
   send: (bytes) => socket.send(bytes),
   onEffects: ({ events }) => {

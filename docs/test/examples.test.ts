@@ -16,9 +16,9 @@ function runExample(name: string): Promise<string> {
   return runCommand(process.execPath, fileURLToPath(new URL(`../examples/${name}`, import.meta.url)));
 }
 
-it('the example over UDP delivers all blocks despite 20 % loss', async () => {
-  const output = await runExample('delivery-udp.js');
-  expect(output).toBe('500 blocks, each once and in order: true\nsome were sent again: true\n');
+it('the example of a stream delivers all lines despite 20 % loss', async () => {
+  const output = await runExample('delivery-link.js');
+  expect(output).toBe('intact: true\nsome were sent again: true\n');
 });
 
 it('the example over WebSocket survives three broken connections', async () => {

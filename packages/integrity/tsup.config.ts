@@ -1,3 +1,3 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library();
+export default library({ entry: ['src/index.ts', 'src/stream/index.ts'] });

@@ -94,13 +94,17 @@ describe('losses', () => {
     pair.offer(1);
     pair.takeToReceiver();
     const leftAt: number[] = [];
-    for (let ms = 0; ms < 8000; ms += 5) {
+    for (let ms = 0; ms < 6000; ms += 5) {
       pair.wait(5);
       if (sequencesOf(pair.takeToReceiver()).length > 0) leftAt.push(pair.nowMs);
     }
-    // The initial timeout of one second, plus the time for which the receiver may delay an acknowledgement.
-    expect(leftAt).toEqual([1025, 3050, 7075]);
-    expect(pair.sender.status()).toMatchObject({ timeouts: 3, retransmitted: 3, inFlight: 1 });
+    // The first timeout includes the time for which the receiver may delay an acknowledgement. Later ones have jitter.
+    for (const [place, leastMs] of [225, 400, 800, 1600, 2000].entries()) {
+      const waitedMs = (leftAt[place] ?? 0) - (leftAt[place - 1] ?? 0);
+      expect(waitedMs).toBeGreaterThanOrEqual(leastMs);
+      expect(waitedMs).toBeLessThanOrEqual(Math.min(1.25 * leastMs, 2000));
+    }
+    expect(pair.sender.status()).toMatchObject({ timeouts: 5, retransmitted: 5 });
   });
 
   it('are not assumed when blocks are reordered by less than three', () => {
@@ -141,13 +145,13 @@ describe('round trips', () => {
     expect(pair.sender.status()).toMatchObject({ smoothedRoundTripMs: 100, roundTripVariationMs: 50 });
   });
 
-  it('are not measured with retransmitted blocks (Karn)', () => {
+  it('are measured from the transmission that arrived', () => {
     const pair = new Pair({}, { acknowledgeEvery: 1 }).open();
     pair.offer(1);
     pair.takeToReceiver();
-    pair.wait(1100);
+    pair.wait(225 + 40);
     pair.run();
-    expect(pair.sender.status()).toMatchObject({ acknowledged: 1, smoothedRoundTripMs: undefined });
+    expect(pair.sender.status()).toMatchObject({ acknowledged: 1, smoothedRoundTripMs: 40 });
   });
 });
 
@@ -194,13 +198,6 @@ describe('back-pressure', () => {
     expect(sequencesOf(pair.takeToReceiver())).toEqual([0, 1]);
   });
 
-  it('respects inFlightBlocks', () => {
-    const pair = new Pair({ inFlightBlocks: 3 }).open();
-    pair.offer(10);
-    expect(sequencesOf(pair.takeToReceiver())).toEqual([0, 1, 2]);
-    expect(pair.sender.status()).toMatchObject({ inFlight: 3, heldBlocks: 10 });
-  });
-
   it('accepts no blocks after finish', () => {
     const pair = new Pair().open();
     pair.sender.step({ type: 'finish', nowMs: 0 });
@@ -209,22 +206,25 @@ describe('back-pressure', () => {
   });
 });
 
-describe('the retry budget', () => {
-  it('limits retransmissions over a dead link to a burst and then a low rate', () => {
-    const budget = { perBlock: 0, perSecond: 10, burst: 5 };
-    const pair = new Pair({ retryBudget: budget }, { acknowledgeEvery: 1 }).open();
-    pair.offer(40);
-    const [first, ...others] = pair.takeToReceiver();
-    // All but the last one are lost.
-    pair.toReceiver(others.at(-1));
-    for (const segment of pair.takeToSender()) pair.toSender(segment);
-    expect(sequencesOf(pair.takeToReceiver())).toEqual([0, 1, 2, 3, 4]);
-    expect(pair.senderEvents).toContainEqual({ type: 'budgetSpent', waiting: expect.any(Number) });
-    pair.wait(1000);
-    const trickle = sequencesOf(pair.takeToReceiver());
-    expect(trickle.length).toBeGreaterThanOrEqual(9);
-    expect(trickle.length).toBeLessThanOrEqual(11);
-    expect(first?.type).toBe('data');
+describe('the end of a session', () => {
+  const lastEvents = (pair: Pair) => [pair.senderEvents.at(-1)?.type, pair.receiverEvents.at(-1)?.type];
+
+  it.each([0, 1, 8])('is reported at both ends when %i blocks were acknowledged before it', (blocks) => {
+    const pair = new Pair({}, { acknowledgeEvery: 1 }).open();
+    pair.offer(blocks);
+    pair.run();
+    pair.sender.step({ type: 'finish', nowMs: 0 });
+    pair.run();
+    expect(lastEvents(pair)).toEqual(['finished', 'ended']);
+    expect(pair.delivered).toEqual(upTo(blocks));
+    expect(pair.sender.wakeAtMs).toBeUndefined();
+  });
+
+  it('is not taken as delivered if the peer is silent', () => {
+    const pair = new Pair().open();
+    pair.sender.step({ type: 'finish', nowMs: 0 });
+    pair.wait(60_000);
+    expect(lastEvents(pair)).toEqual(['peerDead', 'sessionOpened']);
   });
 });
 
@@ -259,7 +259,7 @@ describe('a silent peer', () => {
     pair.offer(1);
     pair.takeToReceiver();
     pair.wait(8000);
-    expect(pair.sender.status()).toMatchObject({ state: 'open', timeouts: 3 });
+    expect(pair.sender.status()).toMatchObject({ state: 'open', timeouts: 6 });
   });
 });
 
@@ -277,7 +277,7 @@ describe('an unordered channel', () => {
 describe('determinism and arguments', () => {
   it('equal inputs cause equal effects, byte for byte', () => {
     const trace = () => {
-      const pair = new Pair({ jitter: 1, seed: 'same' }, { acknowledgeEvery: 1 });
+      const pair = new Pair({ seed: 'same' }, { acknowledgeEvery: 1 });
       const bytes: string[] = [];
       pair.sender.step({ type: 'connect', nowMs: 0 });
       for (let round = 0; round < 20; round++) {
@@ -298,7 +298,7 @@ describe('determinism and arguments', () => {
     pair.nowMs = 5000;
     pair.offer(1);
     pair.sender.step({ type: 'tick', nowMs: 10 });
-    expect(pair.sender.wakeAtMs).toBe(6025);
+    expect(pair.sender.wakeAtMs).toBe(5225);
   });
 
   it.each([Number.NaN, Number.POSITIVE_INFINITY, -1])(
@@ -317,9 +317,8 @@ describe('determinism and arguments', () => {
     [{ windowBlocks: 0 }, /windowBlocks is 0/],
     [{ windowBlocks: 2 ** 21 }, /windowBlocks is 2097152/],
     [{ windowBytes: 100 }, /windowBytes is 100: it must be an integer from 65536/],
-    [{ jitter: 1.5 }, /jitter is 1.5/],
-    [{ retryBudget: { perSecond: 0 } }, /retryBudget.perSecond is 0/],
-    [{ timeoutMinMs: 10, timeoutMaxMs: 9 }, /timeoutMaxMs is 9/],
+    [{ timeoutMaxMs: 0 }, /timeoutMaxMs is 0/],
+    [{ inFlightBlocks: 8 }, /inFlightBlocks/],
     [{ restored: { epoch: 2, receiverEpoch: 0, acknowledged: 0, connection: 0 } }, /restored.epoch is 2/],
   ])('the sender options %j are rejected', (options, message) => {
     expect(() => new DeliverySender({ epoch: 1, seed: 1, ...options })).toThrow(message);
@@ -327,7 +326,6 @@ describe('determinism and arguments', () => {
 
   it.each([
     [{ acknowledgeEvery: 0 }, /acknowledgeEvery is 0/],
-    [{ rangesMax: 5000 }, /rangesMax is 5000/],
     [{ acknowledgeDelayMs: -1 }, /acknowledgeDelayMs is -1/],
   ])('the receiver options %j are rejected', (options, message) => {
     expect(() => new DeliveryReceiver({ epoch: 1, ...options })).toThrow(message);

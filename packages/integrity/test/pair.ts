@@ -28,7 +28,7 @@ export class Pair {
   #offered = 0;
 
   constructor(sender: Partial<SenderOptions> = {}, receiver: Partial<ReceiverOptions> = {}) {
-    this.sender = new DeliverySender({ epoch: 1, seed: 1, jitter: 0, ...sender });
+    this.sender = new DeliverySender({ epoch: 1, seed: 1, ...sender });
     this.receiver = new DeliveryReceiver({ epoch: 1, ...receiver });
   }
 

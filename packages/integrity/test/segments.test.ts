@@ -10,7 +10,7 @@ import {
 import { beginFrame, endFrame, type Segment, sealFrame } from '../src/index.js';
 import { segmentsOfVersion1 } from './golden/segments-of-version-1.js';
 
-const limits: SegmentLimits = { blockBytesMax: 1024, rangesMax: 32 };
+const limits: SegmentLimits = { blockBytesMax: 1024 };
 const segmentSalt = 0x61636b72;
 
 interface Read {
@@ -68,7 +68,6 @@ const answer = {
   receiverEpoch: epoch,
   next: serial,
   ranges: fc.array(fc.tuple(count, count), { maxLength: 32 }).map((pairs) => pairs.flat()),
-  hasMore: fc.boolean(),
 };
 const anySegment: fc.Arbitrary<Segment> = fc.oneof(
   fc.record({
@@ -77,23 +76,30 @@ const anySegment: fc.Arbitrary<Segment> = fc.oneof(
     receiverEpoch: fc.nat(),
     first: serial,
     transmission: serial,
-    inFlightBlocks: count,
   }),
   fc.record({
     type: fc.constant('accept' as const),
     ...answer,
     windowBlocks: count,
     windowBytes: fc.maxSafeNat(),
+    acknowledgeEvery: count,
     acknowledgeDelayMs: fc.nat(),
     selective: fc.boolean(),
   }),
-  fc.record({ type: fc.constant('acknowledgement' as const), ...answer, transmission: serial }),
+  fc.record({
+    type: fc.constant('acknowledgement' as const),
+    ...answer,
+    transmission: serial,
+    delayMicroseconds: serial,
+    hasEnded: fc.boolean(),
+  }),
+  fc.record({ type: fc.constant('end' as const), ...common, sequence: serial }),
   fc.record({
     type: fc.constant('data' as const),
     ...common,
     sequence: serial,
     transmission: serial,
-    isLast: fc.boolean(),
+    isUrgent: fc.boolean(),
     block: fc.uint8Array({ maxLength: 100 }),
   }),
   fc.record({
@@ -110,7 +116,7 @@ describe('segments as bytes', () => {
     fc.assert(
       fc.property(fc.array(anySegment, { maxLength: 5 }), (sent) => {
         const { segments, refused, damaged } = read(encoded(...sent));
-        const isForReceiver = ({ type }: Segment) => type === 'open' || type === 'data';
+        const isForReceiver = ({ type }: Segment) => type === 'open' || type === 'data' || type === 'end';
         const expected = [
           ...sent.filter((segment) => !isForReceiver(segment)),
           ...sent.filter(isForReceiver),
@@ -151,7 +157,7 @@ describe('segments as bytes', () => {
       fc.property(fc.integer({ min: 0, max: 7 }), fc.uint8Array({ maxLength: 120 }), (type, bytes) => {
         const { segments, refused, damaged } = read(sealed(type, ...bytes));
         expect(damaged).toBe(0);
-        expect(segments.length + refused.length).toBe(type >= 1 && type <= 5 ? 1 : 0);
+        expect(segments.length + refused.length).toBe(type >= 1 && type <= 6 ? 1 : 0);
         for (const segment of segments)
           if ('ranges' in segment) expect(segment.ranges.length).toBeLessThan(120);
       }),
@@ -175,7 +181,7 @@ describe('an invalid segment', () => {
     throw new Error('the fifth golden segment is an acknowledgement');
 
   it.each([
-    ['more ranges than the limit', { ranges: Array.from({ length: 66 }, () => 1) }, /33 ranges/],
+    ['more ranges than the limit', { ranges: Array.from({ length: 514 }, () => 1) }, /257 ranges/],
     ['an empty range', { ranges: [1, 0] }, /blocks in a range/],
     ['ranges of more than 2^31 blocks', { ranges: [2 ** 30, 2 ** 30] }, /span more/],
     ['an epoch of 0', { epoch: 0 }, /epoch is 0/],
@@ -194,10 +200,10 @@ describe('an invalid segment', () => {
       connection: 1,
       sequence: 0,
       transmission: 1,
-      isLast: false,
+      isUrgent: false,
       block,
     });
-    const { segments, refused } = read(bytes, { blockBytesMax: 199, rangesMax: 32 });
+    const { segments, refused } = read(bytes, { blockBytesMax: 199 });
     expect(segments).toEqual([]);
     expect(refused).toEqual([expect.stringMatching(/200 bytes: at most 199/)]);
   });

@@ -145,7 +145,6 @@ describe('a sender that restarts', () => {
     pair.sender = new DeliverySender({
       epoch: 1,
       seed: 2,
-      inFlightBlocks: 1,
       restored: pair.sender.checkpoint(),
     });
     pair.sender.step({ type: 'offer', nowMs: 0, blocks: upTo(3).map((number) => Uint8Array.of(number, 0)) });
@@ -208,7 +207,6 @@ describe('invalid acknowledgements', () => {
 
   it.each([
     ['a block that was never sent', { next: 5 }, /blocks before 5 are acknowledged, but only those before 4/],
-    ['a range that was never sent', { ranges: [1, 3] }, /blocks before 5/],
     ['a transmission that was never sent', { transmission: 9 }, /transmission 9 is acknowledged/],
   ])('%s is rejected, counted, and changes nothing', (_, fields, reason) => {
     const pair = answered(fields);
@@ -226,6 +224,14 @@ describe('invalid acknowledgements', () => {
   ])('%s is ignored and counted', (_, fields) => {
     const pair = answered(fields);
     expect(pair.sender.status()).toMatchObject({ stale: 1, acknowledged: 0, inFlight: 4, state: 'open' });
+  });
+
+  it('an accept with a range of blocks that were never sent is rejected', () => {
+    const pair = interrupted();
+    pair.sender.step({ type: 'connect', nowMs: 0 });
+    pair.toReceiver(pair.takeToReceiver()[0]);
+    pair.toSender({ ...pair.takeToSender()[0], ranges: [1, 8] } as Segment);
+    expect(pair.sender.status()).toMatchObject({ refused: 1, state: 'opening' });
   });
 
   it('a block far beyond the window uses no memory', () => {
@@ -257,7 +263,7 @@ describe('invalid acknowledgements', () => {
       connection: 0,
       sequence: 0,
       transmission: 0,
-      isLast: false,
+      isUrgent: false,
     } as const;
     const bytes = bytesOf({ ...data, block: new Uint8Array(1) });
     const large = {
@@ -266,7 +272,7 @@ describe('invalid acknowledgements', () => {
       connection: 1,
       sequence: 0,
       transmission: 0,
-      isLast: false,
+      isUrgent: false,
     } as const;
     const tooLarge = bytesOf({ ...large, block: new Uint8Array(65_537) });
     for (let count = 0; count < 200; count++) {

@@ -1,5 +1,5 @@
 import { createSocket } from 'node:dgram';
-import { DeliverySender, segmentBytes } from '@synod/integrity';
+import { DeliveryStream } from '@synod/integrity/stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { ResultReceiver } from './result-receiver.js';
 import { ResultSender } from './result-sender.js';
@@ -34,7 +34,12 @@ it.each([
     await eventually().toMatchObject({ delivered: 1 });
     receiver.faults = [{ type, nodes: [], amount: 100 }];
     send(40);
-    await eventually().toMatchObject({ delivered: 1, waiting: 40, recent: Array(40).fill(outcome) });
+    await eventually().toSatisfy(({ dropped, caught }) => dropped + caught >= 5);
+    await eventually().toMatchObject({
+      delivered: 1,
+      waiting: 40,
+      recent: expect.arrayContaining([outcome]),
+    });
     receiver.faults = [];
     await eventually().toMatchObject({ delivered: 41, waiting: 0 });
     send(1);
@@ -52,7 +57,7 @@ it.each([
   },
 );
 
-it('refuses results beyond the window', async () => {
+it('refuses results beyond the buffer of the stream', async () => {
   const { receiver, startWorker } = await listen();
   startWorker()(1100);
   expect(receiver.document().waiting).toBe(1024);
@@ -62,17 +67,14 @@ it('discards a repeated packet, and notices a repeated result', async () => {
   const { port, eventually } = await listen();
   const socket = createSocket('udp4');
   onTestFinished(() => void socket.close());
-  const sender = new DeliverySender({ epoch: 1, seed: 1 });
-  const sendTwice = () => {
-    for (const segment of sender.takeEffects()?.send ?? [])
-      for (const _ of [1, 2]) socket.send(segmentBytes(segment), port, '127.0.0.1');
-  };
-  socket.once('message', (bytes) => {
-    sender.step({ type: 'receive', nowMs: 0, bytes });
-    sender.step({ type: 'offer', nowMs: 0, blocks: [Buffer.from('0'), Buffer.from('0')] });
-    sendTwice();
+  const stream = new DeliveryStream({
+    send(datagram) {
+      for (const _ of [1, 2]) socket.send(datagram, port, '127.0.0.1');
+    },
   });
-  sender.step({ type: 'connect', nowMs: 0 });
-  sendTwice();
-  await eventually().toMatchObject({ delivered: 2, duplicates: 2, misdelivered: 1 });
+  onTestFinished(() => void stream.destroy());
+  socket.on('message', (datagram) => stream.receive(datagram));
+  stream.write('0\n0\n');
+  await eventually().toMatchObject({ delivered: 2, misdelivered: 1 });
+  await eventually().toSatisfy(({ duplicates }) => duplicates > 0);
 });

@@ -6,22 +6,33 @@
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { DeliveryReceiver, type SenderStatus, segmentBytes } from '@synod/integrity';
+import { createInterface } from 'node:readline';
+import { DeliveryStream } from '@synod/integrity/stream';
 import type { Fault, FaultType, PacketOutcome, ResultsDocument } from '../api/rest-documents.js';
+import type { SenderReport } from './worker-settings.js';
 
 const recentPackets = 40;
 
-/** Gives a {@link DeliveryReceiver} a socket, and checks that it delivers each result once and in order. */
+/** Accepts the streams of a worker, and checks that they deliver each result once and in order. */
 export class ResultReceiver {
   /** The active faults. Only `drop-results` and `corrupt-results` have an effect. */
   faults: readonly Fault[] = [];
   readonly #socket = createSocket('udp4').unref();
-  /** Acknowledges every packet immediately, and so needs no timer. */
-  readonly #receiver = new DeliveryReceiver({ epoch: 1, acknowledgeEvery: 1 });
-  readonly #counts = { dropped: 0, corrupted: 0, sentAgain: 0, misdelivered: 0 };
+  /** By the port of the sender. A restarted worker has another port. */
+  readonly #streams = new Map<number, DeliveryStream>();
+  /** Number of delivered results by the epoch of their stream. */
+  readonly #delivered = new Map<number, number>();
+  readonly #counts = {
+    delivered: 0,
+    misdelivered: 0,
+    dropped: 0,
+    corrupted: 0,
+    caught: 0,
+    sentAgain: 0,
+    duplicates: 0,
+  };
   readonly #recent: PacketOutcome[] = [];
-  #sender = { epoch: 0, nextSequence: 0, retransmitted: 0 };
-  #nextResult = 0;
+  #sender: SenderReport = { epoch: 0, openedAt: 0, results: 0, retransmitted: 0 };
 
   /** Opens a port on 127.0.0.1, and returns its number. */
   async listen(): Promise<number> {
@@ -34,38 +45,57 @@ export class ResultReceiver {
   }
 
   /** Records what the worker reports about its end. A report that a later one has overtaken is ignored. */
-  report(sender: SenderStatus): void {
+  report(sender: SenderReport): void {
     const known = this.#sender;
-    if ((sender.epoch - known.epoch || sender.nextSequence - known.nextSequence) < 0) return;
+    if ((sender.openedAt - known.openedAt || sender.results - known.results) < 0) return;
     this.#counts.sentAgain += sender.retransmitted - (sender.epoch === known.epoch ? known.retransmitted : 0);
     this.#sender = sender;
   }
 
   /** Returns what the dashboard shows. */
   document(): ResultsDocument {
-    const { delivered, duplicates, corrupt, senderEpoch, next } = this.#receiver.status();
-    const { epoch, nextSequence } = this.#sender;
-    const waiting = epoch < senderEpoch ? 0 : Math.max(0, nextSequence - (epoch === senderEpoch ? next : 0));
-    return { ...this.#counts, delivered, waiting, duplicates, caught: corrupt, recent: [...this.#recent] };
+    const { epoch, results } = this.#sender;
+    const waiting = Math.max(0, results - (this.#delivered.get(epoch) ?? 0));
+    return { ...this.#counts, waiting, recent: [...this.#recent] };
   }
 
   /** Closes the port. */
   close(): void {
     this.#socket.close();
+    for (const stream of this.#streams.values()) stream.destroy();
   }
 
   #receive(bytes: Uint8Array, port: number): PacketOutcome {
-    const before = this.#receiver.status();
-    this.#receiver.step({ type: 'receive', nowMs: performance.now(), bytes });
-    const { deliver = [], send = [], events = [] } = this.#receiver.takeEffects() ?? {};
-    if (events.some(({ type }) => type === 'sessionOpened')) this.#nextResult = 0;
-    for (const result of deliver)
-      if (Buffer.from(result).toString() !== String(this.#nextResult++)) this.#counts.misdelivered++;
-    for (const segment of send)
-      if (!this.#drops()) this.#socket.send(segmentBytes(segment), port, '127.0.0.1', () => {});
-    const { corrupt, duplicates } = this.#receiver.status();
-    if (corrupt > before.corrupt) return 'caught';
-    return duplicates > before.duplicates ? 'duplicate' : 'accepted';
+    const stream = this.#streams.get(port) ?? this.#accept(port);
+    const before = stream.status();
+    stream.receive(bytes);
+    const after = stream.status();
+    if (after.damaged > before.damaged) {
+      this.#counts.caught++;
+      return 'caught';
+    }
+    if (after.receiver.duplicates === before.receiver.duplicates) return 'accepted';
+    this.#counts.duplicates++;
+    return 'duplicate';
+  }
+
+  #accept(port: number): DeliveryStream {
+    const send = (datagram: Uint8Array) => {
+      if (!this.#drops()) this.#socket.send(datagram, port, '127.0.0.1');
+    };
+    const stream = new DeliveryStream({ send, listen: true });
+    this.#streams.set(port, stream);
+    stream.on('close', () => this.#streams.delete(port));
+    let next = 0;
+    const lines = createInterface(stream);
+    // The stream of a killed worker fails. The dashboard already shows that the worker is down.
+    lines.on('error', () => {});
+    lines.on('line', (line) => {
+      if (Number(line) !== next++) this.#counts.misdelivered++;
+      this.#counts.delivered++;
+      this.#delivered.set(stream.status().receiver.senderEpoch, next);
+    });
+    return stream;
   }
 
   #drops(): boolean {

@@ -1,6 +1,5 @@
 /** What the demo and its workers agree on. */
 import type { ConnectOptions } from '@synod/etcd-client';
-import type { SenderStatus } from '@synod/integrity';
 
 /** The service in the registry, the election, the schedule and the share. */
 export const demoNames = {
@@ -23,5 +22,15 @@ export interface WorkerSettings {
 /** The response of a worker that has accepted a request. The result follows over UDP. */
 export interface WorkerReceipt {
   readonly id: string;
-  readonly sender: SenderStatus;
+  readonly sender: SenderReport;
+}
+
+/** What a worker reports about its current stream of results. */
+export interface SenderReport {
+  /** Identifies the stream. */
+  readonly epoch: number;
+  /** When the stream was opened, on a monotonic clock that all processes share. */
+  readonly openedAt: number;
+  readonly results: number;
+  readonly retransmitted: number;
 }

@@ -1,6 +1,7 @@
 /** The receiving end: delivers each block once and acknowledges what it has received. */
 
 import type { Bytes } from '@synod/core';
+import { Arrivals, ArrivedTransmissions } from './arrivals.js';
 import {
   checkInput,
   parseReceiverOptions,
@@ -11,10 +12,11 @@ import {
 import { readForReceiver, type SegmentSink } from './segment-codec.js';
 import {
   type DataSegment,
+  type EndSegment,
   fromSerial,
   type OpenSegment,
-  type ReceiverAnswer,
   type ResetReason,
+  rangesMax,
   type Segment,
   type SegmentToReceiver,
   toSerial,
@@ -39,7 +41,7 @@ export type ReceiverEvent =
     }
   /** The same sender reconnected. It continues from `next`. */
   | { readonly type: 'sessionResumed'; readonly senderEpoch: number; readonly next: number }
-  /** The last block of the session was delivered. */
+  /** The sender has finished, and all its blocks were delivered. Reported once per session. */
   | { readonly type: 'ended'; readonly next: number }
   /** A segment with a valid checksum was dropped because its content is invalid. */
   | { readonly type: 'segmentRefused'; readonly reason: string };
@@ -122,7 +124,7 @@ const nothing: readonly never[] = Object.freeze([]);
 export class DeliveryReceiver {
   readonly #settings: ReceiverSettings;
   readonly #sink: SegmentSink<SegmentToReceiver> = {
-    onSegment: (segment) => (segment.type === 'data' ? this.#onData(segment) : this.#onOpen(segment)),
+    onSegment: (segment) => this.#onSegment(segment),
     onDamaged: () => {
       this.#counts.corrupt++;
     },
@@ -138,15 +140,14 @@ export class DeliveryReceiver {
    * out of order, and the sender learns of this loss only by reopening the session.
    */
   #isOpen = false;
-  /** The highest transmission number received over the connection. */
-  #transmission = 0;
-  #acknowledgeEvery: number;
+  #transmissions = new ArrivedTransmissions(0);
   /** Number of blocks received since the last acknowledgement. */
   #unacknowledged = 0;
   #mustAcknowledge = false;
   #acknowledgeAtMs: number | undefined;
   /** Sequence number after the last block of the session, once known. */
   #end: number | undefined;
+  #hasEnded = false;
   #answer: Segment | undefined;
   #deliver: Bytes[] | undefined;
   #events: ReceiverEvent[] | undefined;
@@ -164,7 +165,6 @@ export class DeliveryReceiver {
   /** @throws InvalidArgumentError that names the first invalid option. */
   constructor(options: ReceiverOptions) {
     this.#settings = parseReceiverOptions(options);
-    this.#acknowledgeEvery = this.#settings.acknowledgeEvery;
     if (options.restored !== undefined) this.#restore(options.restored);
   }
 
@@ -204,13 +204,14 @@ export class DeliveryReceiver {
   /** Returns the state that the receiver needs to continue this session after a restart. */
   checkpoint(): ReceiverCheckpoint {
     const { ordered, windowBlocks } = this.#settings;
-    const ranges = ordered ? nothing : this.#arrivals.ranges(windowBlocks).ranges;
+    const ranges = ordered ? nothing : this.#arrivals.ranges(windowBlocks);
     return {
       epoch: this.#settings.epoch,
       senderEpoch: this.#senderEpoch,
       connection: this.#connection,
       next: this.#arrivals.next,
       ranges,
+      hasEnded: this.#hasEnded,
     };
   }
 
@@ -226,7 +227,8 @@ export class DeliveryReceiver {
     };
   }
 
-  #restore({ senderEpoch, connection, next, ranges }: ReceiverCheckpoint): void {
+  #restore({ senderEpoch, connection, next, ranges, hasEnded }: ReceiverCheckpoint): void {
+    this.#hasEnded = hasEnded;
     this.#senderEpoch = senderEpoch;
     this.#connection = connection;
     // The window may have been larger before the restart.
@@ -238,6 +240,16 @@ export class DeliveryReceiver {
       const end = sequence + (ranges[pair + 1] ?? 0);
       for (; sequence < end; sequence++) this.#arrivals.hold(sequence, noBlock);
     }
+  }
+
+  #onSegment(segment: SegmentToReceiver): void {
+    if (segment.type === 'open') this.#onOpen(segment);
+    else if (segment.epoch < this.#senderEpoch) this.#reset(segment, 'superseded');
+    else if (segment.epoch > this.#senderEpoch) this.#reset(segment, 'unknownSession');
+    else if (segment.connection < this.#connection) this.#counts.stale++;
+    else if (segment.connection > this.#connection || !this.#isOpen) this.#reset(segment, 'reopen');
+    else if (segment.type === 'data') this.#onData(segment);
+    else this.#onEnd(segment);
   }
 
   #onOpen(segment: OpenSegment): void {
@@ -260,7 +272,6 @@ export class DeliveryReceiver {
       this.#reset(segment, 'reopen');
       return;
     }
-    this.#acknowledgeEvery = Math.min(this.#settings.acknowledgeEvery, segment.inFlightBlocks);
     this.#accept();
   }
 
@@ -276,19 +287,22 @@ export class DeliveryReceiver {
     });
     this.#senderEpoch = epoch;
     this.#arrivals = new Arrivals(first, this.#settings.windowBlocks);
-    this.#end = undefined;
+    this.#hasEnded = false;
   }
 
   #openConnection({ connection, transmission }: OpenSegment): void {
     this.#connection = connection;
     this.#isOpen = true;
-    this.#transmission = transmission;
+    this.#transmissions = new ArrivedTransmissions(transmission);
+    // The sender announces the end on each connection.
+    this.#end = undefined;
     // The `accept` segment contains the acknowledgement.
     this.#clearAcknowledgement();
   }
 
   #accept(): void {
-    const { epoch, windowBlocks, windowBytes, acknowledgeDelayMs, selective, rangesMax } = this.#settings;
+    const { epoch, windowBlocks, windowBytes, acknowledgeEvery, acknowledgeDelayMs, selective } =
+      this.#settings;
     this.#answer = {
       type: 'accept',
       epoch: this.#senderEpoch,
@@ -297,9 +311,10 @@ export class DeliveryReceiver {
       next: toSerial(this.#arrivals.next),
       windowBlocks,
       windowBytes,
+      acknowledgeEvery,
       acknowledgeDelayMs,
       selective,
-      ...this.#arrivals.ranges(rangesMax),
+      ranges: this.#arrivals.ranges(rangesMax),
     };
   }
 
@@ -311,31 +326,26 @@ export class DeliveryReceiver {
   }
 
   #onData(segment: DataSegment): void {
-    if (segment.epoch !== this.#senderEpoch) {
-      this.#reset(segment, segment.epoch < this.#senderEpoch ? 'superseded' : 'unknownSession');
-      return;
-    }
-    if (segment.connection < this.#connection) {
-      this.#counts.stale++;
-      return;
-    }
-    if (segment.connection > this.#connection || !this.#isOpen) {
-      this.#reset(segment, 'reopen');
-      return;
-    }
     const arrivals = this.#arrivals;
     const sequence = fromSerial(segment.sequence, arrivals.next);
-    // Any 32-bit value is accepted as a transmission number. A peer that sends wrong numbers harms only its own loss
-    // detection.
-    this.#transmission = Math.max(this.#transmission, fromSerial(segment.transmission, this.#transmission));
-    if (sequence < arrivals.next || arrivals.has(sequence)) {
+    if (arrivals.has(sequence)) {
       this.#counts.duplicates++;
       this.#mustAcknowledge = true;
+    } else if (this.#hasEnded) {
+      this.#refuseSegment(`block ${sequence} follows the end of the session`);
       return;
+    } else if (sequence === arrivals.next) {
+      this.#acceptInOrder(segment.block as Bytes);
+    } else {
+      this.#acceptOutOfOrder(sequence, segment.block as Bytes);
     }
-    if (segment.isLast) this.#end = sequence + 1;
-    if (sequence === arrivals.next) this.#acceptInOrder(segment.block as Bytes);
-    else this.#acceptOutOfOrder(sequence, segment.block as Bytes);
+    this.#transmissions.add(segment.transmission, this.#nowMs, arrivals.has(sequence));
+    this.#mustAcknowledge ||= segment.isUrgent;
+    this.#reportEnd();
+  }
+
+  #onEnd({ sequence }: EndSegment): void {
+    this.#end = fromSerial(sequence, this.#arrivals.next);
     this.#reportEnd();
   }
 
@@ -377,15 +387,16 @@ export class DeliveryReceiver {
   /** Counts a received block that is not acknowledged yet. */
   #count(hasGap: boolean): void {
     this.#unacknowledged++;
-    const every = hasGap ? Math.min(this.#acknowledgeEvery, acknowledgeEveryInGap) : this.#acknowledgeEvery;
+    const { acknowledgeEvery } = this.#settings;
+    const every = hasGap ? Math.min(acknowledgeEvery, acknowledgeEveryInGap) : acknowledgeEvery;
     if (this.#unacknowledged >= every) this.#mustAcknowledge = true;
     this.#acknowledgeAtMs ??= this.#nowMs + this.#settings.acknowledgeDelayMs;
   }
 
   #reportEnd(): void {
     if (this.#end === undefined || this.#arrivals.next < this.#end) return;
-    this.#report({ type: 'ended', next: this.#end });
-    this.#end = undefined;
+    if (!this.#hasEnded) this.#report({ type: 'ended', next: this.#arrivals.next });
+    this.#hasEnded = true;
     this.#mustAcknowledge = true;
   }
 
@@ -398,8 +409,10 @@ export class DeliveryReceiver {
       receiverEpoch: this.#settings.epoch,
       connection: this.#connection,
       next: toSerial(this.#arrivals.next),
-      transmission: toSerial(this.#transmission),
-      ...this.#arrivals.ranges(this.#settings.rangesMax),
+      transmission: toSerial(this.#transmissions.highest),
+      delayMicroseconds: this.#transmissions.delayMicroseconds(this.#nowMs),
+      hasEnded: this.#hasEnded,
+      ranges: this.#transmissions.report(),
     };
   }
 
@@ -417,67 +430,5 @@ export class DeliveryReceiver {
   #report(event: ReceiverEvent): void {
     this.#events ??= [];
     if (this.#events.length < eventsMax || event.type !== 'segmentRefused') this.#events.push(event);
-  }
-}
-
-/** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
-class Arrivals {
-  /** Sequence number of the next block in order. */
-  next: number;
-  /** One more than the highest received sequence number. */
-  highest: number;
-  /** Number of blocks received out of order. */
-  held = 0;
-  /** Total size of these blocks, in bytes. */
-  bytes = 0;
-  /** A ring buffer of `#size` places. */
-  readonly #blocks: (Bytes | undefined)[] = [];
-  readonly #size: number;
-
-  /** @param size - Every held block must be less than this far ahead of `next`. */
-  constructor(next: number, size: number) {
-    this.next = next;
-    this.highest = next;
-    this.#size = size;
-  }
-
-  /** Whether the block with this sequence number was received. The number must be at least `next`. */
-  has(sequence: number): boolean {
-    return sequence < this.highest && this.#blocks[sequence % this.#size] !== undefined;
-  }
-
-  /** Stores a block that was received out of order and is not stored yet. */
-  hold(sequence: number, block: Bytes): void {
-    this.#blocks[sequence % this.#size] = block;
-    this.held++;
-    this.bytes += block.length;
-    this.highest = Math.max(this.highest, sequence + 1);
-  }
-
-  /** Advances past the next block. If the block after it has already arrived, removes and returns that one. */
-  advance(): Bytes | undefined {
-    this.highest = Math.max(this.highest, ++this.next);
-    const block = this.held === 0 ? undefined : this.#blocks[this.next % this.#size];
-    if (block === undefined) return undefined;
-    this.#blocks[this.next % this.#size] = undefined;
-    this.held--;
-    this.bytes -= block.length;
-    return block;
-  }
-
-  /** Returns up to `most` ranges of the held blocks, for a selective acknowledgement. */
-  ranges(most: number): Pick<ReceiverAnswer, 'ranges' | 'hasMore'> {
-    if (this.held === 0) return { ranges: nothing, hasMore: false };
-    const ranges: number[] = [];
-    let sequence = this.next;
-    while (sequence < this.highest) {
-      if (ranges.length === 2 * most) return { ranges, hasMore: true };
-      const missingFrom = sequence;
-      while (!this.has(sequence)) sequence++;
-      const receivedFrom = sequence;
-      while (this.has(sequence)) sequence++;
-      ranges.push(receivedFrom - missingFrom, sequence - receivedFrom);
-    }
-    return { ranges, hasMore: false };
   }
 }

@@ -14,17 +14,17 @@ function timeouts(timer: RetransmissionTimer, count: number): readonly number[] 
 
 describe('the retransmission timer', () => {
   it('doubles its timeout with each expiry, up to the maximum (RFC 6298 5.5)', () => {
-    const timer = new RetransmissionTimer(new Random(1), 0);
+    const timer = new RetransmissionTimer(Object.assign(new Random(1), { float: () => 0 }));
     expect(timeouts(timer, 9)).toEqual([1000, 2000, 4000, 8000, 16_000, 32_000, 60_000, 60_000, 60_000]);
   });
 
   it('has a finite timeout after thousands of expiries', () => {
-    const timer = new RetransmissionTimer(new Random(1), 0.5);
-    for (const timeout of timeouts(timer, 2000)) expect(timeout).toBeLessThanOrEqual(90_000);
+    const timer = new RetransmissionTimer(new Random(1));
+    for (const timeout of timeouts(timer, 2000)) expect(timeout).toBeLessThanOrEqual(60_000);
   });
 
   it('adds jitter only to doubled timeouts, never shortens them, and derives the jitter from the seed', () => {
-    const drawn = (seed: number) => timeouts(new RetransmissionTimer(new Random(seed), 0.25), 6);
+    const drawn = (seed: number) => timeouts(new RetransmissionTimer(new Random(seed)), 6);
     const [first, ...doubled] = drawn(1);
     expect(first).toBe(1000);
     for (const [position, timeout] of doubled.entries()) {
@@ -37,15 +37,13 @@ describe('the retransmission timer', () => {
   });
 });
 
-const bounds = { initialTimeoutMs: 1000, timeoutMinMs: 1, timeoutMaxMs: 60_000, clockGranularityMs: 1 };
-
 describe('the timeout of RFC 6298', () => {
   it('is one second before the first sample (2.1)', () => {
-    expect(new RoundTripTime(bounds).timeoutMs).toBe(1000);
+    expect(new RoundTripTime().timeoutMs).toBe(1000);
   });
 
   it('follows the formulas for samples of 100, 120, 80 and 300 ms (2.2, 2.3)', () => {
-    const roundTrip = new RoundTripTime(bounds);
+    const roundTrip = new RoundTripTime();
     const timeouts = [100, 120, 80, 300].map((sample) => {
       roundTrip.sample(sample);
       return roundTrip.timeoutMs;
@@ -58,17 +56,9 @@ describe('the timeout of RFC 6298', () => {
     ]);
   });
 
-  it('is never below its minimum or above its maximum (2.4, 2.5)', () => {
-    const roundTrip = new RoundTripTime({ ...bounds, timeoutMinMs: 1000, timeoutMaxMs: 2000 });
-    roundTrip.sample(10);
-    expect(roundTrip.timeoutMs).toBe(1000);
-    roundTrip.sample(100_000);
-    expect(roundTrip.timeoutMs).toBe(2000);
-  });
-
   it('exceeds a constant round-trip time by the granularity of the clock (2.3)', () => {
-    const roundTrip = new RoundTripTime({ ...bounds, clockGranularityMs: 10 });
+    const roundTrip = new RoundTripTime();
     for (let sample = 0; sample < 100; sample++) roundTrip.sample(50);
-    expect(roundTrip.timeoutMs).toBe(60);
+    expect(roundTrip.timeoutMs).toBe(51);
   });
 });

@@ -4,13 +4,14 @@
  *
  * ```text
  * type u8, epoch varint, connection varint, then
- * 1 open             receiver varint, first u32, transmission u32, in flight varint
- * 2 accept           receiver varint, next u32, window blocks varint, window bytes varint, delay varint,
- *                    selective u8, ranges
- * 3 data             sequence u32, transmission u32, last u8, and the block to the end
- * 4 acknowledgement  receiver varint, next u32, transmission u32, ranges
+ * 1 open             receiver varint, first u32, transmission u32
+ * 2 accept           receiver varint, next u32, window blocks varint, window bytes varint, every varint,
+ *                    delay varint, selective u8, ranges
+ * 3 data             sequence u32, transmission u32, urgent u8, and the block to the end
+ * 4 acknowledgement  receiver varint, next u32, transmission u32, delay varint, ended u8, ranges
  * 5 reset            receiver varint, reason u8, known connection varint
- * ranges             more u8, count varint, then for each range: missing varint, received varint
+ * 6 end              sequence u32
+ * ranges             count varint, then for each range: missing varint, received varint
  * ```
  *
  * Integers are little-endian. Type numbers are never reused, and both ends ignore segments of unknown types, so a later
@@ -27,16 +28,22 @@ import {
   neededBytes,
   payloadOf,
 } from '../frame.js';
-import type { ResetReason, Segment, SegmentToReceiver, SegmentToSender } from './segments.js';
+import {
+  type ResetReason,
+  rangesMax,
+  type Segment,
+  type SegmentToReceiver,
+  type SegmentToSender,
+} from './segments.js';
 
 /** Salt that prevents other sealed frames from being accepted as segments. */
-const segmentSalt = 0x61636b72;
+export const segmentSalt = 0x61636b72;
 
 /** Maximum number of bytes that a data segment adds to the size of its block. */
-const dataOverheadBytes = frameOverheadBytes + 1 + 2 * 8 + 2 * 4 + 1;
+export const dataOverheadBytes = frameOverheadBytes + 1 + 2 * 8 + 2 * 4 + 1;
 
 /** Maximum size of an acknowledgement or `accept` segment in bytes, not counting its ranges. */
-const answerBytesMax = frameOverheadBytes + 1 + 7 * 8 + 2 * 4 + 2;
+const answerBytesMax = frameOverheadBytes + 1 + 8 * 8 + 2 * 4 + 2;
 const rangeBytesMax = 2 * 5;
 
 /** Maximum number of blocks that one answer can cover: serial numbers are unambiguous within half of their range. */
@@ -44,15 +51,13 @@ const spanMax = 2 ** 31 - 1;
 
 const connectionMax = 2 ** 52;
 
-const typeNumbers = { open: 1, accept: 2, data: 3, acknowledgement: 4, reset: 5 } as const;
+const typeNumbers = { open: 1, accept: 2, data: 3, acknowledgement: 4, reset: 5, end: 6 } as const;
 const resetReasons: readonly ResetReason[] = ['unknownSession', 'superseded', 'reopen'];
 
 /** Limits on received segments. */
 export interface SegmentLimits {
   /** Maximum size of a block, in bytes. */
   readonly blockBytesMax: number;
-  /** Maximum number of ranges in one answer. */
-  readonly rangesMax: number;
 }
 
 /** Callbacks for the results of reading segments. */
@@ -96,8 +101,10 @@ export function encodeSegment(segment: Segment, writer: ByteWriter): void {
   if (segment.type === 'data') {
     writer.u32(segment.sequence);
     writer.u32(segment.transmission);
-    writer.boolean(segment.isLast);
+    writer.boolean(segment.isUrgent);
     writer.raw(segment.block);
+  } else if (segment.type === 'end') {
+    writer.u32(segment.sequence);
   } else {
     writer.varint(segment.receiverEpoch);
     encodeControl(segment, writer);
@@ -105,25 +112,27 @@ export function encodeSegment(segment: Segment, writer: ByteWriter): void {
   endFrame(writer, start, segmentSalt);
 }
 
-function encodeControl(segment: Exclude<Segment, { type: 'data' }>, writer: ByteWriter): void {
+function encodeControl(segment: Exclude<Segment, { type: 'data' | 'end' }>, writer: ByteWriter): void {
   switch (segment.type) {
     case 'open':
       writer.u32(segment.first);
       writer.u32(segment.transmission);
-      writer.varint(segment.inFlightBlocks);
       return;
     case 'accept':
       writer.u32(segment.next);
       writer.varint(segment.windowBlocks);
       writer.varint(segment.windowBytes);
+      writer.varint(segment.acknowledgeEvery);
       writer.varint(segment.acknowledgeDelayMs);
       writer.boolean(segment.selective);
-      encodeRanges(segment, writer);
+      encodeRanges(segment.ranges, writer);
       return;
     case 'acknowledgement':
       writer.u32(segment.next);
       writer.u32(segment.transmission);
-      encodeRanges(segment, writer);
+      writer.varint(segment.delayMicroseconds);
+      writer.boolean(segment.hasEnded);
+      encodeRanges(segment.ranges, writer);
       return;
     case 'reset':
       writer.u8(resetReasons.indexOf(segment.reason) + 1);
@@ -131,10 +140,29 @@ function encodeControl(segment: Exclude<Segment, { type: 'data' }>, writer: Byte
   }
 }
 
-function encodeRanges(answer: { ranges: readonly number[]; hasMore: boolean }, writer: ByteWriter): void {
-  writer.boolean(answer.hasMore);
-  writer.varint(answer.ranges.length / 2);
-  for (const length of answer.ranges) writer.varint(length);
+function encodeRanges(ranges: readonly number[], writer: ByteWriter): void {
+  writer.varint(ranges.length / 2);
+  for (const length of ranges) writer.varint(length);
+}
+
+/**
+ * Returns the end and the session that a datagram with exactly one segment is addressed to; otherwise `undefined`.
+ * Verifies only the frame's header, and leaves the rest to that end.
+ */
+export function addressOf(
+  datagram: Uint8Array,
+): { readonly isForReceiver: boolean; readonly epoch: number } | undefined {
+  const expectation = { frameBytesMax: datagram.length, salt: segmentSalt };
+  if (neededBytes(datagram, 0, expectation) !== datagram.length) return undefined;
+  try {
+    const reader = new ByteReader(payloadOf(datagram, 0));
+    const type = reader.u8();
+    const isForReceiver = type === typeNumbers.data || type === typeNumbers.open || type === typeNumbers.end;
+    return { isForReceiver, epoch: reader.varint() };
+  } catch (thrown) {
+    if (!isSynodError(thrown)) throw thrown;
+    return undefined;
+  }
 }
 
 /** Reads segments that a receiver sent. */
@@ -192,18 +220,20 @@ function readSegments<Accepted>(
 function decodeForReceiver(reader: ByteReader, limits: SegmentLimits): SegmentToReceiver | undefined {
   const type = reader.u8();
   if (type === typeNumbers.data) return decodeData(reader, limits);
-  if (type !== typeNumbers.open) return undefined;
-  const open = {
-    type: 'open',
-    epoch: epochFrom(reader),
-    connection: connectionFrom(reader),
-    receiverEpoch: reader.varint(),
-    first: reader.u32(),
-    transmission: reader.u32(),
-    inFlightBlocks: countFrom(reader, 'blocks in flight'),
-  } as const;
+  if (type !== typeNumbers.open && type !== typeNumbers.end) return undefined;
+  const from = { epoch: epochFrom(reader), connection: connectionFrom(reader) };
+  const segment: SegmentToReceiver =
+    type === typeNumbers.end
+      ? { type: 'end', ...from, sequence: reader.u32() }
+      : {
+          type: 'open',
+          ...from,
+          receiverEpoch: reader.varint(),
+          first: reader.u32(),
+          transmission: reader.u32(),
+        };
   reader.end();
-  return open;
+  return segment;
 }
 
 function decodeData(reader: ByteReader, { blockBytesMax }: SegmentLimits): SegmentToReceiver {
@@ -211,14 +241,14 @@ function decodeData(reader: ByteReader, { blockBytesMax }: SegmentLimits): Segme
   const connection = connectionFrom(reader);
   const sequence = reader.u32();
   const transmission = reader.u32();
-  const isLast = reader.boolean();
+  const isUrgent = reader.boolean();
   const length = reader.remaining;
   if (length > blockBytesMax)
     throw new DecodeError(`a block has ${length} bytes: at most ${blockBytesMax} are allowed`);
-  return { type: 'data', epoch, connection, sequence, transmission, isLast, block: reader.raw(length) };
+  return { type: 'data', epoch, connection, sequence, transmission, isUrgent, block: reader.raw(length) };
 }
 
-function decodeForSender(reader: ByteReader, limits: SegmentLimits): SegmentToSender | undefined {
+function decodeForSender(reader: ByteReader): SegmentToSender | undefined {
   const type = reader.u8();
   const isKnown =
     type === typeNumbers.accept || type === typeNumbers.acknowledgement || type === typeNumbers.reset;
@@ -226,7 +256,7 @@ function decodeForSender(reader: ByteReader, limits: SegmentLimits): SegmentToSe
   const epoch = epochFrom(reader);
   const connection = connectionFrom(reader);
   const from = { epoch, connection, receiverEpoch: epochFrom(reader) };
-  const segment = decodeAnswer(type, from, reader, limits);
+  const segment = decodeAnswer(type, from, reader);
   reader.end();
   return segment;
 }
@@ -235,7 +265,6 @@ function decodeAnswer(
   type: number,
   from: { readonly epoch: number; readonly receiverEpoch: number; readonly connection: number },
   reader: ByteReader,
-  limits: SegmentLimits,
 ): SegmentToSender {
   if (type === typeNumbers.reset) {
     const reason = resetReasons[reader.u8() - 1];
@@ -244,8 +273,15 @@ function decodeAnswer(
   }
   const next = reader.u32();
   if (type === typeNumbers.acknowledgement) {
-    const transmission = reader.u32();
-    return { type: 'acknowledgement', ...from, next, transmission, ...rangesFrom(reader, limits) };
+    return {
+      type: 'acknowledgement',
+      ...from,
+      next,
+      transmission: reader.u32(),
+      delayMicroseconds: reader.varint(),
+      hasEnded: reader.boolean(),
+      ranges: rangesFrom(reader, 0),
+    };
   }
   return {
     type: 'accept',
@@ -253,31 +289,25 @@ function decodeAnswer(
     next,
     windowBlocks: countFrom(reader, 'blocks in the window'),
     windowBytes: reader.varint(),
+    acknowledgeEvery: countFrom(reader, 'blocks per acknowledgement'),
     acknowledgeDelayMs: reader.varint(),
     selective: reader.boolean(),
-    ...rangesFrom(reader, limits),
+    ranges: rangesFrom(reader, 1),
   };
 }
 
-function rangesFrom(
-  reader: ByteReader,
-  { rangesMax }: SegmentLimits,
-): { readonly ranges: readonly number[]; readonly hasMore: boolean } {
-  const hasMore = reader.boolean();
+function rangesFrom(reader: ByteReader, firstLeast: number): readonly number[] {
   const count = reader.count(rangesMax, 'ranges');
-  if (count === 0) return { ranges: noRanges, hasMore };
   const ranges: number[] = [];
   let span = 0;
   for (let number = 0; number < 2 * count; number++) {
-    const length = countFrom(reader, 'blocks in a range');
+    const length = countFrom(reader, 'blocks in a range', number === 0 ? firstLeast : 1);
     span += length;
     if (span > spanMax) throw new DecodeError(`ranges span more than ${spanMax} blocks`);
     ranges.push(length);
   }
-  return { ranges, hasMore };
+  return ranges;
 }
-
-const noRanges: readonly number[] = Object.freeze([]);
 
 function epochFrom(reader: ByteReader): number {
   const epoch = reader.varint();
@@ -293,13 +323,13 @@ function connectionFrom(reader: ByteReader): number {
   return connection;
 }
 
-function countFrom(reader: ByteReader, subject: string): number {
+function countFrom(reader: ByteReader, subject: string, least = 1): number {
   const count = reader.varint();
-  if (count < 1 || count > spanMax)
-    throw new DecodeError(`the number of ${subject} is ${count}: it must be from 1 to ${spanMax}`);
+  if (count < least || count > spanMax)
+    throw new DecodeError(`the number of ${subject} is ${count}: it must be from ${least} to ${spanMax}`);
   return count;
 }
 
-function frameBytesMax({ blockBytesMax, rangesMax }: SegmentLimits): number {
+function frameBytesMax({ blockBytesMax }: SegmentLimits): number {
   return Math.max(dataOverheadBytes + blockBytesMax, answerBytesMax + rangesMax * rangeBytesMax);
 }

@@ -20,11 +20,6 @@ export interface OpenSegment {
   readonly first: number;
   /** Serial number of the latest transmission before this connection. */
   readonly transmission: number;
-  /**
-   * Maximum number of blocks in flight. The receiver must acknowledge after at most this many blocks, because the
-   * sender then stops and waits.
-   */
-  readonly inFlightBlocks: number;
 }
 
 /** Fields common to all acknowledgements of a receiver. */
@@ -37,13 +32,6 @@ export interface ReceiverAnswer {
   readonly connection: number;
   /** Serial number of the next block in order: all blocks before it were delivered (cumulative acknowledgement). */
   readonly next: number;
-  /**
-   * The blocks received beyond `next`, as pairs in ascending order: the number of missing blocks since the previous
-   * range, then the number of received blocks; each at least 1 (selective acknowledgement, RFC 2018).
-   */
-  readonly ranges: readonly number[];
-  /** Whether more blocks were received than fit into `ranges`. */
-  readonly hasMore: boolean;
 }
 
 /** Receiver to sender: an answer to `open`. */
@@ -53,6 +41,13 @@ export interface AcceptSegment extends ReceiverAnswer {
   readonly windowBlocks: number;
   /** Number of bytes for which the receiver has room. */
   readonly windowBytes: number;
+  /**
+   * The blocks received beyond `next`, as pairs in ascending order: the number of missing blocks since the previous
+   * range, then the number of received blocks; each at least 1 (RFC 2018). At most 256 pairs.
+   */
+  readonly ranges: readonly number[];
+  /** Number of blocks after which the receiver acknowledges. */
+  readonly acknowledgeEvery: number;
   /** Maximum time for which the receiver delays an acknowledgement, in milliseconds. */
   readonly acknowledgeDelayMs: number;
   /** Whether the receiver keeps blocks that arrive out of order. */
@@ -64,6 +59,16 @@ export interface AcknowledgementSegment extends ReceiverAnswer {
   readonly type: 'acknowledgement';
   /** Serial number of the highest transmission received over this connection. */
   readonly transmission: number;
+  /** Time from the arrival of that transmission to this acknowledgement, in microseconds. */
+  readonly delayMicroseconds: number;
+  /**
+   * Recent transmissions whose blocks the receiver has, as pairs that count down from `transmission`: the number of
+   * transmissions to skip, then the number of received ones (as in RFC 9000 19.3.1). Only the first number can be 0.
+   * At most 256 pairs.
+   */
+  readonly ranges: readonly number[];
+  /** Whether the receiver knows the end of the session, and has delivered all blocks before it. */
+  readonly hasEnded: boolean;
 }
 
 /** Sender to receiver: a block. */
@@ -75,10 +80,19 @@ export interface DataSegment {
   readonly sequence: number;
   /** Serial number of this transmission. A retransmission of the same block gets a new number. */
   readonly transmission: number;
-  /** Whether this is the last block of the session. It is acknowledged immediately. */
-  readonly isLast: boolean;
+  /** Asks for an immediate acknowledgement, because the sender waits for it (as in RFC 7053). */
+  readonly isUrgent: boolean;
   /** The block. */
   readonly block: Uint8Array;
+}
+
+/** Sender to receiver: announces where the session ends. Repeated until an acknowledgement has `hasEnded`. */
+export interface EndSegment {
+  readonly type: 'end';
+  readonly epoch: number;
+  readonly connection: number;
+  /** Serial number that follows the last block. */
+  readonly sequence: number;
 }
 
 /** Why a receiver rejects a segment. */
@@ -108,13 +122,22 @@ export interface ResetSegment {
 }
 
 /** Any segment. {@link encodeSegment} encodes it. */
-export type Segment = OpenSegment | AcceptSegment | DataSegment | AcknowledgementSegment | ResetSegment;
+export type Segment =
+  | OpenSegment
+  | AcceptSegment
+  | DataSegment
+  | EndSegment
+  | AcknowledgementSegment
+  | ResetSegment;
 
 /** Segments that a receiver handles. */
-export type SegmentToReceiver = OpenSegment | DataSegment;
+export type SegmentToReceiver = OpenSegment | DataSegment | EndSegment;
 
 /** Segments that a sender handles. */
 export type SegmentToSender = AcceptSegment | AcknowledgementSegment | ResetSegment;
+
+/** Maximum number of ranges in one segment, so that it fits into a datagram. */
+export const rangesMax = 256;
 
 /**
  * Returns the low 32 bits of a number.

@@ -16,9 +16,8 @@ export const segmentsOfVersion1: readonly (readonly [Segment, string])[] = [
       receiverEpoch: 0,
       first: 0xffff_fff0,
       transmission: 0x0102_0304,
-      inFlightBlocks: 128,
     },
-    'a7010000110000004a143c08203d377f01ac02c5c60400f0ffffff040302018001',
+    'a70100000f000000e3d459d3dd996ade01ac02c5c60400f0ffffff04030201',
   ],
   [
     {
@@ -29,9 +28,9 @@ export const segmentsOfVersion1: readonly (readonly [Segment, string])[] = [
       acknowledgeDelayMs: 25,
       selective: true,
       ranges: [],
-      hasMore: false,
+      acknowledgeEvery: 8,
     },
-    'a701000015000000b9251e73b5a1be8b02ac02c5c60407feffffff80088080800819010000',
+    'a701000015000000b9251e730861cee402ac02c5c60407feffffff80088080800808190100',
   ],
   [
     {
@@ -39,18 +38,25 @@ export const segmentsOfVersion1: readonly (readonly [Segment, string])[] = [
       ...common,
       sequence: 0xffff_ffff,
       transmission: 9,
-      isLast: false,
+      isUrgent: false,
       block: Uint8Array.of(1, 2, 255),
     },
     'a701000012000000739d1e6ae6fb7dcf03ac02c5c604ffffffff09000000000102ff',
   ],
   [
-    { type: 'data', ...common, sequence: 0, transmission: 10, isLast: true, block: new Uint8Array(0) },
+    { type: 'data', ...common, sequence: 0, transmission: 10, isUrgent: true, block: new Uint8Array(0) },
     'a70100000f000000e3d459d3d33aced903ac02c5c604000000000a00000001',
   ],
   [
-    { type: 'acknowledgement', ...answer, transmission: 8, ranges: [1, 200, 3, 1], hasMore: true },
-    'a70100001600000080ac3c115a1bc92c04ac02c5c60407feffffff08000000010201c8010301',
+    {
+      type: 'acknowledgement',
+      ...answer,
+      transmission: 8,
+      ranges: [1, 200, 3, 1],
+      delayMicroseconds: 1500,
+      hasEnded: true,
+    },
+    'a70100001800000014dd3d237695c35b04ac02c5c60407feffffff08000000dc0b010201c8010301',
   ],
   [
     { type: 'reset', ...common, receiverEpoch: 7, reason: 'unknownSession', known: 0 },
@@ -64,4 +70,5 @@ export const segmentsOfVersion1: readonly (readonly [Segment, string])[] = [
     { type: 'reset', ...common, receiverEpoch: 7, reason: 'reopen', known: 0x2_0001 },
     'a70100000b00000010e57ba84975c76405ac02c5c6040703818008',
   ],
+  [{ type: 'end', ...common, sequence: 0xffff_fffe }, 'a70100000a000000a84f3e75890f73ba06ac02c5c604feffffff'],
 ];

@@ -1,0 +1,146 @@
+/** What has arrived at a receiver: blocks by their sequence numbers, and transmissions by theirs. */
+import type { Bytes } from '@synod/core';
+import { fromSerial, rangesMax } from './segments.js';
+
+/** Consecutive transmissions that have arrived. */
+interface Range {
+  first: number;
+  last: number;
+  /** Number of acknowledgements that contained the range since it last changed. */
+  reports: number;
+}
+
+/** Acknowledgements can be lost, so each repeats at least this many ranges, and each range is reported this often. */
+const rangesRepeated = 32;
+const reportsLeast = 4;
+
+/** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
+export class Arrivals {
+  /** Sequence number of the next block in order. */
+  next: number;
+  /** One more than the highest received sequence number. */
+  highest: number;
+  /** Number of blocks received out of order. */
+  held = 0;
+  /** Total size of these blocks, in bytes. */
+  bytes = 0;
+  /** A ring buffer of `#size` places. */
+  readonly #blocks: (Bytes | undefined)[] = [];
+  readonly #size: number;
+
+  /** @param size - Every held block must be less than this far ahead of `next`. */
+  constructor(next: number, size: number) {
+    this.next = next;
+    this.highest = next;
+    this.#size = size;
+  }
+
+  /** Whether the block with this sequence number was received. */
+  has(sequence: number): boolean {
+    if (sequence < this.next) return true;
+    return sequence < this.highest && this.#blocks[sequence % this.#size] !== undefined;
+  }
+
+  /** Stores a block that was received out of order and is not stored yet. */
+  hold(sequence: number, block: Bytes): void {
+    this.#blocks[sequence % this.#size] = block;
+    this.held++;
+    this.bytes += block.length;
+    this.highest = Math.max(this.highest, sequence + 1);
+  }
+
+  /** Advances past the next block. If the block after it has already arrived, removes and returns that one. */
+  advance(): Bytes | undefined {
+    this.highest = Math.max(this.highest, ++this.next);
+    const block = this.held === 0 ? undefined : this.#blocks[this.next % this.#size];
+    if (block === undefined) return undefined;
+    this.#blocks[this.next % this.#size] = undefined;
+    this.held--;
+    this.bytes -= block.length;
+    return block;
+  }
+
+  /** Returns up to `most` ranges of the held blocks, as pairs: number of missing, then of held blocks. */
+  ranges(most: number): readonly number[] {
+    const ranges: number[] = [];
+    let sequence = this.next;
+    while (sequence < this.highest && ranges.length < 2 * most) {
+      const missingFrom = sequence;
+      while (!this.has(sequence)) sequence++;
+      const receivedFrom = sequence;
+      while (this.has(sequence)) sequence++;
+      ranges.push(receivedFrom - missingFrom, sequence - receivedFrom);
+    }
+    return ranges;
+  }
+}
+
+/** The recent transmissions that have arrived over one connection (RFC 9000 13.2.3). */
+export class ArrivedTransmissions {
+  /** The highest transmission number that has arrived. */
+  highest: number;
+  #highestAtMs: number | undefined;
+  /** In ascending order. */
+  readonly #ranges: Range[] = [];
+
+  /** @param latest - Number of the latest transmission before this connection. */
+  constructor(latest: number) {
+    this.highest = latest;
+  }
+
+  /**
+   * Records an arrival. Any serial number is accepted: a peer that sends wrong ones harms only its own loss detection.
+   *
+   * @param isKept - Whether the receiver has the block now. Otherwise the sender must consider it lost.
+   */
+  add(serial: number, nowMs: number, isKept: boolean): void {
+    const number = fromSerial(serial, this.highest);
+    if (number > this.highest) {
+      this.highest = number;
+      this.#highestAtMs = nowMs;
+    }
+    if (isKept) this.#insert(number);
+  }
+
+  #insert(number: number): void {
+    const ranges = this.#ranges;
+    let place = ranges.length;
+    while (place > 0 && (ranges[place - 1]?.first ?? 0) > number) place--;
+    let range = ranges[place - 1];
+    if (range === undefined || range.last < number - 1) {
+      range = { first: number, last: number, reports: 0 };
+      ranges.splice(place++, 0, range);
+    }
+    range.last = Math.max(range.last, number);
+    range.reports = 0;
+    const above = ranges[place];
+    if (above?.first === number + 1) {
+      range.last = above.last;
+      ranges.splice(place, 1);
+    }
+    if (ranges.length > rangesMax) ranges.shift();
+  }
+
+  /** Returns the time since the highest transmission arrived. */
+  delayMicroseconds(nowMs: number): number {
+    return Math.min(Math.floor(1000 * (nowMs - (this.#highestAtMs ?? nowMs))), 0xffff_ffff);
+  }
+
+  /** Returns the ranges for an acknowledgement, and forgets old ones. */
+  report(): readonly number[] {
+    const ranges = this.#ranges;
+    while (ranges.length > rangesRepeated && (ranges[0]?.reports ?? 0) >= reportsLeast) ranges.shift();
+    // Serial numbers that are further back would be ambiguous.
+    const oldest = this.highest - 2 ** 30;
+    const lengths: number[] = [];
+    let above = this.highest + 1;
+    for (let place = ranges.length - 1; place >= 0; place--) {
+      const range = ranges[place];
+      if (range === undefined || range.last < oldest) break;
+      lengths.push(above - range.last - 1, range.last - Math.max(range.first, oldest) + 1);
+      range.reports++;
+      above = range.first;
+    }
+    return lengths;
+  }
+}

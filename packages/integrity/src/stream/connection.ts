@@ -1,0 +1,294 @@
+/**
+ * The protocol of one side of a stream: a sender, a receiver, and heartbeats for the handshake, flow control, failure
+ * detection and closing. It has no timers and no sockets.
+ *
+ * Each side has a random id. It accepts as its peer the first side that repeats this id, so packets of an earlier
+ * process cannot start or continue a stream.
+ */
+import { ByteWriter, SynodError } from '@synod/core';
+import { DeliveryReceiver, type ReceiverStatus } from '../ack-retry/receiver.js';
+import { addressOf, dataOverheadBytes, encodeSegment, segmentSalt } from '../ack-retry/segment-codec.js';
+import type { Segment } from '../ack-retry/segments.js';
+import { DeliverySender } from '../ack-retry/sender.js';
+import type { SenderStatus } from '../ack-retry/sender-values.js';
+import { openFrame } from '../frame.js';
+import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase } from './heartbeat.js';
+
+/** Status of a {@link DeliveryStream}. Counters start when the stream is created. */
+export interface StreamStatus {
+  /** Datagrams that were ignored because they failed a checksum. This includes those of other protocols. */
+  readonly damaged: number;
+  /** Intact datagrams that were ignored because they belong to another stream. */
+  readonly foreign: number;
+  /** The direction from this side to the peer: round-trip time, congestion window, retransmissions. */
+  readonly sender: SenderStatus;
+  /** The direction from the peer to this side. */
+  readonly receiver: ReceiverStatus;
+}
+
+/** Checked options of a connection. */
+export interface ConnectionSettings {
+  readonly id: number;
+  readonly listen: boolean;
+  readonly deadAfterMs: number;
+  readonly datagramBytesMax: number;
+}
+
+/** Number of bytes that a side accepts beyond those that its application has read. */
+const bufferBytes = 16 * 2 ** 20;
+/** Number of blocks that may wait in the sender for their first transmission. */
+const unsentBlocksMax = 512;
+const heartbeatMs = 1000;
+/** Interval of heartbeats that wait for an answer. */
+const retryMs = 200;
+/** How long a side repeats that it has closed, unless its peer may still wait for the last acknowledgement. */
+const closingMs = 1000;
+/** Datagrams are written into shared buffers of this size, because an allocation costs more than the encoding. */
+const slabBytes = 2 ** 16;
+
+/** One side of a stream. After each call, the owner takes what `outgoing` and `delivered` contain. */
+export class Connection {
+  phase: Phase = 'connecting';
+  /** Datagrams to send. */
+  readonly outgoing: Uint8Array[] = [];
+  /** Received data, in order. */
+  readonly delivered: Uint8Array[] = [];
+  /** Whether this side has ended, and the peer has all its data. */
+  hasSentAll = false;
+  /** Whether the peer has ended, and all its data is delivered. */
+  hasReceivedAll = false;
+  /** Why nothing more can be exchanged with the peer. It is a failure only if something is missing. */
+  closeReason: SynodError | undefined;
+  sentBytes = 0;
+  receivedBytes = 0;
+  readonly #settings: ConnectionSettings;
+  readonly #sender: DeliverySender;
+  readonly #receiver: DeliveryReceiver;
+  readonly #peer = { id: 0, limit: 0, hasSentAll: false };
+  readonly #counts = { damaged: 0, foreign: 0 };
+  /** Total number of bytes that the peer may send. */
+  #limit = bufferBytes;
+  #isEnded = false;
+  #heartbeatAtMs: number | undefined;
+  /** Sum of the heartbeat intervals without an answer. Unlike elapsed time, it excludes pauses of this process. */
+  #silentMs = 0;
+  #slab = new Uint8Array(0);
+
+  constructor(settings: ConnectionSettings) {
+    const { id, deadAfterMs, listen } = settings;
+    this.#settings = settings;
+    this.#sender = new DeliverySender({ epoch: id, seed: id, deadAfterMs });
+    this.#receiver = new DeliveryReceiver({ epoch: id });
+    this.#heartbeatAtMs = listen ? undefined : 0;
+  }
+
+  /** Handles a datagram from anyone. */
+  receive(bytes: Uint8Array, nowMs: number): void {
+    if (this.phase === 'closed') return;
+    const address = addressOf(bytes);
+    if (address === undefined) {
+      const heartbeat = decodeHeartbeat(bytes);
+      if (heartbeat === undefined) this.#counts.damaged++;
+      else this.#onHeartbeat(heartbeat, nowMs);
+    } else if (address.epoch !== (address.isForReceiver ? this.#peer.id : this.#settings.id)) {
+      const { type } = openFrame(bytes, 0, { frameBytesMax: bytes.length, salt: segmentSalt });
+      this.#counts[type === 'whole' ? 'foreign' : 'damaged']++;
+    } else if (this.phase === 'open') {
+      this.#silentMs = 0;
+      (address.isForReceiver ? this.#receiver : this.#sender).step({ type: 'receive', nowMs, bytes });
+      this.#takeEffects();
+    }
+  }
+
+  #onHeartbeat(heartbeat: Heartbeat, nowMs: number): void {
+    const { from, to, phase } = heartbeat;
+    const { id } = this.#settings;
+    if (from === this.#peer.id && (to === id || to === 0)) {
+      this.#onPeerState(heartbeat);
+    } else if (this.phase !== 'connecting' || from === id) {
+      this.#counts.foreign++;
+    } else if (to === 0) {
+      this.#sendHeartbeat(from);
+    } else if (to === id) {
+      this.#open(heartbeat, nowMs);
+    } else {
+      this.#counts.foreign++;
+      if (phase !== 'open') return;
+      // The sender is the peer of an earlier process at this address. Tell it that its stream no longer exists.
+      const reset = { from: to, to: from, limit: 0, hasSentAll: false, hasReceivedAll: false };
+      this.outgoing.push(encodeHeartbeat({ phase: 'closed', ...reset }));
+    }
+  }
+
+  #open(heartbeat: Heartbeat, nowMs: number): void {
+    this.phase = 'open';
+    this.#peer.id = heartbeat.from;
+    this.#heartbeatAtMs = nowMs + this.#intervalMs;
+    this.#sender.step({ type: 'connect', nowMs });
+    this.#onPeerState(heartbeat);
+    this.#takeEffects();
+  }
+
+  #onPeerState({ phase, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
+    if (this.phase === 'open') this.#silentMs = 0;
+    this.#peer.limit = Math.max(this.#peer.limit, limit);
+    this.#peer.hasSentAll ||= hasSentAll;
+    this.hasReceivedAll ||= hasSentAll;
+    this.hasSentAll ||= hasReceivedAll && this.#isEnded;
+    if (phase === 'closing' || phase === 'closed')
+      this.#abort(
+        'PEER_CLOSED',
+        'the peer closed the stream or was restarted before the transfer was complete',
+      );
+    if (phase === 'connecting' || phase === 'closing') this.#sendHeartbeat();
+  }
+
+  /** Takes as many of the bytes as flow control allows, and returns their number. They are copied. */
+  write(bytes: Uint8Array, nowMs: number): number {
+    if (this.phase !== 'open') return 0;
+    const sender = this.#sender;
+    const blockBytes = this.#settings.datagramBytesMax - dataOverheadBytes;
+    const { unsentBlocks } = sender.status();
+    // While blocks wait anyway, small writes accumulate in the stream, and then share datagrams.
+    if (unsentBlocks > (bytes.length < blockBytes ? 0 : unsentBlocksMax / 2)) return 0;
+    const freeBlocks = Math.min(sender.freeBlocks, unsentBlocksMax - unsentBlocks);
+    const room = Math.min(freeBlocks * blockBytes, sender.freeBytes, this.#peer.limit - this.sentBytes);
+    if (room === 0) return 0;
+    const copy = new Uint8Array(bytes.subarray(0, room));
+    const blocks: Uint8Array[] = [];
+    for (let start = 0; start < copy.length; start += blockBytes)
+      blocks.push(copy.subarray(start, start + blockBytes));
+    this.sentBytes += copy.length;
+    sender.step({ type: 'offer', nowMs, blocks });
+    this.#takeEffects();
+    return copy.length;
+  }
+
+  /** Ends the direction to the peer. */
+  end(nowMs: number): void {
+    this.#isEnded = true;
+    if (this.hasReceivedAll && this.sentBytes === 0) {
+      // A side that has only received is done, even if its peer is gone. Its heartbeats carry the end.
+      this.hasSentAll = true;
+    } else if (this.phase !== 'closed') {
+      this.#sender.step({ type: 'finish', nowMs });
+      this.#takeEffects();
+    }
+  }
+
+  /** Lets the peer send more, as far as the application has read the delivered bytes. */
+  setUnread(unreadBytes: number): void {
+    const limit = this.receivedBytes - unreadBytes + bufferBytes;
+    if (this.phase !== 'open' || limit < this.#limit + bufferBytes / 16) return;
+    this.#limit = limit;
+    this.#sendHeartbeat();
+  }
+
+  /** Begins to close. The phase becomes `closed` when the peer has answered, or after a time. */
+  close(nowMs: number): void {
+    this.phase = this.phase === 'open' ? 'closing' : 'closed';
+    this.#silentMs = 0;
+    if (this.phase === 'closing') this.#beat(nowMs);
+  }
+
+  /** When `tick` is due; `Infinity` if never. */
+  get wakeAtMs(): number {
+    const never = Number.POSITIVE_INFINITY;
+    if (this.phase === 'closed') return never;
+    if (this.phase !== 'open') return this.#heartbeatAtMs ?? never;
+    return Math.min(
+      this.#heartbeatAtMs ?? never,
+      this.#sender.wakeAtMs ?? never,
+      this.#receiver.wakeAtMs ?? never,
+    );
+  }
+
+  /** Does what is due. */
+  tick(nowMs: number): void {
+    if (nowMs < this.wakeAtMs) return;
+    if (this.#heartbeatAtMs !== undefined && nowMs >= this.#heartbeatAtMs) this.#beat(nowMs);
+    if (this.phase !== 'open') return;
+    this.#sender.step({ type: 'tick', nowMs });
+    this.#receiver.step({ type: 'tick', nowMs });
+    this.#takeEffects();
+  }
+
+  #beat(nowMs: number): void {
+    const { deadAfterMs } = this.#settings;
+    const isNeeded = this.phase !== 'closing' || (this.hasReceivedAll && !this.#peer.hasSentAll);
+    if (this.#silentMs >= (isNeeded ? deadAfterMs : closingMs)) {
+      const peer =
+        this.phase === 'connecting' ? 'no peer has accepted the stream' : 'the peer has not answered';
+      this.#abort(
+        'PEER_DEAD',
+        `${peer} for ${deadAfterMs} ms (deadAfterMs): check that it runs and can be reached`,
+      );
+      return;
+    }
+    this.#silentMs += this.#intervalMs;
+    this.#heartbeatAtMs = nowMs + this.#intervalMs;
+    this.#sendHeartbeat();
+  }
+
+  get #intervalMs(): number {
+    const isSettled = this.phase === 'open' && this.#sender.status().state === 'open';
+    return Math.min(isSettled ? heartbeatMs : retryMs, this.#settings.deadAfterMs / 10);
+  }
+
+  status(): StreamStatus {
+    const sender = this.#sender.status();
+    const receiver = this.#receiver.status();
+    const { damaged, foreign } = this.#counts;
+    return { damaged: damaged + sender.corrupt + receiver.corrupt, foreign, sender, receiver };
+  }
+
+  #takeEffects(): void {
+    const received = this.#receiver.takeEffects();
+    if (received !== undefined) {
+      for (const block of received.deliver) {
+        this.delivered.push(block);
+        this.receivedBytes += block.length;
+      }
+      for (const segment of received.send) this.#sendSegment(segment);
+      if (this.receivedBytes > this.#limit)
+        this.#abort('PEER_FAULTY', 'the peer has sent more than flow control allows');
+      else this.hasReceivedAll ||= received.events.some(({ type }) => type === 'ended');
+    }
+    const sent = this.#sender.takeEffects();
+    if (sent === undefined) return;
+    for (const segment of sent.send) this.#sendSegment(segment);
+    for (const event of sent.events) {
+      if (event.type === 'finished') {
+        this.hasSentAll = true;
+        this.#sendHeartbeat();
+      } else if (event.type === 'sessionLost') {
+        this.#abort('PEER_FAULTY', event.reason);
+      } else if (event.type === 'peerDead') {
+        const { deadAfterMs, datagramBytesMax } = this.#settings;
+        this.#abort(
+          'PEER_DEAD',
+          `the peer has acknowledged nothing for ${deadAfterMs} ms (deadAfterMs): check that it runs, and that the link carries datagrams of ${datagramBytesMax} bytes`,
+        );
+      }
+    }
+  }
+
+  #sendSegment(segment: Segment): void {
+    if (this.#slab.length < this.#settings.datagramBytesMax) this.#slab = new Uint8Array(slabBytes);
+    const writer = new ByteWriter(this.#slab);
+    encodeSegment(segment, writer);
+    this.outgoing.push(writer.view());
+    this.#slab = this.#slab.subarray(writer.length);
+  }
+
+  #sendHeartbeat(to = this.#peer.id): void {
+    const { phase, hasSentAll, hasReceivedAll } = this;
+    const from = this.#settings.id;
+    this.outgoing.push(encodeHeartbeat({ from, to, limit: this.#limit, phase, hasSentAll, hasReceivedAll }));
+  }
+
+  #abort(code: string, message: string): void {
+    this.phase = 'closed';
+    this.closeReason ??= new SynodError({ code, message, effect: this.sentBytes > 0 ? 'unknown' : 'none' });
+  }
+}

@@ -1,0 +1,250 @@
+/** A Node.js duplex stream that gives a connection its clock, its timer and its link. */
+import { randomInt } from 'node:crypto';
+import { Duplex } from 'node:stream';
+import { SynodError } from '@synod/core';
+import { parseBytes, parseChoice, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { defaultDeadAfterMs } from '../ack-retry/options.js';
+import { Queue } from '../ack-retry/queue.js';
+import { Connection, type StreamStatus } from './connection.js';
+
+/** Options of a stream over any link. The two sides need not agree on them. */
+export interface StreamOptions {
+  /**
+   * The stream fails when its peer has been silent for this long, in ms. An idle peer sends a heartbeat every second.
+   * At least 3000. Default 30,000.
+   */
+  readonly deadAfterMs?: number;
+  /** Maximum size of a datagram in bytes, from 1200 to 65,000. Default 1200, which fits every IPv6 path. */
+  readonly datagramBytesMax?: number;
+  /**
+   * By default, a side that has read to the end, and has neither written nor been piped into, ends its own direction
+   * too. Set this to `true` to begin an answer later. You must then call `end()`.
+   */
+  readonly allowHalfOpen?: boolean;
+}
+
+/** Options of a {@link DeliveryStream}. */
+export interface DeliveryStreamOptions extends StreamOptions {
+  /**
+   * Sends a datagram to the other side, which passes it to {@link DeliveryStream.receive}. The function may keep the
+   * bytes or drop them. If it throws, the stream fails with that error.
+   */
+  readonly send: (datagram: Uint8Array) => void;
+  /** Whether to wait silently and without a time limit for a peer. Set it on at most one side. Default `false`. */
+  readonly listen?: boolean;
+}
+
+type Callback = (error?: Error | null) => void;
+
+/** Names of the {@link StreamOptions}. */
+export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfOpen'];
+
+/**
+ * A reliable byte stream between two sides, over a link that loses, duplicates, reorders and corrupts datagrams. For
+ * UDP, use {@link udpStream}.
+ *
+ * @remarks `finish` means that the peer's stream has received all bytes, and `end` that all bytes of the peer were
+ *   read. The stream closes when both directions have ended. An incomplete transfer fails with a `SynodError`:
+ *   `PEER_DEAD` if the peer is silent, `PEER_CLOSED` if it was destroyed or restarted, and `PEER_FAULTY` if it violates
+ *   the protocol. The data is neither encrypted nor authenticated.
+ *
+ * @example Over a link with `send` and a `message` event. The other side does the same, and reads.
+ * ```ts
+ * const stream = new DeliveryStream({ send: (datagram) => link.send(datagram) });
+ * link.on('message', (datagram) => stream.receive(datagram));
+ * await pipeline(createReadStream('file.bin'), stream);
+ * ```
+ */
+export class DeliveryStream extends Duplex {
+  readonly #connection: Connection;
+  readonly #send: (datagram: Uint8Array) => void;
+  /** The write that the connection has not taken completely. */
+  #write: { bytes: Uint8Array; readonly done: Callback } | undefined;
+  #onFinished: Callback | undefined;
+  #onClosed: (() => void) | undefined;
+  #isUsedForWriting = false;
+  /** Received data that the reader has not asked for yet. */
+  readonly #unread = new Queue<Uint8Array>();
+  #unreadBytes = 0;
+  #wantsData = true;
+  #isEndPushed = false;
+  #isSending = false;
+  #isTurnScheduled = false;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAtMs = Number.POSITIVE_INFINITY;
+
+  /** @throws InvalidArgumentError that names the first invalid option. */
+  constructor(options: DeliveryStreamOptions) {
+    // With autoDestroy, `for await` would destroy the stream at the end of its input, before an answer is sent.
+    super({ autoDestroy: false, highWaterMark: 2 ** 16 });
+    parseKnown(options, 'options', ['send', 'listen', ...streamOptionNames]);
+    this.#send = parseFunction(options.send, 'send');
+    this.#connection = new Connection({
+      id: randomInt(1, 2 ** 48),
+      listen: parseChoice(options.listen ?? false, 'listen', [true, false]),
+      deadAfterMs: parseInteger(options.deadAfterMs ?? defaultDeadAfterMs, 'deadAfterMs', 3000),
+      datagramBytesMax: parseInteger(options.datagramBytesMax ?? 1200, 'datagramBytesMax', 1200, 65_000),
+    });
+    this.#isUsedForWriting = parseChoice(options.allowHalfOpen ?? false, 'allowHalfOpen', [true, false]);
+    this.once('pipe', () => {
+      this.#isUsedForWriting = true;
+    });
+    for (const event of ['end', 'finish']) this.once(event, () => this.#scheduleTurn());
+    this.#scheduleTurn();
+  }
+
+  /** Whether the stream still waits for a peer. Writes are buffered meanwhile. */
+  get connecting(): boolean {
+    return this.#connection.phase === 'connecting';
+  }
+
+  /**
+   * Handles a datagram from the link. Damaged and foreign ones are counted and ignored.
+   *
+   * @param datagram - The bytes are not kept, so the caller may reuse them.
+   * @throws InvalidArgumentError when `datagram` is not a `Uint8Array`.
+   */
+  receive(datagram: Uint8Array): void {
+    this.#connection.receive(Buffer.from(parseBytes(datagram, 'datagram')), performance.now());
+    this.#sendOutgoing();
+    this.#scheduleTurn();
+  }
+
+  /** Returns the counters of ignored datagrams, and the status of both directions. */
+  status(): StreamStatus {
+    return this.#connection.status();
+  }
+
+  /** @hidden */
+  override _writev(chunks: { chunk: Uint8Array }[], done: Callback): void {
+    const parts = chunks.map(({ chunk }) => chunk);
+    const only = parts.length === 1 ? parts[0] : undefined;
+    this.#isUsedForWriting = true;
+    this.#write = { bytes: only ?? Buffer.concat(parts), done };
+    this.#scheduleTurn();
+  }
+
+  /** @hidden */
+  override _final(done: Callback): void {
+    this.#onFinished = done;
+    this.#connection.end(performance.now());
+    this.#scheduleTurn();
+  }
+
+  /** @hidden */
+  override _read(): void {
+    this.#wantsData = true;
+    if (this.#unread.length > 0) this.#scheduleTurn();
+  }
+
+  /** @hidden */
+  override _destroy(error: Error | null, done: Callback): void {
+    const reason =
+      error ?? new SynodError({ code: 'CLOSED', message: 'the stream was destroyed', effect: 'unknown' });
+    this.#onClosed = () => {
+      done(error);
+      this.#write?.done(reason);
+      this.#onFinished?.(reason);
+    };
+    this.#connection.close(performance.now());
+    this.#sendOutgoing();
+    this.#scheduleTurn();
+  }
+
+  /** A turn follows the event loop's input. So it handles datagrams in batches, and an answer wins over a late timer. */
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled || this.closed) return;
+    this.#isTurnScheduled = true;
+    setImmediate(() => {
+      this.#isTurnScheduled = false;
+      this.#turn();
+    });
+  }
+
+  #turn(): void {
+    this.#connection.tick(performance.now());
+    if (!this.destroyed) this.#continueWriting();
+    if (!this.destroyed) this.#continueReading();
+    this.#sendOutgoing();
+    if (!this.destroyed) this.#closeIfDone();
+    this.#setTimer();
+    if (this.#connection.phase !== 'closed') return;
+    this.#onClosed?.();
+    this.#onClosed = undefined;
+  }
+
+  #continueWriting(): void {
+    for (let write = this.#write; write !== undefined; write = this.#write) {
+      const taken = this.#connection.write(write.bytes, performance.now());
+      write.bytes = write.bytes.subarray(taken);
+      if (write.bytes.length > 0) return;
+      this.#write = undefined;
+      write.done();
+    }
+    if (!this.#connection.hasSentAll) return;
+    this.#onFinished?.();
+    this.#onFinished = undefined;
+  }
+
+  #continueReading(): void {
+    const connection = this.#connection;
+    const unread = this.#unread;
+    const received = Buffer.concat(connection.delivered.splice(0));
+    if (received.length > 0) unread.push(received);
+    this.#unreadBytes += received.length;
+    for (let chunk = unread.at(0); chunk !== undefined && this.#wantsData; chunk = unread.at(0)) {
+      unread.shift();
+      this.#unreadBytes -= chunk.length;
+      // `push` can call `_read`.
+      this.#wantsData = false;
+      if (this.push(chunk)) this.#wantsData = true;
+    }
+    connection.setUnread(this.#unreadBytes);
+    if (!connection.hasReceivedAll || unread.length > 0 || this.#isEndPushed) return;
+    this.#isEndPushed = true;
+    this.push(null);
+  }
+
+  #closeIfDone(): void {
+    const { closeReason, hasSentAll, hasReceivedAll, receivedBytes } = this.#connection;
+    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) this.end();
+    const onlyWrites = this.readableFlowing === null && receivedBytes === 0;
+    // Without a reader, `end` would never be emitted.
+    if (onlyWrites && this.writableFinished && this.#isEndPushed) this.read(0);
+    if (this.errored !== null) this.destroy(this.errored);
+    else if (this.readableEnded && this.writableFinished) this.destroy();
+    else if (closeReason === undefined) return;
+    else if (!hasSentAll && (this.#isUsedForWriting || !hasReceivedAll)) this.destroy(closeReason);
+    else if (!hasReceivedAll && !onlyWrites) this.destroy(closeReason);
+    // A side that only writes has succeeded, whatever happens to its peer afterwards.
+    else if (!hasReceivedAll && this.writableFinished) this.destroy();
+  }
+
+  #sendOutgoing(): void {
+    const { outgoing } = this.#connection;
+    // A link in the same process may answer during `send`. The loop then also sends what the answer causes.
+    if (this.#isSending || outgoing.length === 0) return;
+    this.#isSending = true;
+    try {
+      for (const datagram of outgoing) this.#send(datagram);
+    } catch (thrown) {
+      this.destroy(thrown instanceof Error ? thrown : new Error(String(thrown)));
+    }
+    outgoing.length = 0;
+    this.#isSending = false;
+  }
+
+  /** Keeps a timer that expires too early, because replacing it for each acknowledgement costs more than a turn. */
+  #setTimer(): void {
+    const { wakeAtMs } = this.#connection;
+    if (Number.isFinite(wakeAtMs) && wakeAtMs >= this.#timerAtMs) return;
+    clearTimeout(this.#timer);
+    this.#timerAtMs = wakeAtMs;
+    if (!Number.isFinite(wakeAtMs)) return;
+    const wake = () => {
+      this.#timerAtMs = Number.POSITIVE_INFINITY;
+      this.#scheduleTurn();
+    };
+    this.#timer = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - performance.now())));
+  }
+}

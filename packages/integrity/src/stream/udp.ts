@@ -1,0 +1,75 @@
+/** A stream over a socket of `node:dgram`. */
+import type { Socket } from 'node:dgram';
+import { parseFunctions, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import { DeliveryStream, type StreamOptions, streamOptionNames } from './delivery-stream.js';
+
+/** Options of {@link udpStream}. */
+export interface UdpStreamOptions extends StreamOptions {
+  /** Port of the peer. Without it, the stream waits for the first peer that connects to the socket. */
+  readonly port?: number;
+  /** Name or address of the peer. Default: this machine. */
+  readonly host?: string;
+}
+
+/** Holds the datagrams that arrive while the process is busy. The operating system may grant less. */
+const receiveBufferBytes = 4 * 2 ** 20;
+
+/**
+ * Returns a reliable stream to one peer over UDP. One side binds its socket and waits, and the other names that port.
+ *
+ * @param socket - The stream owns the socket: it closes the socket at its end, and fails with the socket's errors, such
+ *   as `EADDRINUSE` or `ENOTFOUND`. A connected socket needs no `port`.
+ * @throws InvalidArgumentError that names the first invalid argument.
+ *
+ * @example
+ * ```ts
+ * const server = udpStream(createSocket('udp4').bind(9000));
+ * const client = udpStream(createSocket('udp4'), { host: '127.0.0.1', port: 9000 });
+ * client.end('hello');
+ * for await (const chunk of server) console.log(chunk.toString());
+ * ```
+ */
+export function udpStream(socket: Socket, options: UdpStreamOptions = {}): DeliveryStream {
+  parseFunctions(socket, 'socket', ['send', 'on', 'close', 'remoteAddress']);
+  const { host, port, ...streamOptions } = parseKnown(options, 'options', [
+    'host',
+    'port',
+    ...streamOptionNames,
+  ]);
+  if (host !== undefined) parseString(host, 'host');
+  if (host !== undefined || port !== undefined) parseInteger(port, 'port', 1, 65_535);
+  const isConnected = succeeds(() => socket.remoteAddress());
+  let peer = { address: host, port };
+  const stream = new DeliveryStream({
+    listen: port === undefined && !isConnected,
+    send: (datagram) =>
+      isConnected ? socket.send(datagram) : socket.send(datagram, peer.port, peer.address),
+    ...streamOptions,
+  });
+  socket.on('message', (datagram, source) => {
+    // Nothing can be sent to port 0.
+    if (source.port === 0) return;
+    // During the handshake, answers go to the source of the datagram. The source that completes it is the peer.
+    const named = peer;
+    if (stream.connecting) peer = source;
+    stream.receive(datagram);
+    if (stream.connecting) peer = named;
+  });
+  // A failed receive reports an ICMP message, which only means that a datagram was lost.
+  socket.on('error', (error: NodeJS.ErrnoException) => error.syscall === 'recvmsg' || stream.destroy(error));
+  socket.on('close', () => stream.destroy());
+  stream.on('close', () => succeeds(() => socket.close()));
+  const enlargeBuffer = () => succeeds(() => socket.setRecvBufferSize(receiveBufferBytes));
+  if (!enlargeBuffer()) socket.once('listening', enlargeBuffer);
+  return stream;
+}
+
+/** A socket reveals whether it is bound, connected or closed only by throwing. */
+function succeeds(call: () => unknown): boolean {
+  try {
+    call();
+    return true;
+  } catch {
+    return false;
+  }
+}

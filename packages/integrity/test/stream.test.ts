@@ -1,0 +1,198 @@
+/** Streams over a faulty link, in virtual time. */
+import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { buffer, text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { InvalidArgumentError, Random } from '@synod/core';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { DeliveryStream, type StreamOptions } from '../src/stream/index.js';
+
+beforeEach(
+  () => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'performance'] }),
+);
+afterEach(() => void vi.useRealTimers());
+
+/** A client and a listening server, up to 10 ms apart, on a link that carries at most 1200 bytes per datagram. */
+class Link {
+  /** Returns what arrives for a datagram. */
+  carry = (datagram: Uint8Array, _to: 'client' | 'server'): readonly Uint8Array[] => [datagram];
+  client = this.streamTo('server');
+  server = this.streamTo('client');
+
+  streamTo(to: 'client' | 'server', options: StreamOptions = {}): DeliveryStream {
+    const travelling: Uint8Array[] = [];
+    const arrive = () => {
+      for (const bytes of travelling.splice(0)) if (bytes.length <= 1200) this[to].receive(bytes);
+    };
+    const send = (datagram: Uint8Array) => {
+      // A stream that was replaced stands for a killed process.
+      if (stream !== this.client && stream !== this.server) return;
+      for (const bytes of this.carry(datagram, to)) if (travelling.push(bytes) === 1) setTimeout(arrive, 10);
+    };
+    const stream: DeliveryStream = new DeliveryStream({ send, listen: to === 'client', ...options });
+    return stream;
+  }
+}
+
+const wait = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const write = (stream: DeliveryStream, data: Uint8Array) => pipeline(Readable.from([data]), stream);
+const arrives = async (stream: DeliveryStream, data: Buffer) => data.equals(await buffer(stream));
+
+/** Lets time pass, and returns for each promise its value, the code of its error, or `pending`. */
+async function after(ms: number, ...promises: readonly Promise<unknown>[]): Promise<unknown[]> {
+  const outcomes = promises.map((promise) => promise.catch(({ code }) => code));
+  await wait(ms);
+  return Promise.all(outcomes.map((outcome) => Promise.race([outcome, 'pending'])));
+}
+
+describe('a transfer', () => {
+  it.each([0, 1, 1158, 200_000])(
+    'of %i bytes survives loss, duplicates and damage, and both sides close',
+    async (size) => {
+      for (let seed = 1; seed <= 10; seed++) {
+        const link = new Link();
+        const random = new Random(seed);
+        link.carry = (datagram) => {
+          const place = random.integer(0, datagram.length);
+          const damaged = datagram.map((byte, at) => (at === place ? byte ^ 4 : byte));
+          return [damaged, datagram, datagram].filter(() => random.chance(0.6));
+        };
+        const data = randomBytes(size);
+        const [from, to] = seed % 2 === 0 ? [link.client, link.server] : [link.server, link.client];
+        expect(await after(70_000, write(from, data), arrives(to, data))).toEqual([undefined, true]);
+        expect([from.closed, to.closed]).toEqual([true, true]);
+      }
+    },
+  );
+
+  it.each(['client', 'server'])(
+    'survives an outage towards the %s that begins at any datagram',
+    async (side) => {
+      for (let first = 0; first < 12; first++) {
+        const link = new Link();
+        const endMs = performance.now() + 10_000;
+        let count = 0;
+        link.carry = (datagram, to) =>
+          to === side && count++ >= first && performance.now() < endMs ? [] : [datagram];
+        const data = randomBytes(3000);
+        expect(await after(50_000, write(link.client, data), arrives(link.server, data))).toEqual([
+          undefined,
+          true,
+        ]);
+        expect([link.client.closed, link.server.closed]).toEqual([true, true]);
+      }
+    },
+  );
+
+  it('continues in one direction after the other has ended', async () => {
+    const { client, server } = new Link();
+    const data = randomBytes(500_000);
+    client.end('short');
+    const outcomes = await after(5000, write(server, data), arrives(client, data), text(server));
+    expect(outcomes).toEqual([undefined, true, 'short']);
+  });
+
+  it('can be answered much later with allowHalfOpen', async () => {
+    const link = new Link();
+    link.server = link.streamTo('client', { allowHalfOpen: true });
+    link.client.end('question');
+    expect(await after(100_000, text(link.server))).toEqual(['question']);
+    link.server.end('answer');
+    expect(await after(100, text(link.client))).toEqual(['answer']);
+  });
+
+  it('waits for a reader that pauses for minutes, with a bounded buffer', async () => {
+    const { client, server } = new Link();
+    const data = randomBytes(20e6);
+    const written = write(client, data);
+    expect(await after(120_000, written)).toEqual(['pending']);
+    expect(server.status().receiver.delivered * 1158).toBeLessThan(17e6);
+    expect(await after(5000, written, arrives(server, data))).toEqual([undefined, true]);
+  });
+
+  it('combines small writes, and lets the writer reuse its buffer', async () => {
+    const { client, server } = new Link();
+    const reused = Buffer.from('a');
+    client.write(reused, () => reused.fill('x'));
+    for (let count = 0; count < 5000; count++) client.write('b');
+    client.end();
+    expect(await after(1000, text(server))).toEqual([`a${'b'.repeat(5000)}`]);
+    expect(client.status().sender.sent).toBeLessThan(10);
+  });
+
+  it('counts and ignores garbage and the datagrams of an earlier stream', async () => {
+    const earlier = new Link();
+    const recorded: Uint8Array[] = [];
+    earlier.carry = (datagram) => {
+      recorded.push(datagram);
+      return [datagram];
+    };
+    earlier.client.end('old');
+    await after(1000, text(earlier.server));
+    const { client, server } = new Link();
+    for (const datagram of recorded) server.receive(datagram);
+    await wait(1000);
+    const { foreign } = server.status();
+    for (const datagram of [...recorded, new Uint8Array(0), Buffer.from('GET /')]) server.receive(datagram);
+    client.end('new');
+    expect(await after(1000, text(server))).toEqual(['new']);
+    expect(server.status()).toMatchObject({ damaged: 2, foreign: foreign + recorded.length });
+  });
+});
+
+describe('an incomplete transfer is an error', () => {
+  async function begin() {
+    const link = new Link();
+    const source = new Readable({ read() {} });
+    source.push('the first half');
+    const sides = [pipeline(source, link.client), text(link.server)];
+    expect(await after(100_000, ...sides)).toEqual(['pending', 'pending']);
+    return { link, source, sides };
+  }
+
+  it('on both sides when the link dies', async () => {
+    const { link, sides } = await begin();
+    link.carry = () => [];
+    expect(await after(28_000, ...sides)).toEqual(['pending', 'pending']);
+    expect(await after(4000, ...sides)).toEqual(['PEER_DEAD', 'PEER_DEAD']);
+  });
+
+  it('when the source of the peer fails', async () => {
+    const { source, sides } = await begin();
+    source.destroy(Object.assign(new Error('unreadable'), { code: 'EIO' }));
+    expect(await after(100, ...sides)).toEqual(['EIO', 'PEER_CLOSED']);
+  });
+
+  it('when the reader is restarted', async () => {
+    const { link, sides } = await begin();
+    link.server = link.streamTo('client');
+    expect(await after(1100, ...sides, text(link.server))).toEqual(['PEER_CLOSED', 'pending', 'pending']);
+  });
+
+  it('when the writer is restarted', async () => {
+    const { link, sides } = await begin();
+    link.client = link.streamTo('server').end('another file');
+    expect(await after(1100, ...sides)).toEqual(['pending', 'PEER_CLOSED']);
+  });
+
+  it('when only small datagrams pass', async () => {
+    const { link, source, sides } = await begin();
+    link.carry = (datagram) => (datagram.length < 500 ? [datagram] : []);
+    source.push(randomBytes(5000));
+    expect(await after(70_000, ...sides)).toEqual(['PEER_DEAD', 'PEER_DEAD']);
+  });
+
+  it('when nobody answers, although a listener keeps waiting', async () => {
+    const link = new Link();
+    link.carry = () => [];
+    expect(await after(100_000, write(link.client, Buffer.alloc(0)), text(link.server))).toEqual([
+      'PEER_DEAD',
+      'pending',
+    ]);
+  });
+});
+
+it.each([undefined, {}, { send: 1 }, { send() {}, deadAfterMs: 0 }, { send() {}, mtu: 1400 }])(
+  'the options %j are rejected',
+  (options) => expect(() => new DeliveryStream(options as never)).toThrow(InvalidArgumentError),
+);

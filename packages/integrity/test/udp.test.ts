@@ -1,0 +1,52 @@
+/** Streams over real sockets. */
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { InvalidArgumentError } from '@synod/core';
+import { expect, it } from 'vitest';
+import { udpStream } from '../src/stream/index.js';
+
+async function bind() {
+  const socket = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(socket, 'listening');
+  return { socket, port: socket.address().port };
+}
+
+it.each(['a name', 'a connected socket'])(
+  'a client with %s gets its echo, and both sockets close',
+  async (way) => {
+    const { socket, port } = await bind();
+    const server = udpStream(socket);
+    // The first datagram does not come from the peer.
+    socket.send('noise', port);
+    await once(socket, 'message');
+    const own = createSocket('udp4');
+    if (way !== 'a name') await new Promise<void>((resolve) => own.connect(port, resolve));
+    const client = udpStream(own, way === 'a name' ? { host: 'localhost', port } : {});
+    const sent = 'echo '.repeat(50_000);
+    client.end(sent);
+    const [echo] = await Promise.all([
+      text(client),
+      pipeline(server, server),
+      once(own, 'close'),
+      once(socket, 'close'),
+    ]);
+    expect(echo).toBe(sent);
+    expect(server.status().damaged).toBe(1);
+  },
+);
+
+it('a port that is in use fails the stream', async () => {
+  const { socket, port } = await bind();
+  await expect(text(udpStream(createSocket('udp4').bind(port, '127.0.0.1')))).rejects.toThrow('EADDRINUSE');
+  socket.close();
+});
+
+it('invalid arguments are rejected', () => {
+  const socket = createSocket('udp4');
+  expect(() => udpStream(9000 as never)).toThrow(InvalidArgumentError);
+  for (const options of [null, { host: 'a' }, { port: '1' }, { port: 70_000 }, { address: 'a', port: 1 }])
+    expect(() => udpStream(socket, options as never)).toThrow(InvalidArgumentError);
+  socket.close();
+});
