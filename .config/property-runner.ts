@@ -40,7 +40,11 @@ export default class PropertyRunner extends TestRunner {
     try {
       await run();
     } catch (error) {
-      if (this.#seedRead && error instanceof Error) error.message += howToRepeat(test, seed);
+      if (this.#seedRead && error instanceof Error) {
+        error.message += howToRepeat(test, seed);
+        // The JSON report has only the stack.
+        error.stack += howToRepeat(test, seed);
+      }
       throw error;
     }
   }

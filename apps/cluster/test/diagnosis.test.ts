@@ -91,10 +91,10 @@ describe.skipIf(process.env.SYNOD_LONG === undefined)(
             await added.stop('SIGTERM');
           } else await get(1, 'fault/backup');
           await sleep(6000);
+          await expect.poll(() => diagnoses.length).toBeGreaterThan(20);
         } finally {
           clearInterval(timer);
         }
-        expect(diagnoses.length).toBeGreaterThan(20);
         expect(diagnoses.find(({ findings = [] }) => findings.length > 0)).toBeUndefined();
       },
     );

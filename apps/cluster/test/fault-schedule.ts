@@ -25,20 +25,17 @@ export interface FaultCounts {
  *
  * @param cluster - A cluster with fault injection enabled.
  * @param random - Selects times and nodes.
- * @param durationMs - Minimum duration. Longer if the required number of leaders was not killed yet.
- * @param leadersMin - Minimum number of leaders to kill.
+ * @param isEnough - Decides after each fault whether to stop.
  */
 export async function killNodes(
   cluster: ClusterProcess,
   random: Random,
-  durationMs: number,
-  leadersMin: number,
+  isEnough: (counts: FaultCounts) => boolean,
 ): Promise<FaultCounts> {
   const counts: FaultCounts = { leaders: 0, followers: 0, starting: 0, paused: 0 };
-  const deadlineMs = performance.now() + durationMs;
   for (;;) {
     await waitUntilAllRun(cluster);
-    if (performance.now() > deadlineMs && counts.leaders >= leadersMin) return counts;
+    if (isEnough(counts)) return counts;
     await sleep(random.integer(1_000, 2_500));
     if (random.chance(0.15)) await pauseLeader(cluster, random, counts);
     else await killSome(cluster, random, counts);

@@ -3,7 +3,7 @@
 import { Random } from '@synod/core';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import type { RangeDocument } from '@synod/telemetry/internal';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';
@@ -97,17 +97,6 @@ describe('a cluster whose nodes are killed while clients use it', () => {
     expect(new Set(statuses.map(({ keyValue }) => keyValue?.hash)).size).toBe(1);
     expect(outcome.stderr).not.toMatch(/exit code/);
   });
-
-  it('was tested with enough faults and requests', () => {
-    const { history, faults, watch } = outcome;
-    expect(faults.leaders).toBeGreaterThanOrEqual(leadersMin);
-    expect(watch.terms).toBeGreaterThanOrEqual(leadersMin);
-    const acknowledged = history.count('acknowledged');
-    expect(acknowledged).toBeGreaterThan(seconds * 10);
-    expect(history.count('acknowledged', counterKey)).toBeGreaterThan(seconds / 2);
-    expect(history.reads.length).toBeGreaterThan(seconds * 20);
-    expect(history.count('unknown')).toBeLessThan(acknowledged / 5);
-  });
 });
 
 async function runFaults(cluster: ClusterProcess): Promise<Outcome> {
@@ -119,10 +108,22 @@ async function runFaults(cluster: ClusterProcess): Promise<Outcome> {
   const watch = new LogWatch(urls);
   watch.start();
   try {
-    const faults = await killNodes(cluster, random.fork('faults'), seconds * 1_000, leadersMin);
+    const endMs = performance.now() + seconds * 1_000;
+    // A slow machine takes longer instead of testing less.
+    const isEnough = ({ leaders }: FaultCounts) =>
+      performance.now() > endMs &&
+      Math.min(leaders, watch.terms) >= leadersMin &&
+      history.count('acknowledged') > seconds * 10 &&
+      history.count('acknowledged', counterKey) > seconds / 2 &&
+      history.reads.length > seconds * 20;
+    const faults = await killNodes(cluster, random.fork('faults'), isEnough);
     const waitMs = longestWaitMs(history);
     await killAllWithFollowersPaused(cluster);
     await restartWithLaggingFollowers(cluster);
+    await waitFor(
+      'most writes to have a known outcome',
+      () => history.count('unknown') < history.count('acknowledged') / 5,
+    );
     stop.abort();
     await clients;
     const statuses = await cluster.settled();

@@ -27,9 +27,9 @@ describe('a rolling restart', () => {
         await cluster.restart(id);
       }
     }
+    await expect.poll(() => load?.requests).toBeGreaterThan(100);
     await load.stop();
     expect(load.problems).toEqual([]);
-    expect(load.requests).toBeGreaterThan(100);
     for (const [url, value] of load.acknowledged)
       expect(await (await fetch(url)).json()).toMatchObject({ value });
   });

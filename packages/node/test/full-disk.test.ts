@@ -163,7 +163,7 @@ describe('a full disk', () => {
     await expect
       .poll(() => nodes.map(({ counter }) => counter.total))
       .toEqual([total + 1, total + 1, total + 1]);
-  }, 30_000);
+  });
 
   it('of a follower: it keeps taking snapshots of new entries, to shorten its log', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
@@ -177,7 +177,7 @@ describe('a full disk', () => {
         .poll(() => full.node.status().engine.snapshot.index, { timeout: 10_000 })
         .toBeGreaterThanOrEqual(index);
     }
-  }, 30_000);
+  });
 
   it('of every node: elections, linearizable reads and commands that free space use the reserve', async () => {
     nodes = await startAll(['n1', 'n2', 'n3']);
@@ -201,7 +201,7 @@ describe('a full disk', () => {
       );
     await expect.poll(() => propose({})).toBe('STORAGE_FULL');
     await expect.poll(() => propose({ freesSpace: true })).toBe('applied');
-  }, 30_000);
+  });
 
   it('of the only node: no acknowledged write is lost, and it continues without a restart', async () => {
     nodes = await startAll(['n1']);
@@ -222,7 +222,7 @@ describe('a full disk', () => {
     await expect.poll(() => alone.node.status().explanation).not.toContain('full');
     await alone.node.propose(add(8));
     expect(alone.counter.total).toBe(11);
-  }, 30_000);
+  });
 
   it('does not prevent closing a node, which ends pending proposals with an unknown outcome', async () => {
     nodes = await startAll(['n1']);

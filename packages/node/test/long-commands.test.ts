@@ -32,7 +32,7 @@ it('reads, snapshots and later commands wait for the last step, while the event 
   const snapshot = vi.spyOn(counter, 'snapshot');
   const long = node.propose(add(7));
   const next = node.propose(add(2));
-  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  await expect.poll(() => control.steps).toBeGreaterThan(2);
   const read = node.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
   node.requestSnapshot();
   expect(await stateOf(Promise.race([long, next, read]))).toBe('pending');
@@ -46,7 +46,7 @@ it('a requested snapshot is taken after the last step', async () => {
   const { node, counter, control } = await openWithLongCommand();
   const snapshot = vi.spyOn(counter, 'snapshot');
   const long = node.propose(add(7));
-  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  await expect.poll(() => control.steps).toBeGreaterThan(2);
   const taken = node.takeSnapshot();
   expect(await stateOf(taken)).toBe('pending');
   control.isHeld = false;
@@ -57,7 +57,7 @@ it('a requested snapshot is taken after the last step', async () => {
 it('closing ends the command that has begun, and no other', async () => {
   const { node, counter, control } = await openWithLongCommand();
   const calls = Promise.allSettled([node.propose(add(7)), node.propose(add(2))]);
-  await vi.waitFor(() => expect(control.steps).toBeGreaterThan(2));
+  await expect.poll(() => control.steps).toBeGreaterThan(2);
   const closed = node.stop();
   expect(await calls).toMatchObject(Array(2).fill({ reason: { effect: 'unknown' } }));
   expect(await stateOf(closed)).toBe('pending');

@@ -40,6 +40,9 @@ describe('a disk of 12 MiB', () => {
     let held: Promise<void> | undefined;
     while (held === undefined) {
       const save = storage.save(writeOf([entryOf(++last, 1, 300_000)]));
+      let isSaved = false;
+      void save.then(() => (isSaved = true));
+      await expect.poll(() => isSaved || storage.space.isFull, { interval: 1 }).toBe(true);
       const waited = new Promise<'waits'>((resolve) => setTimeout(resolve, 300, 'waits'));
       if ((await Promise.race([save, waited])) === 'waits') held = save;
     }

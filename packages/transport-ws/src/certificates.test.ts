@@ -8,6 +8,7 @@ const authority = createAuthority({ name: 'orders', days: 10 });
 
 describe('certificates', () => {
   it('are signed by the authority and contain the key, names and validity period', () => {
+    const beforeMs = Date.now();
     const issuer = new X509Certificate(authority.cert);
     expect(issuer.ca).toBe(true);
     expect(issuer.verify(issuer.publicKey)).toBe(true);
@@ -25,8 +26,10 @@ describe('certificates', () => {
     expect(certificate.checkHost('localhost')).toBe('localhost');
     for (const address of ['127.0.0.1', '::1', '2001:db8:0:0:0:7:0:9'])
       expect(certificate.checkIP(address)).toBe(address);
-    const lasts = Date.parse(certificate.validTo) - Date.now();
-    expect(Math.abs(lasts - 90 * 86_400_000)).toBeLessThan(5_000);
+    const issuedMs = Date.parse(certificate.validTo) - 90 * 86_400_000;
+    // A certificate has whole seconds.
+    expect(issuedMs).toBeGreaterThan(beforeMs - 1000);
+    expect(issuedMs).toBeLessThanOrEqual(Date.now());
   });
 
   it('tell their authority from another one of the same name', () => {

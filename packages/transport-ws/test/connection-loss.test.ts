@@ -74,8 +74,8 @@ describe('a listener that restarts on the same port', () => {
 
 describe('an unstable peer', () => {
   it('is retried less and less often while its connections are short, and soon after a long one', async () => {
-    let skipMs = 0;
-    const clock: Clock = { ...platformClock, now: () => platformClock.now() + skipMs };
+    let nowMs = 0;
+    const clock: Clock = { ...platformClock, now: () => nowMs };
     let lasting = false;
     const flapping = await listenAsRawPeer((rawPeer) => {
       rawPeer.socket.send(sealHello(helloOfA({ id: 'b', wantedId: 'a' })));
@@ -99,7 +99,7 @@ describe('an unstable peer', () => {
     lasting = true;
     await untilUp(a, 'b');
     const before = a.recorder.events('retrying').length;
-    skipMs = 1000;
+    nowMs = 1000;
     flapping.close();
     await untilDown(a, 'b');
     await a.recorder.until(() => a.recorder.events('retrying').length > before);

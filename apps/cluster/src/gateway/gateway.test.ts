@@ -114,7 +114,6 @@ class FakeNode {
 }
 
 /** Maximum time to wait for asynchronous results: long, for busy machines. */
-const pollTimeout = { timeout: 10_000 };
 const running: { close(): Promise<void> }[] = [];
 
 afterEach(async () => {
@@ -153,8 +152,8 @@ async function startGatewayOver(
     ...more,
   });
   running.unshift(gateway);
-  await expect.poll(() => gateway.directory.nodes().every((node) => node.healthy), pollTimeout).toBe(true);
-  await expect.poll(() => gateway.directory.leader()?.id, pollTimeout).toBeDefined();
+  await expect.poll(() => gateway.directory.nodes().every((node) => node.healthy)).toBe(true);
+  await expect.poll(() => gateway.directory.leader()?.id).toBeDefined();
   return gateway;
 }
 
@@ -180,12 +179,12 @@ describe('the gateway sends no requests to', () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     nodes[2].overrides = overrides;
-    await expect.poll(() => gateway.directory.node('n3')?.reason, pollTimeout).toMatch(reason);
+    await expect.poll(() => gateway.directory.node('n3')?.reason).toMatch(reason);
     for (const init of [put('v'), {}, {}, {}])
       expect((await send(gateway, '/v1/kv/a', init)).status).toBe(200);
     expect(nodes[2].requests).toEqual([]);
     nodes[2].overrides = {};
-    await expect.poll(() => gateway.directory.node('n3')?.healthy, pollTimeout).toBe(true);
+    await expect.poll(() => gateway.directory.node('n3')?.healthy).toBe(true);
   });
 });
 
@@ -230,7 +229,7 @@ describe('the proxy', () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     nodes[1].leader = undefined;
-    await expect.poll(() => gateway.directory.withoutLeader(), pollTimeout).toEqual(['n2']);
+    await expect.poll(() => gateway.directory.withoutLeader()).toEqual(['n2']);
     for (const query of ['', '?consistency=stale'])
       for (let count = 0; count < 6; count++) await send(gateway, `/v1/kv/a${query}`);
     expect(new Set(nodes[1].requests.map(({ target }) => target))).toEqual(
@@ -270,7 +269,7 @@ describe('reads through the gateway', () => {
     const responseGate = new Promise<void>((resolve) => (open = resolve));
     for (const node of nodes) node.responseGate = responseGate;
     const slow = send(gateway, '/v1/kv/slow');
-    await expect.poll(() => nodes.flatMap((node) => node.requests), pollTimeout).toHaveLength(1);
+    await expect.poll(() => nodes.flatMap((node) => node.requests)).toHaveLength(1);
     const busy = nodes.find((node) => node.requests.length === 1);
     for (const node of nodes) if (node !== busy) node.responseGate = Promise.resolve();
     for (let count = 0; count < 20; count++) await send(gateway, '/v1/kv/fast');
@@ -321,7 +320,7 @@ describe('reads through the gateway', () => {
     const gateway = await startGatewayOver(nodes);
     for (const node of nodes) node.members = ['n1', 'n3'];
     await expect
-      .poll(async () => (await send(gateway, '/v1/cluster')).body.nodes, pollTimeout)
+      .poll(async () => (await send(gateway, '/v1/cluster')).body.nodes)
       .toMatchObject([{ id: 'n1' }, { id: 'n3' }]);
     for (let count = 0; count < 10; count++) await send(gateway, '/v1/kv/a');
     expect(nodes.map((node) => node.requests.length)).toEqual([5, 0, 5]);
@@ -374,10 +373,10 @@ describe('writes through the gateway', () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     await nodes[0].stop();
-    await expect.poll(() => gateway.directory.node('n1')?.reachable, pollTimeout).toBe(false);
+    await expect.poll(() => gateway.directory.node('n1')?.reachable).toBe(false);
     expect((await send(gateway, '/v1/kv/a', put('b'))).status).toBe(200);
     for (const node of nodes) node.leader = undefined;
-    await expect.poll(() => gateway.directory.term, pollTimeout).toBe(0);
+    await expect.poll(() => gateway.directory.term).toBe(0);
     setTimeout(() => elect(nodes.slice(2), nodes[2]), 300);
     const { status, headers } = await send(gateway, '/v1/kv/a', put('b'));
     expect([status, headers.get('synod-node')]).toEqual([200, 'n3']);
@@ -447,7 +446,7 @@ describe('the state of the cluster', () => {
     nodes[1].role = 'leader';
     nodes[1].term = 9;
     await expect
-      .poll(async () => (await send(gateway, '/v1/cluster')).body, pollTimeout)
+      .poll(async () => (await send(gateway, '/v1/cluster')).body)
       .toMatchObject({
         cluster: 'fake',
         leader: 'n2',
@@ -466,16 +465,16 @@ describe('the state of the cluster', () => {
     const isHealthy = () => gateway.directory.node('n2')?.healthy;
     let open = (): void => {};
     hanging.statusGate = new Promise<void>((resolve) => (open = resolve));
-    await expect.poll(isHealthy, pollTimeout).toBe(false);
+    await expect.poll(isHealthy).toBe(false);
     open();
-    await expect.poll(isHealthy, pollTimeout).toBe(true);
+    await expect.poll(isHealthy).toBe(true);
   });
 
   it('a starting node gets no reads', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     nodes[1].state = 'starting';
-    await expect.poll(() => gateway.directory.node('n2')?.healthy, pollTimeout).toBe(false);
+    await expect.poll(() => gateway.directory.node('n2')?.healthy).toBe(false);
     nodes[1].requests.length = 0;
     for (let count = 0; count < 9; count++) await send(gateway, '/v1/kv/a');
     expect(nodes[1].requests).toEqual([]);
@@ -496,23 +495,21 @@ describe('changed members', () => {
     let open = (): void => {};
     nodes[0].responseGate = new Promise<void>((resolve) => (open = resolve));
     const response = send(gateway, '/v1/kv/a', put('1'));
-    await expect.poll(() => nodes[0].requests.length, pollTimeout).toBe(1);
+    await expect.poll(() => nodes[0].requests.length).toBe(1);
     for (const node of nodes) node.members = ['n2', 'n3'];
     elect(nodes, nodes[1]);
-    await expect.poll(() => gateway.directory.node('n1')?.id, pollTimeout).toBeUndefined();
+    await expect.poll(() => gateway.directory.node('n1')?.id).toBeUndefined();
     open();
     expect((await response).status).toBe(200);
     for (const node of nodes) node.members = ['n1', 'n2', 'n3'];
-    await expect.poll(() => gateway.directory.node('n1')?.healthy, pollTimeout).toBe(true);
+    await expect.poll(() => gateway.directory.node('n1')?.healthy).toBe(true);
   });
 
   it('a node is unreachable when another one responds at its address', async () => {
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes);
     nodes[2].id = 'n4';
-    await expect
-      .poll(() => gateway.directory.node('n3')?.reason, pollTimeout)
-      .toBe('n4 responds at its address');
+    await expect.poll(() => gateway.directory.node('n3')?.reason).toBe('n4 responds at its address');
     expect(gateway.directory.node('n3')?.reachable).toBe(false);
   });
 

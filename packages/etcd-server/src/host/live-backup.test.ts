@@ -2,7 +2,7 @@ import * as net from 'node:net';
 import { createMembership } from '@synod/core';
 import type { ClusterNode } from '@synod/node';
 import { backupBytes, readBackup, takeBackup } from '@synod/node/backup';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
 import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/internal.js';
 import { KvStateMachine } from '../kv/index.js';
@@ -79,7 +79,9 @@ describe('a live backup', () => {
 
   it('disconnects a client that reads nothing, and is refused above concurrentMax', async () => {
     const { store } = bigStore();
-    const { port, url } = await serve(store, { concurrentMax: 1, stallMs: 300 });
+    const stallMs = 3_600_000;
+    const { port, url } = await serve(store, { concurrentMax: 1, stallMs });
+    const timers = vi.spyOn(globalThis, 'setTimeout');
     const stalled = stall(port);
     const closed = new Promise<void>((resolve) => {
       stalled.once('readable', () => resolve());
@@ -91,9 +93,10 @@ describe('a live backup', () => {
       return bytes;
     };
     await expect(read()).rejects.toMatchObject({ code: 'TOO_MANY_STREAMS', retryable: true });
-    await expect
-      .poll(async () => await read().catch(() => 0), { timeout: 5_000 })
-      .toBeGreaterThan(20_000_000);
+    // The test ends the wait itself, so that neither client depends on the speed of the machine.
+    const [expire] = await vi.waitUntil(() => timers.mock.calls.find(([, ms]) => ms === stallMs), 30_000);
+    expire();
+    await expect.poll(async () => await read().catch(() => 0)).toBeGreaterThan(20_000_000);
     stalled.destroy();
   });
 });

@@ -7,7 +7,6 @@ import { HttpServer } from './http-server.js';
 import { type HttpRoute, json } from './routes.js';
 
 /** Maximum time to wait for asynchronous results: long, for busy machines. */
-const pollTimeout = { timeout: 10_000 };
 const servers: HttpServer[] = [];
 
 afterEach(async () => {
@@ -34,7 +33,7 @@ async function raw(port: number, text: string | Uint8Array, waitMs = 300): Promi
   return await new Promise((resolve, reject) => {
     const socket = net.connect(port, '127.0.0.1', () => socket.write(text));
     let response = '';
-    socket.setTimeout(waitMs, () => socket.destroy());
+    socket.once('data', () => socket.setTimeout(waitMs, () => socket.destroy()));
     socket.on('data', (chunk) => (response += chunk.toString('latin1')));
     socket.on('close', () => resolve(response));
     socket.on('error', reject);
@@ -65,7 +64,7 @@ describe('the HTTP server', () => {
     expect(await send('PUT', long)).toBe('');
     expect(await send('GET', 'short')).toContain('200 OK');
     for (const socket of readers) socket.destroy();
-    await expect.poll(() => send('GET', long), pollTimeout).toContain('200 OK');
+    await expect.poll(() => send('GET', long)).toContain('200 OK');
   });
 
   it('passes the raw path to the handler', async () => {
@@ -153,9 +152,9 @@ describe('the HTTP server', () => {
     begun.write(`PUT /keys/a HTTP/1.1\r\nhost: a\r\ncontent-length: 1000\r\n\r\n${'x'.repeat(900)}`);
     const put = async (): Promise<number> =>
       (await fetch(`http://127.0.0.1:${port}/keys/b`, { method: 'PUT', body: Buffer.alloc(800) })).status;
-    await expect.poll(put, pollTimeout).toBe(429);
+    await expect.poll(put).toBe(429);
     begun.destroy();
-    await expect.poll(put, pollTimeout).toBe(200);
+    await expect.poll(put).toBe(200);
   });
 
   it('closes a request that does not arrive in time', async () => {
@@ -201,7 +200,7 @@ describe('a stream of events', () => {
     publish(4);
     expect((await numbers.next()).value).toBe(4);
     await numbers.return(undefined);
-    await expect.poll(() => feed.readers, pollTimeout).toBe(0);
+    await expect.poll(() => feed.readers).toBe(0);
   });
 
   it('disconnects a client that reads too slowly', async () => {
@@ -211,7 +210,7 @@ describe('a stream of events', () => {
     socket.pause();
     socket.on('error', () => {});
     socket.write('GET /events HTTP/1.1\r\nhost: a\r\n\r\n');
-    await expect.poll(() => feed.readers, pollTimeout).toBe(1);
+    await expect.poll(() => feed.readers).toBe(1);
     const text = 'x'.repeat(100_000);
     await expect
       .poll(
@@ -229,18 +228,18 @@ describe('a stream of events', () => {
     const feed = new EventFeed(1);
     const socket = net.connect(await serve([streamRoute(feed)]), '127.0.0.1');
     socket.write('GET /events HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(3));
-    await expect.poll(() => feed.readers, pollTimeout).toBe(1);
+    await expect.poll(() => feed.readers).toBe(1);
     socket.destroy();
-    await expect.poll(() => feed.readers, pollTimeout).toBe(0);
+    await expect.poll(() => feed.readers).toBe(0);
   });
 
   it('starts when the pipelined requests before it are answered', async () => {
     const feed = new EventFeed(1);
     const socket = net.connect(await serve([streamRoute(feed)]), '127.0.0.1');
     for (const path of ['none', 'none', 'events']) socket.write(`GET /${path} HTTP/1.1\r\nhost: a\r\n\r\n`);
-    await expect.poll(() => feed.readers, pollTimeout).toBe(1);
+    await expect.poll(() => feed.readers).toBe(1);
     socket.destroy();
-    await expect.poll(() => feed.readers, pollTimeout).toBe(0);
+    await expect.poll(() => feed.readers).toBe(0);
   });
 
   it('is refused above readersMax', async () => {
