@@ -36,7 +36,7 @@ jobs:
   release:
     needs: upgrade
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 180
     permissions:
       contents: write
       pull-requests: write
@@ -51,7 +51,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: "22"
-      - run: sudo .ci/system-libraries
+      - run: sudo .ci/system-libraries --long
       - id: changesets
         uses: changesets/action@v1
         with:
