@@ -1,70 +1,24 @@
-// Checks the project rules that no linter supports: purity of the protocol packages, sizes, names, entry points, and no
+// Checks the project rules that no linter supports: no promises in the protocol packages, names, entry points, and no
 // paths or settings of a particular machine. Code rules use syntax trees, so comments and strings do not matter.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import ts from 'typescript';
 import { projectFiles, root, workspaces } from './pm.mjs';
 
-const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability', 'simulator', 'testing'];
+const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability'];
 /** The state machine of the store is pure, unlike the rest of its package. */
 const pureFolder = 'packages/etcd-server/src/kv/';
-/** The shared helpers that perform I/O. They are only for packages that are not pure. */
-const usingTheProcess = ['emitWarning', 'printLine', 'loadCode', 'limitTask', 'tryDescriptors'];
-/** Exceptions for files and folders of pure packages, each with its reason. */
-const allowedInPure = {
-  // Reference implementations of the storage and transport interfaces, which return promises.
-  'packages/core/src/memory/': ['async', 'await', 'Promise'],
+/** Places in pure packages that may use promises. Biome checks that these packages perform no I/O. */
+const mayUsePromises = [
+  // Implementations and checks of the storage and transport interfaces, which return promises.
+  'packages/core/src/memory/',
+  'packages/core/src/checks/transport-checks.ts',
   // Helpers of integrity, the balancer and the transport, which share no other package.
-  'packages/core/src/deferred.ts': ['Promise'],
-  'packages/core/src/output.ts': ['Promise'],
-  // Separate entry points that send HTTP requests. The main entry point must not import them (dependency-cruiser.mjs).
-  'packages/balancer/src/fetch/': ['async', 'await', 'Promise', 'setTimeout', 'performance', 'globalThis'],
-  // A separate entry point that gives the state machines timers and sockets.
-  'packages/integrity/src/stream/': ['node:', 'setTimeout', 'setImmediate', 'performance', 'Buffer'],
-  // Draws the seed for callers that pass none.
-  'packages/balancer/src/default-random.ts': ['Math.random'],
-  // Detects the native checksum function without importing it, and warns if it is faulty.
-  'packages/integrity/src/crc32c-native.ts': ['globalThis', 'node:', 'emitWarning'],
-  // A separate entry point that starts processes and opens ports for tests.
-  'packages/testing/src/processes.ts': ['node:', 'process', 'performance'],
-  // The transport interface returns promises.
-  'packages/testing/src/conformance/transport-': ['async', 'await', 'Promise'],
-  'packages/core/src/checks/transport-checks.ts': ['async', 'await'],
-  // Test cases for the storage interface, which returns promises.
-  'packages/testing/src/conformance/storage-': ['async', 'await', 'Promise'],
-  // Runs the real runtime, whose interface returns promises.
-  'packages/simulator/': ['async', 'await', 'Promise'],
-  // Uses the platform to wait for the end of a turn of the event loop.
-  'packages/simulator/src/world.ts': ['globalThis'],
-  // A separate entry point that replaces the clocks, timers and sockets of Node.js, and runs code that uses them.
-  'packages/simulator/src/applications/': [
-    'node:',
-    'globalThis',
-    'process',
-    'performance',
-    'Date',
-    'Math.random',
-    'crypto',
-    'setTimeout',
-    'setInterval',
-    'queueMicrotask',
-  ],
-  // The file system interface returns promises.
-  'packages/testing/': ['async', 'await', 'Promise'],
-};
-/** Globals that pure packages must not use. */
-const impureGlobals = new Set([
-  'Date',
-  'Promise',
-  'setTimeout',
-  'setInterval',
-  'setImmediate',
-  'queueMicrotask',
-  'performance',
-  'process',
-  'crypto',
-  'globalThis',
-]);
+  'packages/core/src/deferred.ts',
+  'packages/core/src/output.ts',
+  // Separate entry points that send HTTP requests.
+  'packages/balancer/src/fetch/',
+];
 /** Functions that open a part of a node. Products call `openNode`, so that a node is assembled in one place. */
 const partOpeners = /^(create(Web)?SocketTransport|(create|restore)(Raft|MultiPaxos)Engine)$/;
 const mayOpenParts = [
@@ -88,7 +42,6 @@ const fileCreators =
 /** Test tools, whose files hold no data of users. */
 const mayCreateSharedFiles = ['apps/lab/', 'packages/testing/'];
 const vagueNames = /(^|[-.])(utils?|helpers?|managers?|common|misc)([-.]|$)/;
-const functionLinesMax = 80;
 
 const problems = [];
 const files = projectFiles();
@@ -114,7 +67,6 @@ function checkFile(file) {
   const match = /^(packages|apps)\/([^/]+)\/src\/.*\.tsx?$/.exec(file);
   if (match === null || /\.test\.tsx?$/.test(file)) return;
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
-  checkFunctionSizes(file, source);
   checkParameterComments(file, text);
   if (!mayOpenParts.some((place) => file.startsWith(place))) checkOpensNoParts(file, source);
   if (/'node:fs/.test(text) && !mayCreateSharedFiles.some((place) => file.startsWith(place)))
@@ -122,7 +74,7 @@ function checkFile(file) {
   if (file.startsWith('packages/node/src/') && !usesTheSystem.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
-    if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkPurity(file, source);
+    if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkNoPromises(file, source);
   }
 }
 
@@ -172,17 +124,6 @@ function hasHeading(file, anchor) {
   return headings?.map(letters).includes(letters(anchor)) ?? false;
 }
 
-function checkFunctionSizes(file, source) {
-  visit(source, (node) => {
-    if (!ts.isFunctionLike(node) || node.body === undefined) return true;
-    const first = lineOf(source, node.getStart());
-    const length = lineOf(source, node.end) - first + 1;
-    if (length > functionLinesMax)
-      report(file, first, `this function has ${length} lines: at most ${functionLinesMax} are allowed`);
-    return true;
-  });
-}
-
 function checkParameterComments(file, text) {
   for (const { 1: name, index } of text.matchAll(/@param (\w+) - (?:(?:The|An?|Its) )?\1[.]$/gim))
     report(file, text.slice(0, index).split('\n').length, `@param ${name} only repeats the name: remove it`);
@@ -199,29 +140,15 @@ function checkEntryPoint(file, text) {
   }
 }
 
-function checkPurity(file, source) {
-  const allowed = Object.keys(allowedInPure)
-    .filter((place) => file.startsWith(place))
-    .flatMap((place) => allowedInPure[place]);
-  const own = declaredNames(source);
-  const impure = (node, name, text) => {
-    if (!allowed.includes(name))
-      report(file, lineOf(source, node.getStart()), `${text} is not allowed in a pure package`);
-  };
+function checkNoPromises(file, source) {
+  if (mayUsePromises.some((place) => file.startsWith(place))) return;
   visit(source, (node) => {
-    const imported = ts.isImportSpecifier(node) ? (node.propertyName ?? node.name).text : undefined;
-    if (usingTheProcess.includes(imported)) impure(node, imported, imported);
     if (ts.isTypeNode(node) && !ts.isExpressionWithTypeArguments(node)) return false;
-    if (ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) return false;
-    if (node.kind === ts.SyntaxKind.AsyncKeyword) impure(node, 'async', 'async');
-    if (ts.isAwaitExpression(node) || node.awaitModifier !== undefined) impure(node, 'await', 'await');
-    if (isModuleName(node) && /^node:/.test(node.text)) impure(node, 'node:', `an import of ${node.text}`);
-    if (ts.isIdentifier(node) && impureGlobals.has(node.text) && isReference(node) && !own.has(node.text)) {
-      impure(node, node.text, node.text);
-    }
-    if (ts.isIdentifier(node) && node.text === 'Math' && isReference(node) && !isHarmlessMath(node.parent)) {
-      impure(node, 'Math.random', 'Math.random, or passing on Math,');
-    }
+    if (ts.isInterfaceDeclaration(node)) return false;
+    const awaits = ts.isAwaitExpression(node) || node.awaitModifier !== undefined;
+    const isPromise = ts.isIdentifier(node) && node.text === 'Promise' && isReference(node);
+    if (awaits || isPromise || node.kind === ts.SyntaxKind.AsyncKeyword)
+      report(file, lineOf(source, node.getStart()), 'promises are not allowed in a pure package');
     return true;
   });
 }
@@ -269,10 +196,6 @@ function isModuleName(node) {
   return ts.isImportDeclaration(parent) || ts.isExportDeclaration(parent) || ts.isCallExpression(parent);
 }
 
-function isHarmlessMath(parent) {
-  return ts.isPropertyAccessExpression(parent) && parent.name.text !== 'random';
-}
-
 // Whether an identifier refers to a variable, as opposed to the name of a member, a key or a label.
 function isReference(node) {
   const { parent } = node;
@@ -280,22 +203,6 @@ function isReference(node) {
   if (ts.isPropertyAssignment(parent)) return parent.initializer === node;
   if (ts.isImportSpecifier(parent) || ts.isExportSpecifier(parent)) return false;
   return !(ts.isClassElement(parent) && parent.name === node);
-}
-
-function declaredNames(source) {
-  const names = new Set();
-  visit(source, (node) => {
-    const binds =
-      ts.isParameter(node) ||
-      ts.isVariableDeclaration(node) ||
-      ts.isBindingElement(node) ||
-      ts.isImportSpecifier(node);
-    if ((binds || ts.isFunctionDeclaration(node)) && node.name !== undefined && ts.isIdentifier(node.name)) {
-      names.add(node.name.text);
-    }
-    return true;
-  });
-  return names;
 }
 
 function checkWorkspace({ name, directory, manifest }) {

@@ -229,8 +229,10 @@ type Settle = (callback: () => void) => void;
  * @param onSettled - Called before anything else runs after the promises, such as the real event loop.
  */
 function promiseSettler(onSettled: () => void): Settle {
-  const turn: Settle = Reflect.get(globalThis, 'setImmediate') ?? Reflect.get(globalThis, 'setTimeout');
-  const nextTick: Settle | undefined = Reflect.get(globalThis, 'process')?.nextTick;
+  // biome-ignore lint/style/noRestrictedGlobals: only the platform knows when a turn of the event loop ends
+  const platform = globalThis;
+  const turn: Settle = Reflect.get(platform, 'setImmediate') ?? Reflect.get(platform, 'setTimeout');
+  const nextTick: Settle | undefined = Reflect.get(platform, 'process')?.nextTick;
   if (nextTick === undefined) return (callback) => turn(callback);
   const settledAlready = Promise.resolve();
   let settled = 0;
