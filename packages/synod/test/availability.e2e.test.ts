@@ -1,13 +1,12 @@
 /**
- * Three real processes under load, with the default timing. With `--long`, the rolling restart has 20 rounds. On a
- * quiet machine, `SYNOD_FAILOVER_MS=150` kills five leaders and limits the median time until the next answer.
+ * Three real processes under load, with the default timing. With `--long`, the rolling restart has 20 rounds.
+ * failover.test.ts of lab limits the time of a failover, in virtual time.
  */
 import { temporaryDirectory } from '@synod/testing/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from './support/process-cluster.js';
 
 const rounds = process.env.SYNOD_LONG === undefined ? 1 : 20;
-const failoverMsMax = Number(process.env.SYNOD_FAILOVER_MS ?? Number.POSITIVE_INFINITY);
 
 it('a blocked leader stays, a killed one is replaced at once, and no call fails in a rolling restart', {
   timeout: 120_000 + 30_000 * rounds,
@@ -37,30 +36,24 @@ it('a blocked leader stays, a killed one is replaced at once, and no call fails 
     ),
   ).toEqual([]);
 
-  const times: number[] = [];
-  while (times.length < (Number.isFinite(failoverMsMax) ? 5 : 1)) times.push(await failOver(cluster));
-  times.sort((left, right) => left - right);
-  console.log('milliseconds from kill -9 to the next answer:', times);
-  expect(times[Math.floor(times.length / 2)]).toBeLessThanOrEqual(failoverMsMax);
+  await failOver(cluster);
 });
 
 async function leaderOf(cluster: ProcessCluster): Promise<string> {
   return String(await cluster.request('n1', 'leader'));
 }
 
-/** Kills the leader and starts it again. Returns the milliseconds until a new command was answered. */
-async function failOver(cluster: ProcessCluster): Promise<number> {
+/** Kills the leader, waits for the answer to a new command, and starts the old leader again. */
+async function failOver(cluster: ProcessCluster): Promise<void> {
   const leader = await leaderOf(cluster);
   const others = cluster.ids.filter((id) => id !== leader);
   const campaigns = async () =>
     (await Promise.all(others.map((id) => cluster.request(id, 'campaigns')))).flat();
   await campaigns();
-  const killedMs = Number(process.hrtime.bigint()) / 1e6;
   await cluster.stop(leader, 'kill');
-  const answeredMs = Number(await cluster.request(others[0] ?? '', 'answeredAt'));
+  await cluster.request(others[0] ?? '', 'answeredAt');
   // Unlike the time, the reason does not depend on the load of the machine.
   expect(await campaigns()).toContainEqual(expect.not.stringContaining('timeout'));
   cluster.start(leader);
   await cluster.progress();
-  return Math.round(answeredMs - killedMs);
 }
