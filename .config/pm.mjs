@@ -87,8 +87,11 @@ export async function tryPnpm(args, { lowPriority = false } = {}) {
 function spawnPnpm(args, stdio, environment) {
   const directory = pnpmDirectory();
   // Turbo, Changesets and the release check start pnpm too.
-  const PATH = [directory, process.env.PATH].join(path.delimiter);
-  return spawn('pnpm', args, {
+  const PATH = [directory, path.join(root, 'node_modules', '.bin'), process.env.PATH].join(path.delimiter);
+  // Below `pnpm exec`, each pnpm that turbo starts would check the dependencies, and could fail on a state file that
+  // another one is writing: it takes the text "false" in pnpm_config_verify_deps_before_run as true.
+  const [program, ...rest] = args[0] === 'exec' && args[1] === 'turbo' ? args.slice(1) : ['pnpm', ...args];
+  return spawn(program, rest, {
     cwd: root,
     stdio,
     shell: isWindows,
@@ -155,6 +158,7 @@ export function cleanEnvironment() {
   for (const [name, value] of Object.entries(process.env)) {
     if (!/^npm_config_/i.test(name) || kept.test(name)) environment[name] = value;
   }
+  delete environment.pnpm_config_verify_deps_before_run;
   environment.SYNOD_NODE_VERSION = process.versions.node;
   environment.TURBO_TELEMETRY_DISABLED = '1';
   environment.DO_NOT_TRACK = '1';
