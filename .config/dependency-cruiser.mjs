@@ -17,6 +17,34 @@ const entryPoints = libraries.flatMap(({ directory, manifest }) =>
 );
 /** Folders of `apps/cluster/src`, lowest first: a folder imports only from those before it. */
 const clusterFolders = ['security', 'api', 'node', 'config', 'gateway', 'local', 'offline', 'commands'];
+/** Folders and files of `packages/node/src`, lowest first. Its README describes them. */
+const nodeLayers = [
+  'tasks/',
+  'settings/',
+  'certificates/',
+  'contracts/',
+  'replica/',
+  'disk/',
+  'calls/',
+  'node-options.ts',
+  'identity/',
+  'snapshots/',
+  'state/',
+  'loop/',
+  'members/',
+  'status/',
+  'cluster-node.ts',
+  'joining/',
+  'open-node.ts',
+  'process/',
+  'flood-control/',
+  'directory/',
+  'backup/',
+  'system/',
+  'application/',
+  '(index|internal|system|backup).ts',
+];
+const inNode = (places) => `^packages/node/src/(${places.join('|')})`;
 const dashboardDocuments = '^apps/dashboard/src/gateway/documents[.]ts$';
 const inGround = `^packages/(${ground.join('|')})/`;
 
@@ -81,6 +109,24 @@ export default {
         pathNot: `^apps/cluster/src/(${clusterFolders.slice(0, position + 1).join('|')})/`,
       },
     })),
+    ...nodeLayers.map((layer, position) => ({
+      name: 'node-imports-downwards',
+      severity: 'error',
+      comment:
+        'A file of packages/node/src imports only from its own place in nodeLayers, and from those before it.',
+      from: { path: inNode([layer]), pathNot: tests },
+      to: { path: '^packages/node/src/', pathNot: inNode(nodeLayers.slice(0, position + 1)) },
+    })),
+    {
+      name: 'node-parts-do-not-know-the-loop',
+      severity: 'error',
+      comment: 'A part of the node receives what it needs, not the loop or the set of all parts.',
+      from: {
+        path: '^packages/node/src/',
+        pathNot: inNode(['open-node.ts', 'cluster-node.ts', 'loop/node-loop.ts', 'status/node-status.ts']),
+      },
+      to: { path: inNode(['loop/node-loop.ts', 'loop/node-parts.ts']) },
+    },
     {
       name: 'only-exported-entry-points',
       severity: 'error',

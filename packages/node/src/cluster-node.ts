@@ -1,7 +1,8 @@
 /**
- * A running node, as its callers see it. Single calls go to `loop/node-loop.ts`. This file
+ * A running node, as its callers see it. Single calls go to `loop/local-calls.ts`. This file
  * adds what spans several attempts or nodes: delivery to the leader, retries, the leader's tasks, and draining.
  */
+
 import {
   ByteReader,
   ByteWriter,
@@ -25,10 +26,12 @@ import { NotLeaderError, type StateDivergedError } from './contracts/errors.js';
 import type { NodeEvent } from './contracts/events.js';
 import type { Platform } from './contracts/platform.js';
 import type { AddressBook } from './identity/address-book.js';
-import type { NodeLoop, NodeState } from './loop/node-loop.js';
+import type { NodeLoop } from './loop/node-loop.js';
+import type { NodeParts } from './loop/node-parts.js';
 import { EarlyElections, handOver } from './members/leadership.js';
 import { MemberService } from './members/member-service.js';
 import type { NodeOptions, NodeTiming, TimedSettings } from './node-options.js';
+import type { NodeState } from './replica/lifecycle.js';
 import type { NodeSettings } from './settings/settings.js';
 import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './status/node-status.js';
 import { describeWaiting, type PeerProblems, waitingReport } from './status/waiting-report.js';
@@ -88,6 +91,7 @@ export class ClusterNode<Result> {
   readonly failed: Promise<never>;
   /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that says why. */
   readonly ended: AbortSignal;
+  readonly #parts: NodeParts<Result>;
   readonly #loop: NodeLoop<Result>;
   readonly #options: NodeOptions<Result>;
   readonly #addresses: AddressBook;
@@ -112,8 +116,10 @@ export class ClusterNode<Result> {
     addresses: AddressBook,
     problems: PeerProblems,
   ) {
-    const { platform, peers } = loop;
-    this.id = loop.id;
+    const { id, platform, peers, events } = loop;
+    const { clock, storage, transport } = platform;
+    const { lifecycle, driver, incarnations, progress, calls } = loop.parts;
+    this.id = id;
     this.cluster = platform.transport.clusterId ?? '';
     this.engine = settings.engine;
     this.settings = settings;
@@ -121,10 +127,11 @@ export class ClusterNode<Result> {
     this.requestTimeoutMs = 5000 + 2 * timing.tickMs * timing.electionTicks;
     this.platform = platform;
     this.peers = peers;
-    this.admitted = loop.incarnations.admitted;
-    this.failed = loop.failed;
-    this.ended = loop.ended;
+    this.admitted = incarnations.admitted;
+    this.failed = lifecycle.failed;
+    this.ended = lifecycle.ended;
     this.#loop = loop;
+    this.#parts = loop.parts;
     this.#options = options;
     this.#onSubmit = options.onSubmit && guarded('onSubmit', options.onSubmit);
     this.#addresses = addresses;
@@ -132,14 +139,30 @@ export class ClusterNode<Result> {
     this.#retries = new Retries(platform, this.ended);
     this.#writes = new BatchWindow(platform);
     this.#reads = new BatchWindow(platform);
-    this.#elections = new EarlyElections(loop, timing);
-    this.members = new MemberService(loop, addresses, this.#retries);
-    addresses.setMembership(loop.members.membership, loop.members.index);
+    const defer = platform.defer.bind(platform);
+    this.#elections = new EarlyElections({ id, clock, defer, transport, lifecycle, driver, calls }, timing);
+    this.members = new MemberService(
+      {
+        id,
+        engineKind: this.engine,
+        clock,
+        storage,
+        transport,
+        peers,
+        lifecycle,
+        driver,
+        incarnations,
+        calls,
+      },
+      addresses,
+      this.#retries,
+    );
+    addresses.setMembership(driver.members.membership, driver.members.index);
     for (const method of [methods.submit, methods.submitFreeing])
       peers.handle(method, (command, _, timeoutMs) =>
         this.#proposeForwarded(command, { timeoutMs, freesSpace: method === methods.submitFreeing }),
       );
-    loop.events.subscribe(({ event }) => this.#follow(event));
+    events.subscribe(({ event }) => this.#follow(event));
     this.admitted.then(
       () => {
         this.#elections.plan();
@@ -147,7 +170,7 @@ export class ClusterNode<Result> {
       },
       () => undefined,
     );
-    const report = waitingReport(loop, () => this.status().reason);
+    const report = waitingReport({ clock, events, progress, calls }, () => this.status().reason);
     loop.every(waitingCheckMs, report);
     this.ended.addEventListener('abort', () => {
       this.#elections.close();
@@ -163,27 +186,27 @@ export class ClusterNode<Result> {
 
   /** Lifecycle state. */
   get state(): NodeState {
-    return this.#loop.state;
+    return this.#parts.lifecycle.state;
   }
 
   /** The epoch of the cluster; `undefined` until a new node has learned it. A new founder first has the epoch `0`. */
   get epoch(): Epoch | undefined {
-    return this.#loop.incarnations.identity.epoch;
+    return this.#parts.incarnations.identity.epoch;
   }
 
   /** The leader as far as this node knows; it can be this node. */
   get leader(): NodeId | undefined {
-    return this.#loop.leader;
+    return this.#parts.driver.leader;
   }
 
   /** Whether this node is the leader, as far as it knows. */
   get isLeader(): boolean {
-    return this.#loop.leader === this.id;
+    return this.#parts.driver.leader === this.id;
   }
 
   /** Index of the last entry that the state machine has applied. */
   get appliedIndex(): LogIndex {
-    return this.#loop.applier.index;
+    return this.#parts.applied.index;
   }
 
   /** Whether this node has completed a {@link ClusterNode.barrier} since its start. Until then, its state may be very old. */
@@ -193,12 +216,13 @@ export class ClusterNode<Result> {
 
   /** Whether clients should leave this node: no barrier has completed for some seconds, or only its disk is too full for writes. */
   get isBehind(): boolean {
-    return this.#loop.progress.isBehind;
+    return this.#parts.progress.isBehind;
   }
 
   /** The field `isRemoved` of {@link ClusterNode.status}, which a member finds without collecting its status. */
   get isRemoved(): boolean {
-    const { removal, members } = this.#loop;
+    const { removal } = this.#parts.calls;
+    const { members } = this.#parts.driver;
     const isMember = removal === undefined && members.membership.members.some(({ id }) => id === this.id);
     return !isMember && this.status().isRemoved;
   }
@@ -209,7 +233,7 @@ export class ClusterNode<Result> {
    * the result of a forwarded command. The event `stateRepaired` ends it.
    */
   get divergence(): StateDivergedError | undefined {
-    return this.#loop.divergence.error;
+    return this.#parts.applied.divergence;
   }
 
   /**
@@ -224,7 +248,7 @@ export class ClusterNode<Result> {
    */
   submit(command: Uint8Array, options: SubmitOptions = {}): Promise<LogIndex> {
     try {
-      const tooLarge = this.#loop.proposals.sizeRefusal(parseBytes(command, 'the command').length);
+      const tooLarge = this.#parts.proposals.sizeRefusal(parseBytes(command, 'the command').length);
       if (tooLarge !== undefined) throw tooLarge;
       checkCall('the proposal', options);
     } catch (error) {
@@ -256,7 +280,7 @@ export class ClusterNode<Result> {
    * ```
    */
   propose(command: Uint8Array, options: ProposeOptions = {}): Promise<Applied<Result>> {
-    return this.#loop.propose(command, options);
+    return this.#parts.calls.propose(command, options);
   }
 
   /**
@@ -289,7 +313,7 @@ export class ClusterNode<Result> {
    * ```
    */
   read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
-    return this.#loop.read(query, options);
+    return this.#parts.calls.read(query, options);
   }
 
   /**
@@ -308,7 +332,7 @@ export class ClusterNode<Result> {
    * ```
    */
   readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
-    return this.#loop.readBounded(query, options);
+    return this.#parts.calls.readBounded(query, options);
   }
 
   /**
@@ -378,10 +402,10 @@ export class ClusterNode<Result> {
    * @throws {@link TimedOutError} or {@link AbortedError}.
    */
   async waitForLeader(options: CallOptions = {}): Promise<NodeId> {
-    const loop = this.#loop;
+    const { lifecycle, driver, calls, leaderWaits } = this.#parts;
     checkCall('the wait for a leader', options);
-    if (loop.hasEnded) throw loop.refusal();
-    return loop.leader ?? (await loop.leaderWaits.wait(options));
+    if (lifecycle.hasEnded) throw calls.refusal();
+    return driver.leader ?? (await leaderWaits.wait(options));
   }
 
   /**
@@ -431,7 +455,7 @@ export class ClusterNode<Result> {
    * @throws {@link NotLeaderError}, {@link NotReadyError}, or `TIMED_OUT` or `ABORTED`, after which it may still happen.
    */
   transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
-    return this.#loop.transferLeadership(to, options);
+    return this.#parts.calls.transferLeadership(to, options);
   }
 
   /**
@@ -443,12 +467,12 @@ export class ClusterNode<Result> {
    * `ifMembershipIndex`; InvalidArgumentError for an invalid target.
    */
   changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
-    return this.#loop.changeMembership(target, options);
+    return this.#parts.calls.changeMembership(target, options);
   }
 
   /** Starts an election immediately, without waiting for an election timeout. For operators and tests. */
   campaign(): void {
-    this.#loop.campaign();
+    this.#parts.calls.campaign();
   }
 
   /**
@@ -458,7 +482,7 @@ export class ClusterNode<Result> {
    * has no effect on a leader: transfer the leadership first. The request ends when this node becomes leader or is closed.
    */
   requestSnapshot(): void {
-    this.#loop.step({ type: 'requestSnapshot' });
+    this.#parts.driver.step({ type: 'requestSnapshot' });
   }
 
   /**
@@ -467,7 +491,7 @@ export class ClusterNode<Result> {
    * stored snapshot is up to date, or if the node is not running, has diverged, or is being restored.
    */
   async takeSnapshot(options: CallOptions = {}): Promise<void> {
-    await limitCall(this, 'the snapshot', options, () => this.#loop.taker.takeLatest(), 'unknown');
+    await limitCall(this, 'the snapshot', options, () => this.#parts.taker.takeLatest(), 'unknown');
   }
 
   /** Returns the addresses of a node, as far as they are known. */
@@ -482,11 +506,11 @@ export class ClusterNode<Result> {
 
   /** Returns the state of this node. */
   status(): NodeStatus {
-    const status = statusOf(this.#loop);
+    const status = statusOf(this.#parts, this.platform);
     const { membership, membershipIndex = 0, isMembershipPending } = status.engine;
     const isMember = membership.members.some(({ id }) => id === this.id);
     const isRemoved =
-      this.#loop.removal !== undefined ||
+      this.#parts.calls.removal !== undefined ||
       (!isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex));
     const isServing =
       status.state === 'running' &&
@@ -502,7 +526,7 @@ export class ClusterNode<Result> {
 
   /** Returns the counters of this node. */
   metrics(): NodeCounters {
-    return countersOf(this.#loop);
+    return countersOf(this.#parts, this.#loop.counts);
   }
 
   /**
@@ -559,11 +583,19 @@ export class ClusterNode<Result> {
 
   async #drain(drain: CloseOptions['drain']): Promise<void> {
     if (this.ended.aborted) return;
-    this.#loop.state = 'stopping';
-    await handOver(this.#loop, transferMs);
+    const { lifecycle, driver, calls } = this.#parts;
+    const leaving = {
+      id: this.id,
+      clock: this.platform.clock,
+      transport: this.platform.transport,
+      driver,
+      calls,
+    };
+    lifecycle.state = 'stopping';
+    await handOver(leaving, transferMs);
     await drain?.();
     // Another node that is shutting down may have transferred the leadership to this node in the meantime.
-    await handOver(this.#loop, transferMs / 2);
+    await handOver(leaving, transferMs / 2);
   }
 
   #stop(drainMs: number): Promise<void> {
@@ -589,11 +621,11 @@ export class ClusterNode<Result> {
     if (leader === this.id) return this.#proposeSubmitted(command, options);
     if (leader === undefined)
       return Promise.reject(
-        this.ended.reason ?? this.#loop.removal ?? new NotLeaderError('no leader is known', undefined),
+        this.ended.reason ?? this.#parts.calls.removal ?? new NotLeaderError('no leader is known', undefined),
       );
     const freesSpace = options.freesSpace === true;
     // If this node is about to drop new entries, the caller would wait for the result in vain.
-    const refusal = freesSpace ? undefined : this.#loop.proposals.storageRefusal(command.length, true);
+    const refusal = freesSpace ? undefined : this.#parts.proposals.storageRefusal(command.length, true);
     if (refusal !== undefined) return Promise.reject(refusal);
     return this.peers.callFor(
       readIndex,
@@ -613,7 +645,7 @@ export class ClusterNode<Result> {
       throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
     if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
     const { evaluate } = this.#options;
-    if (evaluate === undefined) return (await this.#loop.propose(command, options)).index;
+    if (evaluate === undefined) return (await this.#parts.calls.propose(command, options)).index;
     const error = { what: 'the proposal', effect: 'unknown', advice: 'it may still take effect' } as const;
     // The signal may have been aborted while the command waited for its batch.
     checkCall(error.what, options);

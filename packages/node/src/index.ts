@@ -67,10 +67,10 @@ export type {
 export { memoryPlatform } from './contracts/platform.js';
 export type { AdmissionStatus } from './identity/admission.js';
 export type { PeerMismatch } from './identity/peer-identities.js';
-export type { NodeState } from './loop/node-loop.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
 export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
 export { openNode } from './open-node.js';
+export type { NodeState } from './replica/lifecycle.js';
 export { type EngineChoice, loadEngine } from './settings/engines.js';
 export type { NodeLimits } from './settings/limits.js';
 export type {

@@ -79,7 +79,7 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
       addresses,
       recoverNode(options, settings, founders, peers, choice),
     );
-    loop.incarnations.learnEpoch(epoch);
+    loop.parts.incarnations.learnEpoch(epoch);
     const node = new ClusterNode(loop, options, settings, addresses, problems);
     opened = node;
     node.ended.addEventListener('abort', () => platform.certificates?.close());
@@ -115,15 +115,21 @@ function answerRequests(
   addresses: AddressBook,
   needsAdd: boolean,
 ): void {
-  const { network, transport } = loop.platform;
-  if (network === undefined || loop.hasEnded) return;
-  const probes = new Probes(node, loop, addresses);
+  const { id, events, platform } = loop;
+  const { network, clock, storage, transport } = platform;
+  const { lifecycle, driver, incarnations, peerAddresses, calls } = loop.parts;
+  if (network === undefined || lifecycle.hasEnded) return;
+  const probes = new Probes(
+    node,
+    { id, clock, storage, transport, events, lifecycle, driver, incarnations, calls },
+    addresses,
+  );
   network.onJoin(async (request) => {
     if (request.type === 'probe') return probes.answer(request);
     if (request.type === 'describe') return await answerJoin(node, request, needsAdd);
     const { id, urls } = request;
     // After a real move, the old connection ends within a few seconds.
-    if (!transport.connected().includes(id) || !loop.peerAddresses.differs(id, urls?.peer))
+    if (!transport.connected().includes(id) || !peerAddresses.differs(id, urls?.peer))
       return await answerJoin(node, request, needsAdd);
     checkSender(node, request);
     const message = `${id} is running at another address: stop it before it moves. A copy of its directory must not join`;

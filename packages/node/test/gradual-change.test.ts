@@ -1,7 +1,6 @@
 import type { Member, Membership } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type ClusterNode, ConflictError, NotLeaderError, TimedOutError } from '../src/index.js';
-import type { NodeLoop } from '../src/loop/node-loop.js';
 import { changeMembershipWhenCaughtUp } from '../src/members/gradual-change.js';
 import { add } from './counter.js';
 import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
@@ -43,14 +42,9 @@ function changeTo(
   target: Membership,
   { timeoutMs = 60_000, ifMembershipIndex = node.status().engine.membershipIndex ?? 0 } = {},
 ) {
-  const loop = {
-    clock: node.platform.clock,
-    isLeader: node.isLeader,
-    engine: { status: () => node.status().engine },
-    changeMembership: node.changeMembership.bind(node),
-    read: node.read.bind(node),
-  };
-  return changeMembershipWhenCaughtUp(loop as unknown as NodeLoop, target, timeoutMs, ifMembershipIndex);
+  const driver = { isLeader: node.isLeader, status: () => node.status().engine };
+  const deps = { clock: node.platform.clock, driver, calls: node };
+  return changeMembershipWhenCaughtUp(deps, target, timeoutMs, ifMembershipIndex);
 }
 
 /** Learners must have the whole log to be promoted. */

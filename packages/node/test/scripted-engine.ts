@@ -22,7 +22,7 @@ import {
   type TransportHandler,
   writeMembership,
 } from '@synod/core';
-import { payloadKinds } from '../src/loop/payloads.js';
+import { payloadKinds } from '../src/contracts/payloads.js';
 
 /** A message of the scripted engine. */
 export interface Note {

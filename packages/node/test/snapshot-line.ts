@@ -12,13 +12,15 @@ import {
 } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { systemScheduler } from '../src/flood-control/paced-input.js';
-import type { NodeLoop } from '../src/loop/node-loop.js';
 import { type Limits, resolveLimits } from '../src/settings/limits.js';
 import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';
 import { SnapshotSender } from '../src/snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../src/snapshots/snapshot-store.js';
 import { type Note, noteCodec, settled } from './scripted-engine.js';
+
+type Dependencies = ConstructorParameters<typeof SnapshotSender>[0] &
+  ConstructorParameters<typeof SnapshotReceiver>[0];
 
 const membership = createMembership(['a', 'b']);
 export const settings: Limits = resolveLimits({ snapshotChunkBytes: 100, snapshotRetryTicks: 3 });
@@ -88,23 +90,26 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
   const applied = { index: 0 };
   const emit = (event: { readonly type: string; readonly reason?: string; readonly offset?: number }) =>
     events.push(`${event.type} ${event.reason ?? event.offset ?? ''}`.trim());
-  const loopOf = (parts: Pick<NodeLoop, 'transport' | 'storage'> & { snapshots?: SnapshotStore }) =>
+  const dependenciesOf = (
+    parts: Pick<Dependencies, 'transport' | 'storage'> & { snapshots?: SnapshotStore },
+  ) =>
     ({
       ...parts,
       codec: noteCodec,
       limits,
       events: { emit },
-      applier: applied,
-      divergence: {},
-      step: (input: EngineInput<Note>) => {
-        if (input.type === 'snapshotSent') ended.push(input.delivered);
-        if (input.type === 'receive') durable.push(input.message);
+      applied,
+      driver: {
+        step: (input: EngineInput<Note>) => {
+          if (input.type === 'snapshotSent') ended.push(input.delivered);
+          if (input.type === 'receive') durable.push(input.message);
+        },
       },
-      fail: (cause: unknown) => events.push(`failed ${cause}`),
-    }) as unknown as NodeLoop;
+      lifecycle: { fail: (cause: unknown) => events.push(`failed ${cause}`) },
+    }) as unknown as Dependencies;
   const senderOf = (storage: MemoryNodeStorage): SnapshotSender =>
     new SnapshotSender(
-      loopOf({
+      dependenciesOf({
         transport: line.transport('a', (payload) => {
           const reader = new ByteReader(payload);
           const sent = readSnapshotMessage(reader);
@@ -120,7 +125,7 @@ export async function openTransfer(bytes: Uint8Array | undefined, index = 10, ch
     );
   let sender = senderOf(from.storage);
   const receiver: SnapshotReceiver = new SnapshotReceiver(
-    loopOf({
+    dependenciesOf({
       transport: line.transport('b', (payload) => {
         const sent = readSnapshotMessage(new ByteReader(payload));
         if (sent.type === 'snapshotResume') sender.resume('b', sent);

@@ -3,7 +3,6 @@
 import { createMembership } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
 import type { RuntimeEvent } from '../src/index.js';
-import type { NodeLoop } from '../src/loop/node-loop.js';
 import { StateCheck, writeStateMessage } from '../src/state/state-check.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
@@ -103,16 +102,15 @@ describe.each(engineNames)('an idle group of %s', (engine) => {
 it('the digest of commands does not depend on how entries without a command are batched', () => {
   const digests = [4_095, 4_096].map((endOfBatch) => {
     const send = vi.fn();
-    const loop = {
+    const deps = {
       id: 'n2',
-      leader: 'n1',
       tickMs: 50,
-      applier: { isReadable: true },
-      members: { membership: createMembership(ids) },
+      applied: { isReadable: true },
+      driver: { leader: 'n1', members: { membership: createMembership(ids) } },
       divergence: {},
       transport: { send },
     };
-    const check = new StateCheck(loop as unknown as NodeLoop);
+    const check = new StateCheck(deps as unknown as ConstructorParameters<typeof StateCheck>[0]);
     check.beforeCommand(4_095, add(1));
     check.applied(endOfBatch);
     check.beforeCommand(4_097, add(2));

@@ -22,8 +22,8 @@ import {
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
+import { payloadKinds } from '../contracts/payloads.js';
 import type { Platform } from '../contracts/platform.js';
-import { payloadKinds } from '../loop/payloads.js';
 import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 

@@ -31,7 +31,7 @@ import {
   refusalError,
   TimedOutError,
 } from '../contracts/errors.js';
-import { hasReserveFor } from '../loop/disk-space-watch.js';
+import { hasReserveFor } from '../disk/reserve.js';
 import type { Limits } from '../settings/limits.js';
 import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
 

@@ -13,24 +13,30 @@
  * | `seeded-epoch` | the beginning of the epoch, if the storage was given a state before its first start |
  * | `diverged` | the index at which the state differed |
  */
-import { isSynodError } from '@synod/core';
-import type { LoopCore } from '../loop/loop-core.js';
+
+import { isSynodError, type NodeStorage } from '@synod/core';
+import type { Lifecycle } from '../replica/lifecycle.js';
+
+interface Dependencies {
+  readonly storage: NodeStorage;
+  readonly lifecycle: Lifecycle;
+}
 
 /** Number of ticks between two attempts to store a mark on a full disk. */
 const retryTicks = 20;
 
 /** The marks of one node. */
 export class Marks {
-  readonly #loop: LoopCore;
+  readonly #deps: Dependencies;
   /** The current marks, including changes that are not durable yet. */
   readonly #texts: Map<string, string>;
   /** Names of the marks that did not fit on the disk. */
   readonly #unsaved = new Set<string>();
   #ticks = 0;
 
-  constructor(loop: LoopCore) {
-    this.#loop = loop;
-    this.#texts = new Map(loop.storage.incarnations.marks);
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+    this.#texts = new Map(deps.storage.incarnations.marks);
   }
 
   get(name: string): string | undefined {
@@ -64,10 +70,10 @@ export class Marks {
   async #save(name: string): Promise<void> {
     this.#unsaved.delete(name);
     try {
-      await this.#loop.storage.incarnations.mark?.(name, this.#texts.get(name));
+      await this.#deps.storage.incarnations.mark?.(name, this.#texts.get(name));
     } catch (cause) {
       if (isStorageFull(cause)) this.#unsaved.add(name);
-      else this.#loop.failWith(cause);
+      else this.#deps.lifecycle.failWith(cause);
     }
   }
 }

@@ -2,11 +2,14 @@
  * The node's part in the repair of a damaged log: tells the storage what it needs to recover from damage, and removes
  * the storage's mark when the engine has repaired the log. `repair.ts` of `@synod/core` explains the protocol.
  */
-import { type EngineEvent, type RepairRecord, votersOf } from '@synod/core';
-import type { LoopCore } from '../loop/loop-core.js';
+
+import { type EngineEvent, type NodeId, type RepairRecord, votersOf } from '@synod/core';
+import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Marks } from './marks.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly driver: EngineDriver;
   readonly marks: Marks;
 }
 
@@ -14,22 +17,22 @@ const markName = 'damaged';
 
 /** The repair of one node's log. */
 export class Repair {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   #isRecordDue = true;
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** The damage that is being repaired, if any. */
   get reason(): string | undefined {
-    return this.#loop.marks.get(markName);
+    return this.#deps.marks.get(markName);
   }
 
   /** Must be called with the events of the engine, before the save that was taken together with them. */
   follow(events: readonly EngineEvent[]): void {
     for (const { type } of events) {
-      if (type === 'logRepaired') void this.#loop.marks.set(markName, undefined);
+      if (type === 'logRepaired') void this.#deps.marks.set(markName, undefined);
       else if (type === 'termChanged' || type === 'membershipChanged') this.#isRecordDue = true;
     }
   }
@@ -38,10 +41,10 @@ export class Repair {
   takeRecord(): RepairRecord | undefined {
     if (!this.#isRecordDue) return undefined;
     this.#isRecordDue = false;
-    const { term, membership } = this.#loop.engine.status();
+    const { term, membership } = this.#deps.driver.status();
     const voters = votersOf(membership);
     // During a repair, the log may have the members of an earlier time.
-    const isRepairable = voters.length >= 3 || !voters.includes(this.#loop.id) || this.reason !== undefined;
+    const isRepairable = voters.length >= 3 || !voters.includes(this.#deps.id) || this.reason !== undefined;
     return { term, isRepairable };
   }
 }

@@ -10,7 +10,7 @@ import {
   type NodeId,
 } from '@synod/core';
 import { readNodeId } from '@synod/core/toolkit';
-import { payloadKinds } from '../loop/payloads.js';
+import { payloadKinds } from '../contracts/payloads.js';
 import type { SharedSettings } from './shared-settings.js';
 
 /** The first message on each connection (see peer-identities.ts). */

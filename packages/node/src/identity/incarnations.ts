@@ -2,27 +2,42 @@
  * Applies the rules of `admission.ts` to a running node: records the incarnations of its peers, records its own
  * admission, and stops the node for good when its disk turns out to lack data.
  */
+
 import {
   type Epoch,
   type HelloRefusal,
   type LogIndex,
   type NodeId,
   type NodeIdentity,
+  type NodeStorage,
   type PeerHello,
   type SynodError,
+  type Transport,
   votersOf,
 } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { DataLostError, IncarnationLostError } from '../contracts/errors.js';
+import type { EventStream } from '../contracts/events.js';
 import type { Marks } from '../disk/marks.js';
 import { isStorageFull } from '../disk/marks.js';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
 import { completeEpoch, foundedEpoch } from './epoch.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly tickMs: number;
+  /** See `PeerNetwork.probedWithinMs`. */
+  readonly probedWithinMs: number;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
   readonly marks: Marks;
-  readonly identities: { introduceAgain(): void };
+  /** Called when the admission has become durable, which may have completed the epoch. */
+  readonly onAdmitted: (isEpochNew: boolean) => void;
 }
 
 /** Names of the marks that keep a node from starting. */
@@ -40,7 +55,7 @@ export class Incarnations {
   readonly admitted = this.#admitted.promise;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
   loss: SynodError | undefined;
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   /** Records that are being saved. Two concurrent connections of a peer must not record different incarnations. */
   readonly #recording = new Map<NodeId, Promise<void>>();
   /** The latest voters that a peer has reported. A new member knows them before its own log contains them. */
@@ -49,23 +64,22 @@ export class Incarnations {
   #delayMs: number;
   #isAdmitting = false;
 
-  constructor(loop: Loop, identity: NodeIdentity) {
+  constructor(deps: Dependencies, identity: NodeIdentity) {
     const { id, founders } = identity;
-    const { storage, transport, network } = loop.platform;
-    this.#loop = loop;
+    const { storage, transport, probedWithinMs } = deps;
+    this.#deps = deps;
     this.identity = identity;
     this.admission = new Admission(id, founders, storage.incarnations.admitted);
     this.corrections = new IncarnationCorrections(storage.incarnations, transport);
     this.canFoundAlone = founders.length < 3 && founders.includes(id);
     // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach them.
-    this.#delayMs = this.canFoundAlone ? (network?.probedWithinMs ?? 0) : 0;
+    this.#delayMs = this.canFoundAlone ? probedWithinMs : 0;
   }
 
   /** Must be called when the transport has started. */
   start(): void {
     if (!this.admission.admitted) return this.#admitIfAccepted();
     this.#admitted.resolve();
-    this.#loop.startIfAllowed();
   }
 
   /** Must be called when the node ends. */
@@ -75,7 +89,7 @@ export class Incarnations {
 
   /** Advances the time by one tick. */
   tick(): void {
-    this.#delayMs -= this.#loop.tickMs;
+    this.#delayMs -= this.#deps.tickMs;
     this.#admitIfAccepted();
   }
 
@@ -99,7 +113,7 @@ export class Incarnations {
    * @returns `undefined` when it is recorded, or `INCARNATION_LOST` when another incarnation of the peer is known here.
    */
   async recordPeer(hello: PeerHello): Promise<HelloRefusal | undefined> {
-    const { storage, events } = this.#loop;
+    const { storage, events } = this.#deps;
     const pendingRecord = () => this.#recording.get(hello.id);
     for (let record = pendingRecord(); record !== undefined; record = pendingRecord()) await record;
     // There must be no `await` between this lookup and recording the incarnation. Otherwise two connections of one peer
@@ -119,7 +133,7 @@ export class Incarnations {
       return undefined;
     } catch (cause) {
       const isFull = isStorageFull(cause);
-      if (!isFull) this.#loop.failWith(cause);
+      if (!isFull) this.#deps.lifecycle.failWith(cause);
       return {
         code: 'UNKNOWN_NODE',
         reason: `${this.identity.id} cannot record the incarnation of ${hello.id}: its ${isFull ? 'disk is full' : 'storage failed'}`,
@@ -136,13 +150,17 @@ export class Incarnations {
     if (!this.admission.admitted) this.admission.votersAre(voters, index);
   }
 
-  /** Adopts the epoch of the cluster from a member, unless this node knows it already. */
-  learnEpoch(epoch: Epoch | undefined): void {
+  /**
+   * Adopts the epoch of the cluster from a member, unless this node knows it already.
+   *
+   * @returns Whether the epoch has changed, of which the peers must be told.
+   */
+  learnEpoch(epoch: Epoch | undefined): boolean {
     const { epoch: own = '' } = this.identity;
-    if (epoch === undefined || epoch === own || !epoch.startsWith(own)) return;
+    if (epoch === undefined || epoch === own || !epoch.startsWith(own)) return false;
     this.identity = { ...this.identity, epoch };
-    this.#loop.identities.introduceAgain();
     if (this.admission.admitted) this.#saveEpoch();
+    return true;
   }
 
   /** Counts a peer towards this node's admission, after the peer has recorded this node's incarnation. */
@@ -150,18 +168,18 @@ export class Incarnations {
     this.admission.acceptedBy(peer);
     if (this.admission.admitted) return;
     const { acceptances, acceptancesNeeded: needed } = this.admission;
-    this.#loop.events.emit({ type: 'acceptedByPeer', peer, acceptances, needed });
+    this.#deps.events.emit({ type: 'acceptedByPeer', peer, acceptances, needed });
     this.#admitIfAccepted();
   }
 
   /** Processes a peer's refusal of this node. */
   refusedBy(peer: NodeId, refusal: HelloRefusal): void {
-    const loop = this.#loop;
-    loop.events.emit({ type: 'refusedByPeer', peer, refusal });
+    const { events, lifecycle, id } = this.#deps;
+    events.emit({ type: 'refusedByPeer', peer, refusal });
     if (this.admission.refusedBy(peer, refusal) === 'lost') {
       // Without a mark, a founder could admit itself at its next start. Other nodes need the peers that refuse them.
       if (this.#delayMs > 0 || this.#isAdmitting) this.recordLoss('wiped', peer);
-      else loop.failWith(new IncarnationLostError(loop.id, peer, refusal.reason));
+      else lifecycle.failWith(new IncarnationLostError(id, peer, refusal.reason));
     } else if (refusal.code === 'INCARNATION_LOST' && this.admission.admitted)
       this.corrections.reportRefusal(peer);
   }
@@ -169,47 +187,48 @@ export class Incarnations {
   /** Stops the node for good. The mark is stored first, because the process may end as soon as the node has failed. */
   recordLoss(name: (typeof lossMarks)[number], text: string): void {
     if (this.loss !== undefined) return;
-    const loop = this.#loop;
-    void loop.marks.set(name, text).then(() => loop.failWith(this.loss));
-    this.loss = recordedLoss(loop.id, loop.marks);
+    const { marks, lifecycle, id } = this.#deps;
+    void marks.set(name, text).then(() => lifecycle.failWith(this.loss));
+    this.loss = recordedLoss(id, marks);
   }
 
   /** On a full disk, the node learns the epoch again after its next start. */
   #saveEpoch(): void {
-    const { incarnations } = this.#loop.storage;
+    const { incarnations } = this.#deps.storage;
     if (incarnations.identity?.epoch === this.identity.epoch) return;
     incarnations.admit(this.identity).catch((cause: unknown) => {
-      if (!isStorageFull(cause)) this.#loop.failWith(cause);
+      if (!isStorageFull(cause)) this.#deps.lifecycle.failWith(cause);
     });
   }
 
   #latestVoters(): readonly NodeId[] {
-    const { membership, index } = this.#loop.members;
+    const { membership, index } = this.#deps.driver.members;
     return index >= this.#reported.index ? votersOf(membership) : this.#reported.voters;
   }
 
   #admitIfAccepted(): void {
     if (this.#isAdmitting || this.admission.admitted || !this.admission.hasEnoughAcceptances) return;
     if (this.#delayMs > 0 || this.loss !== undefined) return;
-    const loop = this.#loop;
+    const { storage, lifecycle, events, onAdmitted } = this.#deps;
     this.#isAdmitting = true;
-    const { incarnations } = loop.storage;
+    const { incarnations } = storage;
     const { id, founders, epoch: heard = foundedEpoch } = this.identity;
     const epoch = id === founders[0] ? completeEpoch(heard, incarnations.own) : heard;
     incarnations.admit({ ...this.identity, epoch }).then(
       () => {
-        if (loop.hasEnded || this.loss !== undefined) return;
+        if (lifecycle.hasEnded || this.loss !== undefined) return;
         // The epoch is announced only when it is durable.
-        this.learnEpoch(epoch);
+        const isEpochNew = this.learnEpoch(epoch);
         this.#saveEpoch();
         this.admission.admit();
-        loop.events.emit({ type: 'admitted' });
-        this.start();
+        events.emit({ type: 'admitted' });
+        this.#admitted.resolve();
+        onAdmitted(isEpochNew);
       },
       (cause: unknown) => {
         // On a full disk, the attempt is repeated at the next tick.
         this.#isAdmitting = false;
-        if (!isStorageFull(cause)) loop.failWith(cause);
+        if (!isStorageFull(cause)) lifecycle.failWith(cause);
       },
     );
   }

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeLoop } from '../loop/node-loop.js';
 import { type IdentityMessage, readIdentityMessage } from './identity-messages.js';
 import { PeerIdentities } from './peer-identities.js';
 
@@ -14,10 +13,10 @@ function identities(voters = founders, payloadBytesMax = 1000) {
     expect(payload.length).toBeLessThanOrEqual(payloadBytesMax);
     messages.push(readIdentityMessage(payload));
   };
-  const loop = {
+  const deps = {
     id: 'n1',
     transport: { payloadBytesMax, send },
-    members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 },
+    driver: { members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 } },
     writeCounts: {
       processId: 1,
       disowned: [],
@@ -33,7 +32,11 @@ function identities(voters = founders, payloadBytesMax = 1000) {
     },
     events: { emit: ({ refusal }: { refusal: { reason: string } }) => refused.push(refusal.reason) },
   };
-  const peers = new PeerIdentities(loop as unknown as NodeLoop, founders, { engine: 'raft' });
+  const peers = new PeerIdentities(
+    deps as unknown as ConstructorParameters<typeof PeerIdentities>[0],
+    founders,
+    { engine: 'raft' },
+  );
   const hello = (processId: number, version = 1, settings = { engine: 'raft' }) => {
     peers.peerDown('n2');
     peers.peerUp('n2');

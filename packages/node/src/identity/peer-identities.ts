@@ -7,8 +7,10 @@
  *
  * An introduction can be lost like any other payload, so a node asks again for missing ones.
  */
-import { type HelloRefusal, InvalidArgumentError, type NodeId, votersOf } from '@synod/core';
-import type { LoopCore } from '../loop/loop-core.js';
+
+import { type HelloRefusal, InvalidArgumentError, type NodeId, type Transport, votersOf } from '@synod/core';
+import type { EventStream } from '../contracts/events.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
 import { epochRefusal } from './epoch.js';
 import {
   type IdentityMessage,
@@ -20,7 +22,11 @@ import type { Incarnations } from './incarnations.js';
 import { type SharedSettings, settingsProblem } from './shared-settings.js';
 import { isDisowned, type WriteCounts } from './write-counts.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly transport: Transport;
+  readonly events: EventStream;
+  readonly driver: EngineDriver;
   readonly incarnations: Incarnations;
   readonly writeCounts: WriteCounts;
 }
@@ -59,20 +65,20 @@ class Peer {
 
 /** The introductions of one node and its peers. */
 export class PeerIdentities {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #founders: readonly NodeId[];
   readonly #settings: SharedSettings;
   readonly #peers = new Map<NodeId, Peer>();
   #ticks = 0;
 
   /** @throws InvalidArgumentError when the introduction does not fit into a payload. */
-  constructor(loop: Loop, founders: readonly NodeId[], settings: SharedSettings) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, founders: readonly NodeId[], settings: SharedSettings) {
+    this.#deps = deps;
     this.#founders = founders;
     this.#settings = settings;
     const longest = Number.MAX_SAFE_INTEGER;
     const { length } = this.#introduction([], longest, { processId: longest, writes: longest });
-    const most = Math.min(introductionBytesMax, loop.transport.payloadBytesMax);
+    const most = Math.min(introductionBytesMax, deps.transport.payloadBytesMax);
     if (length <= most) return;
     throw new InvalidArgumentError(
       `the founding members and the settings of the state machine take ${length} bytes: at most ${most} are allowed. ` +
@@ -97,7 +103,7 @@ export class PeerIdentities {
     const peer = this.#peer(id);
     peer.isUp = true;
     this.#introduce(id);
-    if (peer.matches) this.#loop.incarnations.acceptedBy(id);
+    if (peer.matches) this.#deps.incarnations.acceptedBy(id);
   }
 
   /** Sends a changed introduction to the connected peers. */
@@ -122,22 +128,23 @@ export class PeerIdentities {
 
   /** Sends a message. It is lost if the transport does not accept it. */
   #send(to: NodeId, message: IdentityMessage): void {
-    this.#loop.transport.send(to, writeIdentityMessage(message), 'protocol');
+    this.#deps.transport.send(to, writeIdentityMessage(message), 'protocol');
   }
 
   /** Processes a message from a peer. */
   receive(from: NodeId, message: IdentityMessage): void {
-    const loop = this.#loop;
+    const { id, writeCounts, incarnations } = this.#deps;
     if (message.type === 'introduction') this.#introduced(from, message);
     else if (message.type === 'ask') this.#introduce(from);
-    else if (message.type === 'copied') this.#setProblem(from, twoProcesses(loop.id));
+    else if (message.type === 'copied') this.#setProblem(from, twoProcesses(id));
     else if (!this.#peer(from).matches) return;
-    else if (message.type === 'writes') loop.writeCounts.receive(from, message);
-    else loop.incarnations.corrections.receive(from, message);
+    else if (message.type === 'writes') writeCounts.receive(from, message);
+    else incarnations.corrections.receive(from, message);
   }
 
   #introduce(to: NodeId): void {
-    const { transport, members, writeCounts } = this.#loop;
+    const { transport, writeCounts } = this.#deps;
+    const { members } = this.#deps.driver;
     const seen = writeCounts.of(to);
     const whole = this.#introduction(votersOf(members.membership), members.index, seen);
     // Only a joining node needs the voters. If they do not fit, it can learn them from another peer or from the log.
@@ -146,14 +153,14 @@ export class PeerIdentities {
   }
 
   #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
-    const { processId, disowned } = this.#loop.writeCounts;
-    const { epoch } = this.#loop.incarnations.identity;
+    const { processId, disowned } = this.#deps.writeCounts;
+    const { epoch } = this.#deps.incarnations.identity;
     const own = { version, processId, disowned, epoch, founders: this.#founders, settings: this.#settings };
     return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
   }
 
   #introduced(id: NodeId, theirs: Introduction): void {
-    const { incarnations, writeCounts } = this.#loop;
+    const { incarnations, writeCounts } = this.#deps;
     const peer = this.#peer(id);
     const clusterProblem =
       versionProblem(id, theirs.version) ??
@@ -161,17 +168,17 @@ export class PeerIdentities {
       epochRefusal(incarnations.identity, { id, epoch: theirs.epoch })?.reason;
     // What a node of another cluster says about this node's disk is no evidence.
     if (clusterProblem === undefined) {
-      incarnations.learnEpoch(theirs.epoch);
-      writeCounts.check(id, theirs.seen);
+      if (incarnations.learnEpoch(theirs.epoch)) this.introduceAgain();
+      if (writeCounts.check(id, theirs.seen)) this.introduceAgain();
     }
     const nodeProblem =
       clusterProblem ??
       (peer.processes.areTwo(theirs.processId) ? twoProcesses(id) : undefined) ??
-      copyProblem(this.#loop.id, writeCounts.disowned, id, theirs.seen) ??
-      copyProblem(id, theirs.disowned, this.#loop.id, writeCounts.of(id));
+      copyProblem(this.#deps.id, writeCounts.disowned, id, theirs.seen) ??
+      copyProblem(id, theirs.disowned, this.#deps.id, writeCounts.of(id));
     if (nodeProblem === undefined) incarnations.learnVoters(theirs.voters, theirs.index);
     if (peer.processes.areTwoConfirmed) this.#send(id, { type: 'copied' });
-    const problem = nodeProblem ?? settingsProblem(this.#loop.id, this.#settings, id, theirs.settings);
+    const problem = nodeProblem ?? settingsProblem(this.#deps.id, this.#settings, id, theirs.settings);
     const hadMatched = peer.matches;
     peer.matches = nodeProblem === undefined;
     peer.isAccepted = problem === undefined;
@@ -183,7 +190,7 @@ export class PeerIdentities {
     const own = this.#founders;
     if (own.join() === theirs.join()) return undefined;
     return (
-      `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#loop.id} are ` +
+      `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#deps.id} are ` +
       `${own.join(', ')}: they belong to two clusters, even if both have the same name. Restart ` +
       "the misconfigured node with its existing directory and the other node's founding members. " +
       'If that is refused, replace it with a node that has a new id and an empty directory'
@@ -196,7 +203,7 @@ export class PeerIdentities {
     if (peer.problem === reason) return;
     peer.problem = reason;
     if (reason !== undefined)
-      this.#loop.events.emit({
+      this.#deps.events.emit({
         type: 'peerRefused',
         peer: id,
         refusal: { code: 'IDENTITY_MISMATCH', reason },

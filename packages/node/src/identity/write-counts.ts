@@ -10,16 +10,19 @@
  * A process whose writes are missing is *disowned*. The node never works with a peer that has followed such a process,
  * because their logs may differ at the same index and term. This also holds after an operator has cleared the mark `lost`.
  */
-import { type NodeId, SynodError } from '@synod/core';
+import { type NodeId, type NodeStorage, type Random, SynodError, type Transport } from '@synod/core';
 import type { Marks } from '../disk/marks.js';
-import type { LoopCore } from '../loop/loop-core.js';
 import { type WriteCount, writeIdentityMessage } from './identity-messages.js';
 import type { Incarnations } from './incarnations.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly tickMs: number;
+  readonly random: Random;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
   readonly marks: Marks;
   readonly incarnations: Incarnations;
-  readonly identities: { introduceAgain(): void };
 }
 
 /** Time between two saves of the peers' counts while they change, in milliseconds. */
@@ -35,7 +38,7 @@ export function isDisowned(seen: WriteCount, disowned: readonly WriteCount[]): b
 
 /** The write counts of one node and its peers. */
 export class WriteCounts {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #atStart: WriteCount;
   /** The highest count of each peer, by its incarnation. */
   readonly #ofPeers = new Map<string | undefined, WriteCount>();
@@ -44,10 +47,10 @@ export class WriteCounts {
   #sinceSaveMs = 0;
   #hasChanged = false;
 
-  constructor(loop: Loop) {
-    const { storage, marks, platform } = loop;
-    this.#loop = loop;
-    this.#atStart = { processId: platform.random.uint48(), writes: storage.writeCount ?? 0 };
+  constructor(deps: Dependencies) {
+    const { storage, marks, random } = deps;
+    this.#deps = deps;
+    this.#atStart = { processId: random.uint48(), writes: storage.writeCount ?? 0 };
     for (const [, incarnation, processId, writes] of (marks.get(markName) ?? '').matchAll(
       /(\w+) (\d+) (\d+)/g,
     ))
@@ -61,7 +64,7 @@ export class WriteCounts {
 
   /** The processes of this node whose later writes its storage is known to lack, with the counts that it does have. */
   get disowned(): readonly WriteCount[] {
-    const { id, marks } = this.#loop;
+    const { id, marks } = this.#deps;
     const disowned = marks.getList<WriteCount>('disowned');
     if (disowned !== undefined) return disowned;
     const message = `the mark "disowned" is damaged, so ${id} cannot tell which peers have followed a copy of its directory: replace the node`;
@@ -70,18 +73,25 @@ export class WriteCounts {
 
   /** Returns the highest count that a peer has reported. */
   of(peer: NodeId): WriteCount {
-    return this.#ofPeers.get(this.#loop.storage.incarnations.known(peer)) ?? { processId: 0, writes: 0 };
+    return this.#ofPeers.get(this.#deps.storage.incarnations.known(peer)) ?? { processId: 0, writes: 0 };
   }
 
-  /** Checks the count that a peer has stored for this node, and stops the node if its storage is an older copy. */
-  check(peer: NodeId, seen: WriteCount): void {
-    const { storage, marks, incarnations, identities } = this.#loop;
-    if (storage.writeCount === undefined || isDisowned(seen, this.disowned)) return;
+  /**
+   * Checks the count that a peer has stored for this node, and stops the node if its storage is an older copy.
+   *
+   * @returns Whether another process is now disowned, of which the peers must be told.
+   */
+  check(peer: NodeId, seen: WriteCount): boolean {
+    const { storage, marks, incarnations } = this.#deps;
+    if (storage.writeCount === undefined || isDisowned(seen, this.disowned)) return false;
     // The writes of this process do not replace those of an earlier one. The count of this process itself goes back
     // when a virtual machine is restored together with its memory.
     const isOwn = seen.processId === this.#atStart.processId;
     const present = isOwn ? storage.writeCount : this.#atStart.writes;
-    if (seen.writes <= present) return void this.#reported.set(peer, seen.writes);
+    if (seen.writes <= present) {
+      this.#reported.set(peer, seen.writes);
+      return false;
+    }
     // After the first check, another process can only be one that was started on a copy while this one was running.
     if (isOwn || !this.#reported.has(peer)) {
       const reason = `it is an older copy: it contains ${present} writes, but ${peer} knows that it had ${seen.writes}`;
@@ -89,30 +99,30 @@ export class WriteCounts {
     }
     const disowned = [...this.disowned, { processId: seen.processId, writes: present }];
     void marks.set('disowned', JSON.stringify(disowned.slice(-disownedMax)));
-    identities.introduceAgain();
+    return true;
   }
 
   /** Stores the count that a peer reports. */
   receive(from: NodeId, { processId, writes }: WriteCount): void {
     if (writes <= this.of(from).writes) return;
-    this.#ofPeers.set(this.#loop.storage.incarnations.known(from), { processId, writes });
+    this.#ofPeers.set(this.#deps.storage.incarnations.known(from), { processId, writes });
     this.#hasChanged = true;
   }
 
   /** Advances the time by one tick. */
   tick(): void {
     this.report();
-    this.#sinceSaveMs += this.#loop.tickMs;
+    this.#sinceSaveMs += this.#deps.tickMs;
     if (this.#sinceSaveMs >= saveEveryMs) this.save();
   }
 
   /** Sends the count of this node to the peers that do not have it yet. */
   report(): void {
-    const writes = this.#loop.storage.writeCount ?? 0;
+    const writes = this.#deps.storage.writeCount ?? 0;
     for (const [peer, reported] of this.#reported) {
       if (writes <= reported) continue;
       this.#reported.set(peer, writes);
-      this.#loop.transport.send(
+      this.#deps.transport.send(
         peer,
         writeIdentityMessage({ type: 'writes', processId: this.#atStart.processId, writes }),
         'protocol',
@@ -122,10 +132,10 @@ export class WriteCounts {
 
   /** Makes the counts of the peers durable. A full disk keeps its reserve for votes instead. */
   save(): void {
-    if (!this.#hasChanged || this.#loop.storage.space?.isFull === true) return;
+    if (!this.#hasChanged || this.#deps.storage.space?.isFull === true) return;
     this.#hasChanged = false;
     this.#sinceSaveMs = 0;
     const lines = [...this.#ofPeers].map(([key, { processId, writes }]) => `${key} ${processId} ${writes}`);
-    void this.#loop.marks.set(markName, lines.join('\n'));
+    void this.#deps.marks.set(markName, lines.join('\n'));
   }
 }

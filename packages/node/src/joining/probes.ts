@@ -7,19 +7,43 @@
  * - A node that was removed while it was away learns of its removal.
  * - Nodes of different epochs both report it.
  */
-import { isSynodError, type NodeId, SynodError } from '@synod/core';
+
+import {
+  type Clock,
+  isSynodError,
+  type NodeId,
+  type NodeStorage,
+  SynodError,
+  type Transport,
+} from '@synod/core';
 import { parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { parseUrls } from '../contracts/addresses.js';
 import { NotLeaderError } from '../contracts/errors.js';
+import type { EventStream } from '../contracts/events.js';
 import type { MemberList, Probe } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
+import type { Incarnations } from '../identity/incarnations.js';
 import { listOf } from '../identity/stored-identity.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import { describeRemoval } from '../status/waiting-report.js';
 import { sleep } from '../tasks/sleep.js';
 import { checkSender } from './joining.js';
+
+interface Dependencies {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly incarnations: Incarnations;
+  readonly calls: LocalCalls;
+}
 
 /** Time between two probes to a member that does not answer, in milliseconds. A founder waits for three of them. */
 const intervalMs = 200;
@@ -29,17 +53,17 @@ const answeredMs = 1000;
 /** The probes that one node sends and answers. */
 export class Probes {
   readonly #node: ClusterNode<unknown>;
-  readonly #loop: NodeLoop;
+  readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
   /** Members to which a probe is on its way, or whose next probe is not due yet. */
   readonly #probed = new Set<NodeId>();
 
   /** Sends probes until the node ends. */
-  constructor(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook) {
+  constructor(node: ClusterNode<unknown>, deps: Dependencies, addresses: AddressBook) {
     this.#node = node;
-    this.#loop = loop;
+    this.#deps = deps;
     this.#addresses = addresses;
-    loop.every(intervalMs, () => this.#probeAll());
+    node.every(intervalMs, () => this.#probeAll());
   }
 
   /**
@@ -49,7 +73,7 @@ export class Probes {
    */
   answer(probe: Probe): MemberList {
     const { id, index, urls } = probe;
-    const { engine, events, incarnations, transport } = this.#loop;
+    const { driver, events, incarnations, transport } = this.#deps;
     parseNodeId(id, 'id');
     const refusal = epochRefusal(incarnations.identity, probe);
     this.#checkOwnDisk(probe, refusal === undefined);
@@ -62,21 +86,23 @@ export class Probes {
       index !== undefined && index < known.index && known.members.every((each) => each.id !== id);
     if (!this.#reachesLeader) {
       if (!transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
-    } else if (isGone && engine.status().isMembershipPending !== true)
+    } else if (isGone && driver.status().isMembershipPending !== true)
       throw new SynodError({ code: 'NODE_NOT_FOUND', message: describeRemoval(id) });
     return known;
   }
 
   /** Whether this node leads or is connected to its leader. It then learns all members and addresses from the log. */
   get #reachesLeader(): boolean {
-    const { id, leader, transport } = this.#loop;
+    const { id, transport } = this.#deps;
+    const { leader } = this.#deps.driver;
     return leader !== undefined && (leader === id || transport.connected().includes(leader));
   }
 
   /** Acts on a probe whose sender knows this node with another disk. */
   #checkOwnDisk(probe: Probe, isSameEpoch: boolean): void {
     const { id: peer, cluster, epoch = '', founders = [], index = 0, hasLeader, receiver } = probe;
-    const { id, incarnations, members, storage } = this.#loop;
+    const { id, incarnations, storage } = this.#deps;
+    const { members } = this.#deps.driver;
     const { incarnation = storage.incarnations.own } = receiver;
     if (cluster !== this.#node.cluster || receiver.id !== id || incarnation === storage.incarnations.own)
       return;
@@ -97,12 +123,12 @@ export class Probes {
   }
 
   #probeAll(): void {
-    const loop = this.#loop;
-    const connected = loop.transport.connected();
+    const { transport, calls, driver } = this.#deps;
+    const connected = transport.connected();
     const others = this.#addresses.others();
     if (this.#reachesLeader) {
-      loop.removal = undefined;
-      const isNeeded = (peer: NodeId) => peer === loop.leader || others.some(({ id }) => id === peer);
+      calls.removal = undefined;
+      const isNeeded = (peer: NodeId) => peer === driver.leader || others.some(({ id }) => id === peer);
       this.#addresses.keepIntroduced((peer) => connected.includes(peer) && isNeeded(peer));
     }
     for (const { id, address } of others)
@@ -111,35 +137,36 @@ export class Probes {
   }
 
   async #send(peer: NodeId, address: string): Promise<void> {
-    const loop = this.#loop;
-    const dueMs = loop.clock.now() + intervalMs;
+    const { clock, lifecycle, incarnations, events, calls, driver } = this.#deps;
+    const dueMs = clock.now() + intervalMs;
     let pauseMs = answeredMs;
     this.#probed.add(peer);
     try {
-      await loop.platform.network?.askToJoin(address, this.#probeFor(peer), loop.ended);
+      await this.#node.platform.network?.askToJoin(address, this.#probeFor(peer), lifecycle.ended);
     } catch (error) {
       if (!isSynodError(error) || error.retryable) pauseMs = 0;
-      else if (error.code === 'WRONG_EPOCH')
-        loop.onRefused(peer, { code: error.code, reason: error.message });
+      else if (error.code === 'WRONG_EPOCH' && !lifecycle.hasEnded)
+        incarnations.refusedBy(peer, { code: error.code, reason: error.message });
       else if (error.code === 'DATA_LOST')
-        loop.events.emit({
+        events.emit({
           type: 'peerRefused',
           peer,
           refusal: { code: 'INCARNATION_LOST', reason: error.message },
         });
       else if (error.code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
-        loop.removal = new NotLeaderError(error.message, undefined);
+        calls.removal = new NotLeaderError(error.message, undefined);
     }
     // A node without a leader ticks often enough. The ticks of an idle one are further apart than the probes.
-    if (pauseMs === 0 && loop.leader === undefined) return void this.#probed.delete(peer);
-    await sleep(loop.clock, Math.max(pauseMs, dueMs - loop.clock.now()), loop.ended);
+    if (pauseMs === 0 && driver.leader === undefined) return void this.#probed.delete(peer);
+    await sleep(clock, Math.max(pauseMs, dueMs - clock.now()), lifecycle.ended);
     this.#probed.delete(peer);
-    if (!loop.hasEnded) this.#probeAll();
+    if (!lifecycle.hasEnded) this.#probeAll();
   }
 
   #probeFor(peer: NodeId): Probe {
     const { id, cluster, engine, epoch } = this.#node;
-    const { incarnations, members, storage } = this.#loop;
+    const { incarnations, storage } = this.#deps;
+    const { members } = this.#deps.driver;
     // A node that is not admitted may have wrong records, and may not have been added yet.
     const { admitted } = incarnations.admission;
     return {

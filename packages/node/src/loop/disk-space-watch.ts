@@ -4,15 +4,28 @@
  * a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
  * space again, normal operation resumes.
  */
-import type { StorageSpace } from '@synod/core';
+
+import type { Clock, NodeId, NodeStorage, StorageSpace } from '@synod/core';
 import type { PeerCalls } from '../calls/peer-calls.js';
+import type { EventStream } from '../contracts/events.js';
+import { hasReserveFor } from '../disk/reserve.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import { sleep } from '../tasks/sleep.js';
-import type { LoopCore } from './loop-core.js';
 
-interface Loop extends LoopCore {
-  readonly taker: SnapshotTaker;
+interface Dependencies {
+  readonly id: NodeId;
+  readonly tickMs: number;
+  readonly clock: Clock;
+  readonly storage: NodeStorage;
+  readonly events: EventStream;
   readonly peers: PeerCalls;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
+  readonly taker: SnapshotTaker;
 }
 
 /** Interval at which to check whether there is space again, in milliseconds. */
@@ -35,39 +48,39 @@ export class DiskSpaceWatch {
    * its clients must move, or a holder of a lock would keep it without being able to write.
    */
   refusesWritesAlone = false;
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #retryTicks: number;
   #ticksFull = 0;
   /** The earliest check at which the leadership may be transferred, and the pause after that attempt. */
   #transfer = { check: 0, pause: transferPauseFirst };
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
-    this.#retryTicks = Math.max(1, Math.round(retryMs / loop.tickMs));
-    loop.storage.space?.keepFree?.(() => loop.taker.bytesNeeded());
-    loop.peers.handle(hasSpaceMethod, () => Uint8Array.of(loop.storage.space?.isFull ? 0 : 1));
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+    this.#retryTicks = Math.max(1, Math.round(retryMs / deps.tickMs));
+    deps.storage.space?.keepFree?.(() => deps.taker.bytesNeeded());
+    deps.peers.handle(hasSpaceMethod, () => Uint8Array.of(deps.storage.space?.isFull ? 0 : 1));
   }
 
   /** Advances the time by one tick. */
   tick(): void {
-    const loop = this.#loop;
-    const { space } = loop.storage;
+    const { storage, events, lifecycle, driver, id, applied } = this.#deps;
+    const { space } = storage;
     if (space?.isFull !== true) return this.#hasSpace();
-    if (this.#ticksFull === 0) loop.events.emit({ type: 'storageFull' });
+    if (this.#ticksFull === 0) events.emit({ type: 'storageFull' });
     const check = this.#ticksFull++ / this.#retryTicks;
     if (!Number.isInteger(check)) return;
-    this.#retry(space).catch((cause: unknown) => loop.failWith(cause));
+    this.#retry(space).catch((cause: unknown) => lifecycle.failWith(cause));
     void this.#compareWithLeader(space);
-    if (loop.leader !== loop.id || check < this.#transfer.check) return;
+    if (driver.leader !== id || check < this.#transfer.check) return;
     const { pause } = this.#transfer;
     this.#transfer = { check: check + pause + 1, pause: Math.min(2 * pause, transferPauseMax) };
     // If no other node can take over, this node stays leader and still answers reads.
-    if (loop.divergence.error === undefined) loop.step({ type: 'transferLeadership' });
+    if (applied.divergence === undefined) driver.step({ type: 'transferLeadership' });
   }
 
   /** Waits until `work` has finished or the disk is full. On a full disk, the work might never finish. */
   async doneOrFull(work: Promise<unknown>): Promise<void> {
-    const { storage, clock } = this.#loop;
+    const { storage, clock } = this.#deps;
     const done = new AbortController();
     const end = () => done.abort();
     work.then(end, end);
@@ -79,11 +92,12 @@ export class DiskSpaceWatch {
   async #retry(space: StorageSpace): Promise<void> {
     await space.retry();
     // The storage has compacted its log first, because the snapshot may need the space that this has freed.
-    if (space.isFull) this.#loop.taker.shortenLog();
+    if (space.isFull) this.#deps.taker.shortenLog();
   }
 
   async #compareWithLeader(space: StorageSpace): Promise<void> {
-    const { leader, peers } = this.#loop;
+    const { peers } = this.#deps;
+    const { leader } = this.#deps.driver;
     if (leader === undefined || hasReserveFor(space, 'commandsThatFreeSpace')) {
       this.refusesWritesAlone = false;
       return;
@@ -97,24 +111,7 @@ export class DiskSpaceWatch {
     if (this.#ticksFull === 0) return;
     this.#ticksFull = 0;
     this.#transfer = { check: 0, pause: transferPauseFirst };
-    this.#loop.taker.spaceAvailable();
-    this.#loop.events.emit({ type: 'storageHasSpace' });
+    this.#deps.taker.spaceAvailable();
+    this.#deps.events.emit({ type: 'storageHasSpace' });
   }
-}
-
-/** For each kind of data, the fraction of the reserve that must still be unused for the data to be accepted. */
-const shares = { commandsThatFreeSpace: 1 / 4, entries: 1 / 8 } as const;
-
-/**
- * Returns whether a full disk may still accept some commands or entries.
- *
- * All nodes store the same data, so their disks tend to fill up at the same time, and then no other node can take over.
- * A new leader cannot answer linearizable reads until an entry of its own term is committed (Raft §8), and commands
- * that free space take effect only when they are committed. Both kinds of entries may therefore use the reserve, which
- * is disk space that the storage has set aside, as long as enough of it is left to store votes.
- *
- * @param use - Kind of data: commands from callers, or entries from a leader.
- */
-export function hasReserveFor(space: StorageSpace, use: keyof typeof shares): boolean {
-  return (space.reserveLeft ?? 0) > shares[use];
 }

@@ -5,15 +5,30 @@
  * A completed read barrier shows that the node reaches a leader with a majority, and has applied what was committed. An
  * idle node requests one itself. Times are counted in ticks, so a pause of the process does not count.
  */
-import { votersOf } from '@synod/core';
-import type { Reads } from '../calls/reads.js';
-import type { LoopCore } from './loop-core.js';
 
-interface Loop extends LoopCore {
+import { type NodeId, type NodeStorage, votersOf } from '@synod/core';
+import type { Reads } from '../calls/reads.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { DiskSpaceWatch } from './disk-space-watch.js';
+
+interface Dependencies {
+  readonly id: NodeId;
+  readonly tickMs: number;
+  readonly storage: NodeStorage;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
+  readonly saves: Readonly<SaveCounts>;
   readonly reads: Reads;
-  readonly diskSpace: { readonly refusesWritesAlone: boolean };
-  readonly savesInFlight: number;
-  readonly counts: { readonly saves: number };
+  readonly diskSpace: DiskSpaceWatch;
+}
+
+/** The saves of the log, as the loop counts them. */
+export interface SaveCounts {
+  inFlight: number;
+  completed: number;
+  /** Number of entries in the completed saves. */
+  entries: number;
 }
 
 /** Shortest time without progress that counts as a stall, in milliseconds. A slow disk or a busy machine takes less. */
@@ -23,29 +38,30 @@ const probeAgainMs = 250;
 
 /** The progress of one node. */
 export class ProgressWatch {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #stallMs: number;
   /** The counts at the last tick. */
   readonly #seen = { barriers: 0, saves: 0 };
   /** Milliseconds since a barrier has completed, since one was requested here, and for which the disk has not answered. */
   readonly #sinceMs = { barrier: 0, probe: 0, save: 0 };
 
-  constructor(loop: Loop, electionMs: number) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, electionMs: number) {
+    this.#deps = deps;
     this.#stallMs = Math.max(stallMsMin, 2 * electionMs);
   }
 
   /** Whether no read barrier has completed for long, or only this node refuses writes. Clients had better use another. */
   get isBehind(): boolean {
-    if (this.#loop.diskSpace.refusesWritesAlone) return true;
+    if (this.#deps.diskSpace.refusesWritesAlone) return true;
     return (
-      this.#loop.reads.completedBarriers === this.#seen.barriers && this.#sinceMs.barrier >= this.#stallMs
+      this.#deps.reads.completedBarriers === this.#seen.barriers && this.#sinceMs.barrier >= this.#stallMs
     );
   }
 
   /** Whether this node leads with a disk that hangs, while other voters could take over. */
   get mustStopLeading(): boolean {
-    const { id, leader, members } = this.#loop;
+    const { id } = this.#deps;
+    const { leader, members } = this.#deps.driver;
     return (
       this.#diskSilentMs >= this.#stallMs / 2 && leader === id && votersOf(members.membership).length > 2
     );
@@ -53,11 +69,12 @@ export class ProgressWatch {
 
   /** Returns how the node has stopped making progress, or `undefined` if it has not. */
   describe(): string | undefined {
-    const { id, leader } = this.#loop;
+    const { id } = this.#deps;
+    const { leader } = this.#deps.driver;
     const seconds = (ms: number) => `${Math.floor(ms / 1000)} s`;
     if (this.#diskSilentMs >= this.#stallMs)
       return `the log of ${id} has completed no write for ${seconds(this.#diskSilentMs)}: its disk hangs, or its thread pool is occupied`;
-    if (this.#loop.diskSpace.refusesWritesAlone)
+    if (this.#deps.diskSpace.refusesWritesAlone)
       return `the disk of ${id} is full, and its reserve is almost used up: free space on it`;
     if (!this.isBehind || leader === undefined) return undefined;
     const goal =
@@ -66,16 +83,18 @@ export class ProgressWatch {
   }
 
   tick(): void {
-    const { reads, counts, savesInFlight, storage, applier, divergence, leader, tickMs } = this.#loop;
+    const { reads, saves, storage, applied, tickMs } = this.#deps;
+    const { leader } = this.#deps.driver;
     const seen = this.#seen;
     const sinceMs = this.#sinceMs;
     // A full disk and a diverged state have their own errors. A long command is progress, although barriers wait for it.
-    const waitsForDisk = savesInFlight > 0 && counts.saves === seen.saves && storage.space?.isFull !== true;
-    const isExcused = applier.longCommand !== undefined || divergence.error !== undefined;
+    const waitsForDisk =
+      saves.inFlight > 0 && saves.completed === seen.saves && storage.space?.isFull !== true;
+    const isExcused = applied.longCommand !== undefined || applied.divergence !== undefined;
     sinceMs.save = waitsForDisk ? sinceMs.save + tickMs : 0;
     sinceMs.barrier = reads.completedBarriers === seen.barriers && !isExcused ? sinceMs.barrier + tickMs : 0;
     sinceMs.probe += tickMs;
-    seen.saves = counts.saves;
+    seen.saves = saves.completed;
     seen.barriers = reads.completedBarriers;
     if (leader === undefined || sinceMs.barrier < this.#stallMs / 2 || sinceMs.probe < probeAgainMs) return;
     sinceMs.probe = 0;
@@ -83,6 +102,6 @@ export class ProgressWatch {
   }
 
   get #diskSilentMs(): number {
-    return this.#loop.counts.saves === this.#seen.saves ? this.#sinceMs.save : 0;
+    return this.#deps.saves.completed === this.#seen.saves ? this.#sinceMs.save : 0;
   }
 }

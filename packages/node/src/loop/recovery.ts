@@ -31,6 +31,7 @@ import { digestOf } from '../state/state-check.js';
 
 /** What the loop of a node starts from. It holds no entries, so that the engine alone decides when they are freed. */
 export interface RecoveredNode<Result> {
+  readonly id: NodeId;
   readonly identity: NodeIdentity;
   readonly foundingMembership: Membership;
   readonly engine: ConsensusEngine<EngineMessage>;
@@ -103,6 +104,7 @@ export function recoverNode<Result>(
   const logIdentity = logIdentityOf(engine.status(), tickMs, options.machine);
   checkMachineSettings(recovered, logIdentity);
   return {
+    id,
     identity,
     foundingMembership: membership,
     engine,

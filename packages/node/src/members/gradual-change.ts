@@ -4,11 +4,25 @@
  * a failure, the procedure can be called again, on the same or the next leader, and continues from the current members.
  */
 
-import { isSynodError, type LogIndex, type Member, type Membership, nextMembership } from '@synod/core';
+import {
+  type Clock,
+  isSynodError,
+  type LogIndex,
+  type Member,
+  type Membership,
+  nextMembership,
+} from '@synod/core';
 import { sameMembership } from '@synod/core/toolkit';
 import { TimedOutError } from '../contracts/errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
 import { sleep } from '../tasks/sleep.js';
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly driver: Pick<EngineDriver, 'isLeader' | 'status'>;
+  readonly calls: Pick<LocalCalls, 'read' | 'changeMembership'>;
+}
 
 /** Interval at which to check whether the learners have caught up, in milliseconds. */
 const retryMs = 50;
@@ -19,7 +33,6 @@ const retryMs = 50;
  * members to the target, by joint consensus if voters change. Nodes that are not in the target are removed in the last
  * step.
  *
- * @param loop - The leader.
  * @param timeoutMs - Time limit for all steps together.
  * @param ifMembershipIndex - Index of the membership on which the target is based.
  * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
@@ -31,25 +44,24 @@ const retryMs = 50;
  * `CONFLICT`, and the other change stays in effect.
  */
 export async function changeMembershipWhenCaughtUp(
-  loop: NodeLoop,
+  { clock, driver, calls }: Dependencies,
   target: Membership,
   timeoutMs: number,
   ifMembershipIndex: LogIndex,
 ): Promise<LogIndex> {
-  const { clock } = loop;
   const endMs = clock.now() + timeoutMs;
   let expected = ifMembershipIndex;
   let waitsFor = '';
   for (;;) {
-    const { membership, isMembershipPending, membershipIndex = 0 } = loop.engine.status();
+    const { membership, isMembershipPending, membershipIndex = 0 } = driver.status();
     // Only the leader can be sure that its membership is the latest one. Any other node attempts the change even if its
     // membership matches the target, and the engine then refuses the change.
-    const isKnown = loop.isLeader && membershipIndex === expected && !isMembershipPending;
+    const isKnown = driver.isLeader && membershipIndex === expected && !isMembershipPending;
     const leftMs = endMs - clock.now();
     if (isKnown && matches(membership, target)) {
       // A leader may have been replaced without knowing it. The barrier then fails, or brings the later members.
-      await loop.read(() => undefined, { timeoutMs: Math.max(1, Math.ceil(leftMs)) });
-      if ((loop.engine.status().membershipIndex ?? 0) === expected) return expected;
+      await calls.read(() => undefined, { timeoutMs: Math.max(1, Math.ceil(leftMs)) });
+      if ((driver.status().membershipIndex ?? 0) === expected) return expected;
       continue;
     }
     if (leftMs <= 0) throw new TimedOutError(`the members did not change in ${timeoutMs} ms${waitsFor}`);
@@ -60,7 +72,7 @@ export async function changeMembershipWhenCaughtUp(
     const isLast = learners.length === 0 || membershipIndex !== expected;
     const next = isLast ? target : nextMembership(membership, [...membership.members, ...learners]);
     try {
-      expected = (await loop.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
+      expected = (await calls.changeMembership(next, { timeoutMs: leftMs, ifMembershipIndex: expected }))
         .index;
       if (next === target) return expected;
       waitsFor = '';

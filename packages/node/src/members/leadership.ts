@@ -1,8 +1,29 @@
 /** Shortens the time without a leader: by early elections, and by a transfer of the leadership before a shutdown. */
-import { majority, type NodeId, type Term, votersOf } from '@synod/core';
-import type { NodeLoop } from '../loop/node-loop.js';
+
+import {
+  type Clock,
+  type Defer,
+  majority,
+  type NodeId,
+  type Term,
+  type Transport,
+  votersOf,
+} from '@synod/core';
+import type { LocalCalls } from '../loop/local-calls.js';
 import type { NodeTiming } from '../node-options.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import { sleep } from '../tasks/sleep.js';
+
+interface Dependencies {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly defer: Defer;
+  readonly transport: Transport;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly calls: LocalCalls;
+}
 
 /** Time for the other voters to notice the same failure, in milliseconds. */
 const firstDelayMs = 10;
@@ -17,7 +38,7 @@ const pauseMs = 20;
  * heard. If the evidence is wrong, the other voters refuse the pre-vote (Raft dissertation §9.6), and the leader stays.
  */
 export class EarlyElections {
-  readonly #loop: NodeLoop;
+  readonly #deps: Dependencies;
   readonly #electionMs: number;
   readonly #heartbeatMs: number;
   readonly #turnMs: number;
@@ -25,8 +46,8 @@ export class EarlyElections {
   /** Whether this node waits for its first turn after the leader's death. A peer that connects must not postpone that. */
   #isFailingOver = false;
 
-  constructor(loop: NodeLoop, timing: NodeTiming) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, timing: NodeTiming) {
+    this.#deps = deps;
     this.#electionMs = timing.tickMs * timing.electionTicks;
     this.#heartbeatMs = timing.tickMs * timing.heartbeatTicks;
     this.#turnMs = Math.min(turnMsMax, this.#electionMs / 6);
@@ -34,21 +55,21 @@ export class EarlyElections {
 
   /** Must be called when a connection was closed. */
   peerDown(peer: NodeId): void {
-    if (peer !== this.#loop.leader) return;
-    const { term } = this.#loop.engine.status();
+    if (peer !== this.#deps.driver.leader) return;
+    const { term } = this.#deps.driver.status();
     // Deferred, because events are reported in the middle of a step.
-    this.#loop.platform.defer(() => {
+    this.#deps.defer(() => {
       if (!this.#isUnchanged(term)) return;
-      this.#loop.step({ type: 'forgetLeader' });
+      this.#deps.driver.step({ type: 'forgetLeader' });
       this.#campaignAfter(firstDelayMs, term, { isFailingOver: true });
     });
   }
 
   /** Must be called when this node was admitted or a peer has connected. */
   plan(): void {
-    this.#loop.platform.defer(() => {
-      const { term, membership } = this.#loop.engine.status();
-      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined || this.#isFailingOver) return;
+    this.#deps.defer(() => {
+      const { term, membership } = this.#deps.driver.status();
+      if (!this.#isUnchanged(term) || this.#deps.driver.leader !== undefined || this.#isFailingOver) return;
       const isAlone = votersOf(membership).length === 1;
       // A leader that exists has time to be heard: three heartbeats, or one if they are rare.
       this.#campaignAfter(
@@ -66,23 +87,24 @@ export class EarlyElections {
   #campaignAfter(delayMs: number, term: Term, { isFailingOver = false } = {}): void {
     this.#cancel?.();
     this.#isFailingOver = false;
-    const voters = votersOf(this.#loop.engine.status().membership);
-    const connected = [this.#loop.id, ...this.#loop.transport.connected()];
+    const voters = votersOf(this.#deps.driver.status().membership);
+    const connected = [this.#deps.id, ...this.#deps.transport.connected()];
     const present = voters.filter((id) => connected.includes(id));
-    const turn = present.indexOf(this.#loop.id);
+    const turn = present.indexOf(this.#deps.id);
     if (turn < 0 || present.length < majority(voters.length) || delayMs > this.#electionMs) return;
     this.#isFailingOver = isFailingOver;
-    this.#cancel = this.#loop.clock.after(delayMs + turn * this.#turnMs, () => {
+    this.#cancel = this.#deps.clock.after(delayMs + turn * this.#turnMs, () => {
       this.#isFailingOver = false;
-      if (!this.#isUnchanged(term) || this.#loop.leader !== undefined) return;
-      this.#loop.campaign();
+      if (!this.#isUnchanged(term) || this.#deps.driver.leader !== undefined) return;
+      this.#deps.calls.campaign();
       this.#campaignAfter(2 * Math.max(delayMs, present.length * this.#turnMs), term);
     });
   }
 
   #isUnchanged(term: Term): boolean {
-    const { state, engine } = this.#loop;
-    return state === 'running' && engine.status().term === term;
+    const { driver } = this.#deps;
+    const { state } = this.#deps.lifecycle;
+    return state === 'running' && driver.status().term === term;
   }
 }
 
@@ -92,12 +114,15 @@ export class EarlyElections {
  *
  * @param timeoutMs - Maximum time to wait for another leader.
  */
-export async function handOver(loop: NodeLoop, timeoutMs: number): Promise<void> {
-  const { clock, transport } = loop;
+export async function handOver(
+  deps: Pick<Dependencies, 'id' | 'clock' | 'transport' | 'driver' | 'calls'>,
+  timeoutMs: number,
+): Promise<void> {
+  const { id, clock, transport, driver, calls } = deps;
   const endMs = clock.now() + timeoutMs;
-  while (clock.now() < endMs && loop.isLeader && canElectWithout(loop, transport.connected())) {
+  while (clock.now() < endMs && driver.isLeader && canElectWithout(id, driver, transport.connected())) {
     try {
-      await loop.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
+      await calls.transferLeadership(undefined, { timeoutMs: Math.ceil(endMs - clock.now()) });
     } catch {
       // The target disconnected or an election intervened. The loop checks again who leads.
       await sleep(clock, pauseMs);
@@ -106,8 +131,8 @@ export async function handOver(loop: NodeLoop, timeoutMs: number): Promise<void>
 }
 
 /** Whether the connected voters are a majority without this node. */
-function canElectWithout(loop: NodeLoop, connected: readonly NodeId[]): boolean {
-  const voters = votersOf(loop.engine.status().membership);
-  const others = voters.filter((id) => id !== loop.id && connected.includes(id));
+function canElectWithout(own: NodeId, driver: EngineDriver, connected: readonly NodeId[]): boolean {
+  const voters = votersOf(driver.status().membership);
+  const others = voters.filter((id) => id !== own && connected.includes(id));
   return others.length >= majority(voters.length);
 }

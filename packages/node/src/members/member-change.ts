@@ -5,24 +5,35 @@
  */
 
 import {
+  type Clock,
   isSynodError,
   type LogIndex,
   type Membership,
   majority,
   type NodeId,
+  type NodeStorage,
   type PeerHello,
+  type Transport,
   votersOf,
 } from '@synod/core';
 import { NotLeaderError, NotReadyError } from '../contracts/errors.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
 import { sleep } from '../tasks/sleep.js';
 import { changeMembershipWhenCaughtUp } from './gradual-change.js';
 import type { MemberPlan } from './member-plan.js';
 
-/** What a change needs. */
-interface ChangeParts {
-  /** The leader. */
-  readonly loop: NodeLoop;
+interface Dependencies {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly driver: EngineDriver;
+  readonly calls: LocalCalls;
+}
+
+/** One attempt to make a change. */
+interface Attempt {
   /** Makes another node record the incarnations of its peers. Returns whether it has; if not, the call is repeated. */
   readonly record: (to: NodeId, peers: readonly PeerHello[]) => Promise<boolean>;
   /** Log index of the membership on which the plan is based. It ensures that the plan cannot undo a later change. */
@@ -41,25 +52,29 @@ const retryMs = 100;
  * of what the change waits for. To continue, plan and make the same change again.
  * @throws NotReadyError when too few of the new voters are connected, and the errors of `ClusterNode.changeMembership`.
  */
-export async function changeMembers(plan: MemberPlan, parts: ChangeParts): Promise<string | undefined> {
-  const { loop, endMs } = parts;
-  const { clock, transport } = loop;
-  let ifMembershipIndex = parts.membershipIndex;
+export async function changeMembers(
+  plan: MemberPlan,
+  deps: Dependencies,
+  attempt: Attempt,
+): Promise<string | undefined> {
+  const { endMs } = attempt;
+  const { clock, transport, driver } = deps;
+  let ifMembershipIndex = attempt.membershipIndex;
   const apply = async (target: Membership): Promise<string | undefined> => {
-    checkMajority(target, [loop.id, ...transport.connected()]);
+    checkMajority(target, [deps.id, ...transport.connected()]);
     const timeoutMs = Math.max(1, endMs - clock.now());
     try {
-      ifMembershipIndex = await changeMembershipWhenCaughtUp(loop, target, timeoutMs, ifMembershipIndex);
+      ifMembershipIndex = await changeMembershipWhenCaughtUp(deps, target, timeoutMs, ifMembershipIndex);
       return undefined;
     } catch (error) {
-      const { members } = loop.engine.status().membership;
+      const { members } = driver.status().membership;
       const hasAdded = target.members.every(({ id }) => members.some((member) => member.id === id));
       if (hasAdded && isSynodError(error) && error.code === 'TIMED_OUT') return error.message;
       throw error;
     }
   };
   const waitsFor = plan.first === undefined ? undefined : await apply(plan.first);
-  return waitsFor ?? (await recordIncarnations(plan, parts)) ?? (await apply(plan.last));
+  return waitsFor ?? (await recordIncarnations(plan, deps, attempt)) ?? (await apply(plan.last));
 }
 
 function checkMajority(target: Membership, connected: readonly NodeId[]): void {
@@ -75,22 +90,22 @@ function checkMajority(target: Membership, connected: readonly NodeId[]): void {
 /** Makes a majority of the voters, including the new one, record the incarnations of all voters. */
 async function recordIncarnations(
   { last, newVoter }: MemberPlan,
-  { loop, record, endMs }: ChangeParts,
+  { id: own, clock, storage, driver }: Dependencies,
+  { record, endMs }: Attempt,
 ): Promise<string | undefined> {
-  const { clock, storage } = loop;
   const voters = votersOf(last);
-  const recorded = new Set(voters.filter((id) => id === loop.id));
+  const recorded = new Set(voters.filter((id) => id === own));
   const missing = () => voters.filter((id) => !recorded.has(id));
   for (; ; await sleep(clock, Math.min(retryMs, Math.max(0, endMs - clock.now())))) {
-    if (!loop.isLeader) throw new NotLeaderError(`${loop.id} no longer leads`, undefined);
+    if (!driver.isLeader) throw new NotLeaderError(`${own} no longer leads`, undefined);
     const peers = voters.flatMap((id): readonly PeerHello[] => {
-      const incarnation = id === loop.id ? storage.incarnations.own : storage.incarnations.known(id);
+      const incarnation = id === own ? storage.incarnations.own : storage.incarnations.known(id);
       return incarnation === undefined ? [] : [{ id, incarnation }];
     });
     const unknown = voters.find((id) => id !== newVoter && !peers.some((peer) => peer.id === id));
     if (unknown !== undefined)
       throw new NotReadyError(
-        `${unknown} was never connected to the leader ${loop.id}: start it, or remove it first`,
+        `${unknown} was never connected to the leader ${own}: start it, or remove it first`,
       );
     // The other voters are asked only after the new one has connected.
     const knowsAll = peers.length === voters.length;

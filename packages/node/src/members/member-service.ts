@@ -2,19 +2,25 @@
  * Lets any node list and change the members. The leader makes a change in steps that it can interrupt, and the node that
  * was called repeats its request until the change is complete. The change therefore continues if the leader changes.
  */
+
 import {
+  type Clock,
   decodeUtf8,
+  type EngineKind,
   encodeUtf8,
   InvalidArgumentError,
   isSynodError,
   type Membership,
   type NodeId,
+  type NodeStorage,
   type PeerHello,
   SynodError,
+  type Transport,
 } from '@synod/core';
 import { parseArray, parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import { checkCall } from '../calls/call-table.js';
 import { limitWait } from '../calls/limit-wait.js';
+import type { PeerCalls } from '../calls/peer-calls.js';
 import type { Retries } from '../calls/retries.js';
 import { memberFields, parseUrls, readAddress, writeAddress } from '../contracts/addresses.js';
 import { ConflictError, NotLeaderError, NotReadyError } from '../contracts/errors.js';
@@ -27,9 +33,25 @@ import {
   parseMemberRequest,
 } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { Incarnations } from '../identity/incarnations.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import { changeMembers } from './member-change.js';
 import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
+
+interface Dependencies {
+  readonly id: NodeId;
+  readonly engineKind: EngineKind;
+  readonly clock: Clock;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly peers: PeerCalls;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly incarnations: Incarnations;
+  readonly calls: LocalCalls;
+}
 
 /** Options of a change of members. */
 export interface MemberOptions {
@@ -56,16 +78,16 @@ const pauseMs = 50;
  * complete, and can be repeated safely.
  */
 export class MemberService {
-  readonly #loop: NodeLoop;
+  readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
   readonly #retries: Retries;
 
   /** @internal */
-  constructor(loop: NodeLoop, addresses: AddressBook, retries: Retries) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, addresses: AddressBook, retries: Retries) {
+    this.#deps = deps;
     this.#addresses = addresses;
     this.#retries = retries;
-    const { peers, incarnations } = loop;
+    const { peers, incarnations } = deps;
     peers.handle(methods.urls, () => encode(addresses.own));
     peers.handle(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
@@ -77,7 +99,7 @@ export class MemberService {
       }
       // A node cannot vote before its admission, and as a voter it would need more peers to be admitted.
       if (incarnations.admission.admitted) return new Uint8Array();
-      throw new SynodError({ code: 'NOT_READY', message: `${loop.id} is not admitted yet`, retryable: true });
+      throw new SynodError({ code: 'NOT_READY', message: `${deps.id} is not admitted yet`, retryable: true });
     });
     peers.handle(methods.request, async (payload) => {
       const { request, timeoutMs } = decode(payload) as Fields;
@@ -127,16 +149,16 @@ export class MemberService {
    */
   async transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
     const from = to === undefined ? (await this.#complete({ type: 'list' }, options)).leader : undefined;
-    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#loop.id;
+    return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#deps.id;
   }
 
   /** Returns the members as this node knows them, without asking the leader. */
   known(): MemberList {
-    const { transport, engine, incarnations } = this.#loop;
-    const { membership, membershipIndex = 0, leader } = engine.status();
+    const { transport, driver, incarnations } = this.#deps;
+    const { membership, membershipIndex = 0, leader } = driver.status();
     return {
       cluster: transport.clusterId ?? '',
-      engine: engine.kind,
+      engine: this.#deps.engineKind,
       founders: incarnations.identity.founders,
       epoch: incarnations.identity.epoch,
       ...(leader === undefined ? {} : { leader }),
@@ -181,12 +203,12 @@ export class MemberService {
       effect: request.type === 'list' ? 'none' : 'unknown',
       advice: 'repeat it',
     } as const;
-    return await limitWait(this.#loop.clock, this.#repeat(request, timeoutMs, signal), { signal }, error);
+    return await limitWait(this.#deps.clock, this.#repeat(request, timeoutMs, signal), { signal }, error);
   }
 
   /** Repeats a request until the change is complete. */
   async #repeat(request: MemberRequest, timeoutMs: number, signal?: AbortSignal): Promise<MemberList> {
-    const { clock } = this.#loop;
+    const { clock } = this.#deps;
     const endMs = clock.now() + timeoutMs;
     let reason = '';
     let mayHaveEffect = false;
@@ -202,7 +224,7 @@ export class MemberService {
         // An earlier attempt has removed the member.
         if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
           next = { type: 'list' };
-        else if (isRefused || this.#loop.hasEnded) {
+        else if (isRefused || this.#deps.lifecycle.hasEnded) {
           const { code, message } = error;
           throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
         }
@@ -220,7 +242,8 @@ export class MemberService {
   }
 
   async #askLeader(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const { id, leader, peers } = this.#loop;
+    const { id, peers } = this.#deps;
+    const { leader } = this.#deps.driver;
     if (leader === undefined) throw new NotLeaderError('no leader is known', undefined);
     if (leader === id) return await this.#lead(request, timeoutMs);
     // The leader's time limit is shorter, so that its answer arrives in time and can say what the change waits for.
@@ -233,11 +256,11 @@ export class MemberService {
 
   /** Executes a request on the leader. */
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
-    const loop = this.#loop;
-    if (!loop.isLeader) throw new NotLeaderError(`${loop.id} is not the leader`, loop.leader);
+    const { driver, id, clock } = this.#deps;
+    if (!driver.isLeader) throw new NotLeaderError(`${id} is not the leader`, driver.leader);
     if (request.type === 'list') return this.known();
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
-    const endMs = loop.clock.now() + timeoutMs;
+    const endMs = clock.now() + timeoutMs;
     const { membership, membershipIndex } = await this.#committedMembers(endMs);
     const { ifIndex = membershipIndex } = request;
     if (ifIndex !== membershipIndex)
@@ -247,7 +270,7 @@ export class MemberService {
     const current = await this.#withAddresses(membership);
     const plan = request.type === 'remove' ? planRemoval(current, request.id) : this.#plan(current, request);
     const record = this.#record.bind(this);
-    const waitsFor = await changeMembers(plan, { loop, record, membershipIndex, endMs });
+    const waitsFor = await changeMembers(plan, this.#deps, { record, membershipIndex, endMs });
     return { ...this.known(), ...(waitsFor === undefined ? {} : { waitsFor }) };
   }
 
@@ -256,28 +279,28 @@ export class MemberService {
    * repeated would seem complete, or be refused as invalid.
    */
   async #committedMembers(endMs: number): Promise<{ membership: Membership; membershipIndex: number }> {
-    const loop = this.#loop;
-    for (; loop.isLeader; await this.#retries.pause(pauseMs / 5)) {
-      const { membership, membershipIndex = 0, isMembershipPending } = loop.engine.status();
+    const { driver, clock, id } = this.#deps;
+    for (; driver.isLeader; await this.#retries.pause(pauseMs / 5)) {
+      const { membership, membershipIndex = 0, isMembershipPending } = driver.status();
       if (!isMembershipPending) return { membership, membershipIndex };
-      if (loop.clock.now() >= endMs)
+      if (clock.now() >= endMs)
         throw new NotReadyError(
           'the previous change of members is not complete yet: check that a majority is running',
         );
     }
-    throw new NotLeaderError(`${loop.id} is not the leader`, loop.leader);
+    throw new NotLeaderError(`${id} is not the leader`, driver.leader);
   }
 
   async #transfer(
     { to, from }: MemberRequest & { type: 'transfer' },
     timeoutMs: number,
   ): Promise<MemberList> {
-    const loop = this.#loop;
+    const { calls } = this.#deps;
     const known = this.known();
     if (to !== undefined && !known.members.some(({ id, role }) => id === to && role === 'voter'))
       throw new InvalidArgumentError(`${to} is not a voter: only a voter can become leader`);
-    if (to === loop.id || (from ?? loop.id) !== loop.id) return known;
-    return { ...known, leader: await loop.transferLeadership(to, { timeoutMs }) };
+    if (to === this.#deps.id || (from ?? this.#deps.id) !== this.#deps.id) return known;
+    return { ...known, leader: await calls.transferLeadership(to, { timeoutMs }) };
   }
 
   #plan(current: Membership, { id, role, urls = {}, replaces }: MemberRequest & { type: 'set' }): MemberPlan {
@@ -299,7 +322,7 @@ export class MemberService {
   /** Makes a node record the incarnations of its peers. Returns whether it has done so. */
   async #record(to: NodeId, peers: readonly PeerHello[]): Promise<boolean> {
     try {
-      await this.#loop.peers.call(to, methods.record, encode(peers), 2 * answerMs);
+      await this.#deps.peers.call(to, methods.record, encode(peers), 2 * answerMs);
       return true;
     } catch (error) {
       if (isSynodError(error) && error.retryable) return false;
@@ -311,7 +334,7 @@ export class MemberService {
   async #withAddresses(membership: Membership): Promise<Membership> {
     const members = await Promise.all(
       membership.members.map(async (member) => {
-        const reported = await this.#loop.peers
+        const reported = await this.#deps.peers
           .callFor(decode, member.id, methods.urls, new Uint8Array(), answerMs)
           .then((urls) => parseUrls(urls, member.id))
           // The node is down, so the known addresses are used.

@@ -1,6 +1,6 @@
 /** Messages of a snapshot transfer. Each is a payload: its kind, the number of the transfer, and its fields. */
 import { type ByteReader, ByteWriter, DecodeError } from '@synod/core';
-import { payloadKinds } from '../loop/payloads.js';
+import { payloadKinds } from '../contracts/payloads.js';
 
 /** State of a transfer at the receiver. */
 export type SnapshotOutcome =

@@ -7,15 +7,22 @@
  * skips this part. A snapshot that was received in several transfers is stored only if the checksum of the complete
  * snapshot also matches.
  */
+
 import {
   type EngineMessage,
   isSynodError,
   type NodeId,
+  type NodeStorage,
   type SnapshotMeta,
   type SnapshotWriter,
+  type Transport,
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EventStream } from '../contracts/events.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
+import type { Limits } from '../settings/limits.js';
 import {
   type SnapshotFields,
   type SnapshotMessage,
@@ -24,7 +31,14 @@ import {
 } from './snapshot-messages.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly limits: Limits;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly snapshots: SnapshotStore;
 }
 
@@ -84,7 +98,7 @@ interface KeptPart extends Pick<Incoming, 'meta' | 'bytesTotal' | 'written' | 'c
 
 /** Receives the snapshots of one node. */
 export class SnapshotReceiver {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   #incoming: Incoming | undefined;
   /**
    * The last completed transfer. It is remembered so that late chunks are answered with `complete` and not with
@@ -98,8 +112,8 @@ export class SnapshotReceiver {
   /** Number of snapshots that became durable. */
   received = 0;
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** Peer from which a snapshot is being received. */
@@ -127,15 +141,15 @@ export class SnapshotReceiver {
       this.#offeredAgain(present);
       return;
     }
-    if (!this.#loop.snapshots.wants(meta.index)) {
-      this.#loop.step({ type: 'receive', message });
+    if (!this.#deps.snapshots.wants(meta.index)) {
+      this.#deps.driver.step({ type: 'receive', message });
       this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
       return;
     }
     if (
       present !== undefined &&
       present.peer !== peer &&
-      present.silentTicks < this.#loop.limits.snapshotRetryTicks
+      present.silentTicks < this.#deps.limits.snapshotRetryTicks
     ) {
       this.#sendReceipt(peer, transfer, 0, 'refused');
       return;
@@ -216,7 +230,7 @@ export class SnapshotReceiver {
     const incoming = this.#incoming;
     if (incoming === undefined) return;
     incoming.silentTicks++;
-    if (incoming.silentTicks >= silentRetriesMax * this.#loop.limits.snapshotRetryTicks) {
+    if (incoming.silentTicks >= silentRetriesMax * this.#deps.limits.snapshotRetryTicks) {
       this.#giveUp('the peer stopped sending', true);
     }
   }
@@ -233,12 +247,12 @@ export class SnapshotReceiver {
     this.#incoming = incoming;
     const { peer, bytesTotal, meta } = incoming;
     const at = { index: meta.index, term: meta.term };
-    this.#loop.events.emit({ type: 'snapshotReceiveStarted', peer, at, bytes: bytesTotal });
+    this.#deps.events.emit({ type: 'snapshotReceiveStarted', peer, at, bytes: bytesTotal });
     this.#then(incoming, async () => {
       const part = this.#takeKept(meta, bytesTotal);
       if (part === undefined) {
         await this.#dropKept();
-        incoming.writer = await this.#loop.storage.beginSnapshot(meta);
+        incoming.writer = await this.#deps.storage.beginSnapshot(meta);
         await this.#advanced(incoming);
         return;
       }
@@ -270,7 +284,7 @@ export class SnapshotReceiver {
       incoming.written = 0;
       incoming.checksum = 0;
       incoming.seal = undefined;
-      incoming.writer = await this.#loop.storage.beginSnapshot(incoming.meta);
+      incoming.writer = await this.#deps.storage.beginSnapshot(incoming.meta);
       this.#sendProgress(incoming);
     });
   }
@@ -305,9 +319,9 @@ export class SnapshotReceiver {
     part.ticks++;
     // Entries up to the snapshot's index have been applied in the meantime, so no peer will offer this snapshot again.
     const isObsolete =
-      Math.max(this.#loop.snapshots.newestIndex, this.#loop.applier.index) >= part.meta.index;
-    if (!isObsolete && part.ticks < keptRetriesMax * this.#loop.limits.snapshotRetryTicks) return;
-    this.#dropKept().catch((cause: unknown) => this.#loop.fail(cause));
+      Math.max(this.#deps.snapshots.newestIndex, this.#deps.applied.index) >= part.meta.index;
+    if (!isObsolete && part.ticks < keptRetriesMax * this.#deps.limits.snapshotRetryTicks) return;
+    this.#dropKept().catch((cause: unknown) => this.#deps.lifecycle.fail(cause));
   }
 
   async #complete(incoming: Incoming): Promise<void> {
@@ -315,13 +329,13 @@ export class SnapshotReceiver {
     if (writer === undefined || this.#incoming !== incoming) return;
     // From here on the storage owns the snapshot, and the writer must not be aborted any more.
     incoming.writer = undefined;
-    const isStored = await this.#loop.snapshots.commit(writer, meta);
+    const isStored = await this.#deps.snapshots.commit(writer, meta);
     if (this.#incoming === incoming) this.#incoming = undefined;
     this.#completed = { peer, transfer, bytesTotal };
     if (isStored) this.received++;
     const reason = isStored ? 'it is durable' : 'a newer one is already stored';
-    this.#loop.events.emit({ type: 'snapshotReceiveEnded', peer, complete: true, reason });
-    this.#loop.step({ type: 'receive', message });
+    this.#deps.events.emit({ type: 'snapshotReceiveEnded', peer, complete: true, reason });
+    this.#deps.driver.step({ type: 'receive', message });
     this.#sendReceipt(peer, transfer, bytesTotal, 'complete');
   }
 
@@ -337,7 +351,7 @@ export class SnapshotReceiver {
    * continue after the last acknowledged byte, although nothing of the snapshot is left here.
    */
   #notStored(incoming: Incoming, cause: unknown): void {
-    if (!isSynodError(cause) || cause.code !== 'SNAPSHOT_FAILED') return this.#loop.fail(cause);
+    if (!isSynodError(cause) || cause.code !== 'SNAPSHOT_FAILED') return this.#deps.lifecycle.fail(cause);
     if (this.#incoming !== incoming) return;
     this.#incoming = undefined;
     this.#emitEnd(incoming.peer, cause.message);
@@ -351,7 +365,7 @@ export class SnapshotReceiver {
     this.#emitEnd(incoming.peer, reason);
     this.#clearing = incoming.work
       .then(() => (keepsPart ? this.#keep(incoming) : incoming.writer?.abort()))
-      .catch((cause: unknown) => this.#loop.fail(cause));
+      .catch((cause: unknown) => this.#deps.lifecycle.fail(cause));
   }
 
   /** Keeps the written part, in case the same snapshot is offered again. */
@@ -363,7 +377,7 @@ export class SnapshotReceiver {
   }
 
   #emitEnd(peer: NodeId, reason: string): void {
-    this.#loop.events.emit({ type: 'snapshotReceiveEnded', peer, complete: false, reason });
+    this.#deps.events.emit({ type: 'snapshotReceiveEnded', peer, complete: false, reason });
   }
 
   #sendProgress({ peer, transfer, written }: Incoming): void {
@@ -379,6 +393,6 @@ export class SnapshotReceiver {
   }
 
   #send(peer: NodeId, message: SnapshotMessage): void {
-    if (!this.#isStopped) this.#loop.transport.send(peer, writeSnapshotMessage(message).view(), 'protocol');
+    if (!this.#isStopped) this.#deps.transport.send(peer, writeSnapshotMessage(message).view(), 'protocol');
   }
 }

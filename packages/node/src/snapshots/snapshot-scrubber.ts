@@ -2,12 +2,18 @@
  * Reads the stored snapshot again and again, a part every second. Otherwise damage would be found only by a restart or a
  * lagging peer, and could meanwhile reach a majority of the nodes. A snapshot that cannot be read is taken again.
  */
-import type { LogIndex } from '@synod/core';
+
+import type { LogIndex, NodeStorage } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EventStream } from '../contracts/events.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly tickMs: number;
+  readonly storage: NodeStorage;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
   readonly snapshots: SnapshotStore;
 }
 
@@ -16,21 +22,21 @@ const readBytes = 1024 * 1024;
 
 /** Looks for damage in the stored snapshot of one node. */
 export class SnapshotScrubber {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   #offset = 0;
   #idleMs = 0;
   /** Settles when the current read has ended. */
   reading: Promise<void> | undefined;
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** Advances the time by one tick. */
   tick(): void {
-    const { newestIndex, isDamaged } = this.#loop.snapshots;
+    const { newestIndex, isDamaged } = this.#deps.snapshots;
     if (newestIndex === 0 || isDamaged || this.reading !== undefined) return;
-    this.#idleMs += this.#loop.tickMs;
+    this.#idleMs += this.#deps.tickMs;
     if (this.#idleMs < readEveryMs) return;
     this.#idleMs = 0;
     this.reading = this.#readPart()
@@ -42,7 +48,8 @@ export class SnapshotScrubber {
 
   /** Handles a failed read of the snapshot through an index, unless it was replaced in the meantime. */
   unreadable(index: LogIndex, cause: unknown): void {
-    const { snapshots, isRunning, events } = this.#loop;
+    const { snapshots, events } = this.#deps;
+    const { isRunning } = this.#deps.lifecycle;
     if (!isRunning || index !== snapshots.newestIndex || snapshots.isDamaged) return;
     snapshots.isDamaged = true;
     const reason = String(Object(cause).finding ?? describeThrown(cause));
@@ -50,7 +57,7 @@ export class SnapshotScrubber {
   }
 
   async #readPart(): Promise<void> {
-    const reader = await this.#loop.storage.openSnapshot();
+    const reader = await this.#deps.storage.openSnapshot();
     if (reader === undefined) return;
     try {
       if (this.#offset >= reader.bytesTotal) this.#offset = 0;

@@ -7,19 +7,33 @@
  * If the checksum matches the local snapshot, the transfer skips the part. The checksum of the whole snapshot is sent
  * before the last chunk.
  */
+
 import {
   ByteWriter,
   type EngineMessage,
+  type MessageCodec,
   type NodeId,
+  type NodeStorage,
   type SnapshotOffer,
   type SnapshotReader,
+  type Transport,
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EventStream } from '../contracts/events.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Limits } from '../settings/limits.js';
 import { type SnapshotFields, writeSnapshotMessage } from './snapshot-messages.js';
 import type { SnapshotScrubber } from './snapshot-scrubber.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly limits: Limits;
+  readonly codec: MessageCodec<EngineMessage>;
+  readonly storage: NodeStorage;
+  readonly transport: Transport;
+  readonly events: EventStream;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly scrubber: SnapshotScrubber;
 }
 
@@ -48,7 +62,7 @@ interface Transfer {
 
 /** Snapshot transfers of one node to its peers. */
 export class SnapshotSender {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #transfers = new Map<NodeId, Transfer>();
   /** The latest offer to each peer. An earlier offer is abandoned if its snapshot is still being opened. */
   readonly #offers = new Map<NodeId, SnapshotOffer<EngineMessage>>();
@@ -56,15 +70,15 @@ export class SnapshotSender {
   /** Number of snapshots that became durable at a peer. */
   sent = 0;
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** Starts a transfer. A running transfer to the same peer is dropped without a report. */
   send(offer: SnapshotOffer<EngineMessage>): void {
     // The stored snapshot of a diverged node may have been taken after the state diverged.
-    if (this.#loop.divergence.error !== undefined)
-      return this.#loop.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
+    if (this.#deps.applied.divergence !== undefined)
+      return this.#deps.driver.step({ type: 'snapshotSent', peer: offer.to, delivered: false });
     this.#drop(offer.to);
     this.#offers.set(offer.to, offer);
     this.#open(offer).catch((cause: unknown) => {
@@ -123,7 +137,7 @@ export class SnapshotSender {
     for (const transfer of this.#transfers.values()) {
       if (transfer.isComparing) continue;
       transfer.ticksWithoutProgress++;
-      if (transfer.ticksWithoutProgress % this.#loop.limits.snapshotRetryTicks === 0) this.#retry(transfer);
+      if (transfer.ticksWithoutProgress % this.#deps.limits.snapshotRetryTicks === 0) this.#retry(transfer);
       else if (transfer.isWanted) this.#pump(transfer);
     }
   }
@@ -135,7 +149,7 @@ export class SnapshotSender {
 
   async #open(offer: SnapshotOffer<EngineMessage>): Promise<void> {
     const { to: peer, meta } = offer;
-    const reader = await this.#loop.storage.openSnapshot();
+    const reader = await this.#deps.storage.openSnapshot();
     const isLatest = this.#offers.get(peer) === offer;
     if (reader === undefined || reader.meta.index < meta.index || !isLatest) {
       await reader?.close();
@@ -147,7 +161,7 @@ export class SnapshotSender {
       number: ++this.#lastNumber,
       peer,
       reader,
-      message: isAsAsked ? offer.message : this.#loop.codec.withSnapshot(offer.message, reader.meta),
+      message: isAsAsked ? offer.message : this.#deps.codec.withSnapshot(offer.message, reader.meta),
       isWanted: false,
       sent: 0,
       acknowledged: 0,
@@ -160,7 +174,7 @@ export class SnapshotSender {
     };
     this.#transfers.set(peer, transfer);
     const { index, term } = reader.meta;
-    this.#loop.events.emit({
+    this.#deps.events.emit({
       type: 'snapshotSendStarted',
       peer,
       at: { index, term },
@@ -175,7 +189,7 @@ export class SnapshotSender {
       transfer: number,
       bytesTotal: reader.bytesTotal,
     });
-    this.#loop.codec.encode(message, writer);
+    this.#deps.codec.encode(message, writer);
     this.#send(peer, writer);
   }
 
@@ -203,7 +217,7 @@ export class SnapshotSender {
   }
 
   async #sendWindow(transfer: Transfer): Promise<void> {
-    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#loop.limits;
+    const { snapshotChunkBytes: chunkBytes, snapshotWindowChunks } = this.#deps.limits;
     const { reader, number } = transfer;
     const writer = new ByteWriter(Math.min(chunkBytes, reader.bytesTotal - transfer.sent) + 32);
     while (transfer.sent < reader.bytesTotal) {
@@ -228,14 +242,14 @@ export class SnapshotSender {
   }
 
   #send(peer: NodeId, writer: ByteWriter): boolean {
-    return this.#loop.transport.send(peer, writer.view(), 'snapshot');
+    return this.#deps.transport.send(peer, writer.view(), 'snapshot');
   }
 
   async #compare(transfer: Transfer, { offset, checksum }: SnapshotFields<'snapshotResume'>): Promise<void> {
     const { reader, peer, number } = transfer;
     if (offset <= reader.bytesTotal) {
       while (transfer.read < offset) {
-        const length = Math.min(this.#loop.limits.snapshotChunkBytes, offset - transfer.read);
+        const length = Math.min(this.#deps.limits.snapshotChunkBytes, offset - transfer.read);
         const bytes = await reader.read(transfer.read, length);
         if (!this.#isLive(transfer)) return;
         note(transfer, transfer.read, bytes);
@@ -251,14 +265,14 @@ export class SnapshotSender {
     transfer.sent = offset;
     transfer.acknowledged = offset;
     transfer.isWanted = true;
-    this.#loop.events.emit({ type: 'snapshotSendResumed', peer, offset });
+    this.#deps.events.emit({ type: 'snapshotSendResumed', peer, offset });
     if (offset === reader.bytesTotal) this.#seal(transfer);
     else this.#pump(transfer);
   }
 
   #readFailed(transfer: Transfer, cause: unknown): void {
     if (!this.#isLive(transfer)) return;
-    this.#loop.scrubber.unreadable(transfer.reader.meta.index, cause);
+    this.#deps.scrubber.unreadable(transfer.reader.meta.index, cause);
     this.#end(transfer.peer, false, `cannot read the snapshot: ${String(cause)}`);
   }
 
@@ -268,8 +282,8 @@ export class SnapshotSender {
 
   #end(peer: NodeId, delivered: boolean, reason: string): void {
     this.#drop(peer);
-    this.#loop.events.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
-    this.#loop.step({ type: 'snapshotSent', peer, delivered });
+    this.#deps.events.emit({ type: 'snapshotSendEnded', peer, delivered, reason });
+    this.#deps.driver.step({ type: 'snapshotSent', peer, delivered });
   }
 
   #drop(peer: NodeId): void {

@@ -2,19 +2,33 @@
  * Takes snapshots of the local state machine, so that the log can be shortened. Only one snapshot is taken at a time,
  * and it is written in slices.
  */
+
 import {
   ByteWriter,
+  type Clock,
   isSynodError,
   type LogPosition,
+  type NodeStorage,
   type SnapshotMeta,
   type SnapshotWriter,
 } from '@synod/core';
 import type { CheckedStateMachine } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EventStream } from '../contracts/events.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
+import type { Scheduler } from '../tasks/scheduler.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly storage: NodeStorage;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly snapshots: SnapshotStore;
 }
 
@@ -61,7 +75,7 @@ export interface SnapshotInterval {
 
 /** Takes the snapshots of one node, and restores its state machine from snapshots. */
 export class SnapshotTaker {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #machine: CheckedStateMachine<unknown>;
   readonly #interval: SnapshotInterval;
   #inProgress: Promise<void> | undefined;
@@ -82,30 +96,31 @@ export class SnapshotTaker {
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
-  constructor(loop: Loop, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
+    this.#deps = deps;
     this.#machine = machine;
     this.#interval = interval;
   }
 
   /** Starts a snapshot if one is due, or if the stored one is damaged. */
   takeIfDue(): void {
-    if (this.#loop.snapshots.isDamaged || this.#isDue()) this.take();
+    if (this.#deps.snapshots.isDamaged || this.#isDue()) this.take();
   }
 
   /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
   shortenLog(): void {
-    const { isRunning, divergence, applier, engine } = this.#loop;
-    if (!isRunning || divergence.error !== undefined) return;
-    const { snapshot, firstIndex } = engine.status();
-    if (snapshot.index !== applier.index) this.take();
-    else if (firstIndex <= applier.index) this.#reportStored(applier.state);
+    const { applied, driver } = this.#deps;
+    const { isRunning } = this.#deps.lifecycle;
+    if (!isRunning || applied.divergence !== undefined) return;
+    const { snapshot, firstIndex } = driver.status();
+    if (snapshot.index !== applied.index) this.take();
+    else if (firstIndex <= applied.index) this.#reportStored(applied.state);
   }
 
   /** Takes a snapshot that covers the commands that were applied or begun before this call. */
   async takeLatest(): Promise<void> {
     await this.#inProgress;
-    await this.#loop.applier.longCommand;
+    await this.#deps.applied.longCommand;
     this.shortenLog();
     await this.#inProgress;
   }
@@ -132,7 +147,7 @@ export class SnapshotTaker {
   }
 
   get #isDiskFull(): boolean {
-    return this.#loop.storage.space?.isFull === true;
+    return this.#deps.storage.space?.isFull === true;
   }
 
   /**
@@ -142,7 +157,7 @@ export class SnapshotTaker {
    * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
    */
   #isDue(times = 1): boolean {
-    const { total } = this.#loop.applier;
+    const { total } = this.#deps.applied;
     const entries = total.entries - this.#begunAt.entries;
     const bytes = total.bytes - this.#begunAt.bytes;
     // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
@@ -157,7 +172,7 @@ export class SnapshotTaker {
    * of all commands since the last snapshot.
    */
   bytesNeeded(): number {
-    const bytes = this.#lastBytes + this.#loop.applier.total.bytes - this.#storedAt.bytes;
+    const bytes = this.#lastBytes + this.#deps.applied.total.bytes - this.#storedAt.bytes;
     // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
     return snapshotMargin * bytes - (this.#isDiskFull ? 0 : this.#writtenBytes);
   }
@@ -167,9 +182,11 @@ export class SnapshotTaker {
    * the state is being replaced or has diverged.
    */
   take(): void {
-    const { isRunning, applier, divergence, snapshots, clock, events } = this.#loop;
-    const { state, isReadable, total } = applier;
-    if (!isRunning || !isReadable || divergence.error !== undefined || this.#inProgress !== undefined) return;
+    const { applied, snapshots, clock, events } = this.#deps;
+    const { isRunning } = this.#deps.lifecycle;
+    const { state, isReadable, total } = applied;
+    if (!isRunning || !isReadable || applied.divergence !== undefined || this.#inProgress !== undefined)
+      return;
     if (!snapshots.wants(state.index) || clock.now() < this.#retryAtMs) return;
     this.#abandoned = undefined;
     this.#begunAt = { ...total };
@@ -186,11 +203,11 @@ export class SnapshotTaker {
   /** Handles a failed snapshot. If nothing durable has changed, the next snapshot is taken later. */
   #notStored({ index, term }: SnapshotMeta, cause: unknown): void {
     this.#begunAt = this.#storedAt;
-    if (!isSynodError(cause) || !retryableCodes.includes(cause.code)) return this.#loop.fail(cause);
-    this.#retryAtMs = this.#loop.clock.now() + this.#retryDelayMs;
+    if (!isSynodError(cause) || !retryableCodes.includes(cause.code)) return this.#deps.lifecycle.fail(cause);
+    this.#retryAtMs = this.#deps.clock.now() + this.#retryDelayMs;
     this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, retryDelayMsMax);
     this.failure = cause.message;
-    this.#loop.events.emit({ type: 'snapshotFailed', at: { index, term }, reason: cause.message, cause });
+    this.#deps.events.emit({ type: 'snapshotFailed', at: { index, term }, reason: cause.message, cause });
   }
 
   /** Abandons the snapshot in progress. Resolves when all of its storage operations are done. */
@@ -207,11 +224,15 @@ export class SnapshotTaker {
    */
   async restore(meta: SnapshotMeta): Promise<SnapshotMeta> {
     await this.abandon('a snapshot from a peer replaces the state');
-    const restored = await this.#loop.snapshots.restore(this.#machine, meta, () => this.#loop.isRunning);
+    const restored = await this.#deps.snapshots.restore(
+      this.#machine,
+      meta,
+      () => this.#deps.lifecycle.isRunning,
+    );
     const at = { index: restored.meta.index, term: restored.meta.term };
-    this.#loop.events.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
+    this.#deps.events.emit({ type: 'snapshotRestored', at, bytes: restored.bytes });
     this.#lastBytes = restored.bytes;
-    this.#storedAt = { ...this.#loop.applier.total };
+    this.#storedAt = { ...this.#deps.applied.total };
     this.#begunAt = this.#storedAt;
     return restored.meta;
   }
@@ -222,14 +243,14 @@ export class SnapshotTaker {
     const pieces = this.#machine.snapshot(at);
     // The state machine has closed the node during the call.
     if (this.#abandoned !== undefined) return this.#reportAbandoned(at, this.#abandoned);
-    const writer = await this.#loop.storage.beginSnapshot(meta);
+    const writer = await this.#deps.storage.beginSnapshot(meta);
     const bytes = await this.#writePieces(writer, pieces);
     if (this.#abandoned !== undefined) {
       await writer.abort();
       return this.#reportAbandoned(at, this.#abandoned);
     }
-    if (!(await this.#loop.snapshots.commit(writer, meta))) {
-      this.#loop.events.emit({
+    if (!(await this.#deps.snapshots.commit(writer, meta))) {
+      this.#deps.events.emit({
         type: 'snapshotAbandoned',
         at,
         reason: 'a newer snapshot was received from a peer',
@@ -240,18 +261,22 @@ export class SnapshotTaker {
     this.#lastBytes = bytes;
     this.failure = undefined;
     this.#retryDelayMs = retryDelayMsMin;
-    this.#loop.events.emit({ type: 'snapshotSaved', at, bytes });
+    this.#deps.events.emit({ type: 'snapshotSaved', at, bytes });
     this.#reportStored(meta);
   }
 
   /** Lets the engine shorten its log. On a full disk, the entries that are normally kept for lagging peers go too. */
   #reportStored(meta: SnapshotMeta): void {
-    this.#loop.step({ type: 'snapshotSaved', meta, ...(this.#isDiskFull ? { retainsNothing: true } : {}) });
+    this.#deps.driver.step({
+      type: 'snapshotSaved',
+      meta,
+      ...(this.#isDiskFull ? { retainsNothing: true } : {}),
+    });
   }
 
   #reportAbandoned(at: LogPosition, reason: string): void {
     this.#begunAt = this.#storedAt;
-    this.#loop.events.emit({ type: 'snapshotAbandoned', at, reason });
+    this.#deps.events.emit({ type: 'snapshotAbandoned', at, reason });
   }
 
   async #writePieces(writer: SnapshotWriter, pieces: Iterable<Uint8Array>): Promise<number> {
@@ -260,7 +285,7 @@ export class SnapshotTaker {
     let smallBytes = 0;
     const pause = () => {
       smallBytes = 0;
-      return this.#loop.platform.scheduler.nextTurn();
+      return this.#deps.scheduler.nextTurn();
     };
     const flush = async () => {
       if (slice.length === 0) return;

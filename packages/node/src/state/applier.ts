@@ -7,25 +7,34 @@ import {
   ByteReader,
   type Entry,
   type LogIndex,
-  type Membership,
   readMembership,
   type SnapshotMeta,
   type Steps,
-  type Term,
 } from '@synod/core';
 import { type CheckedStateMachine, type Deferred, deferred, invariant } from '@synod/core/toolkit';
 import type { Proposals } from '../calls/proposals.js';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { EventStream } from '../contracts/events.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
+import type { Limits } from '../settings/limits.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import type { Scheduler } from '../tasks/scheduler.js';
 import { nextStep } from '../tasks/steps.js';
 import type { Divergence } from './divergence.js';
 import type { StateCheck } from './state-check.js';
 
-interface Loop<Result> extends LoopCore {
+interface Dependencies<Result> {
+  readonly limits: Limits;
+  readonly scheduler: Scheduler;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly proposals: Proposals<Result>;
-  readonly stateCheck: StateCheck;
-  readonly divergence: Divergence;
   readonly taker: SnapshotTaker;
+  readonly divergence: Divergence;
+  readonly stateCheck: StateCheck;
 }
 
 type ApplyItem =
@@ -40,49 +49,18 @@ interface LongCommand<Result> {
 
 /** Applies the log of one node. */
 export class Applier<Result> {
-  readonly #loop: Loop<Result>;
+  readonly #deps: Dependencies<Result>;
+  readonly #applied: AppliedState;
   readonly #machine: CheckedStateMachine<Result>;
   readonly #queue: ApplyItem[] = [];
-  /** Whether the state machine is being restored from a snapshot. */
-  isRestoring = false;
-  /**
-   * Whether a command is being applied. Functions that the state machine calls at this time must not read the state.
-   */
-  #isApplying = false;
   #long: LongCommand<Result> | undefined;
   /** Last index in the queue. */
   #queuedIndex: LogIndex = 0;
-  /** Position of the last applied entry, and the membership after it. */
-  #index: LogIndex = 0;
-  #term: Term = 0;
-  #membership: Membership;
-  /** Number of entries that were applied here, and the bytes of their data. */
-  readonly total = { entries: 0, bytes: 0 };
 
-  constructor(loop: Loop<Result>, machine: CheckedStateMachine<Result>, membership: Membership) {
-    this.#loop = loop;
+  constructor(deps: Dependencies<Result>, machine: CheckedStateMachine<Result>) {
+    this.#deps = deps;
+    this.#applied = deps.applied;
     this.#machine = machine;
-    this.#membership = membership;
-  }
-
-  /** Index of the last applied entry. */
-  get index(): LogIndex {
-    return this.#index;
-  }
-
-  /** Describes the current state: the metadata of a snapshot taken now. */
-  get state(): SnapshotMeta {
-    return { index: this.#index, term: this.#term, membership: this.#membership };
-  }
-
-  /** Whether the state can be read: it is not being restored, and no command is being applied. */
-  get isReadable(): boolean {
-    return !this.isRestoring && !this.#isApplying;
-  }
-
-  /** While a command is applied in steps, a promise for its end. The next command begins in a later turn. */
-  get longCommand(): Promise<void> | undefined {
-    return this.#long?.ended.promise;
   }
 
   /**
@@ -90,7 +68,7 @@ export class Applier<Result> {
    * still read it.
    */
   async finishCommand(): Promise<void> {
-    const { scheduler } = this.#loop.platform;
+    const { scheduler } = this.#deps;
     while (this.#long !== undefined) {
       // Wait first, because the state machine may have closed the node from within a step.
       await scheduler.nextTurn();
@@ -131,20 +109,21 @@ export class Applier<Result> {
    * @returns Whether there are more entries that can be applied immediately.
    */
   advance(): boolean {
-    if (!this.#loop.isRunning || this.isRestoring || this.#queue.length === 0) return false;
-    const from = this.#index + 1;
+    if (!this.#deps.lifecycle.isRunning || this.#applied.isRestoring || this.#queue.length === 0)
+      return false;
+    const from = this.#applied.index + 1;
     const hasMore = this.#applySlice();
-    if (this.#index >= from) this.#applied(from, this.#index);
+    if (this.#applied.index >= from) this.#report(from, this.#applied.index);
     return hasMore;
   }
 
   #applySlice(): boolean {
-    const hasTime = this.#loop.platform.scheduler.reserve();
-    let left = this.#loop.limits.applyEntriesMax;
+    const hasTime = this.#deps.scheduler.reserve();
+    let left = this.#deps.limits.applyEntriesMax;
     for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {
       if (item.type === 'install') {
         this.#queue.shift();
-        this.#restore(item.meta).catch((cause: unknown) => this.#loop.fail(cause));
+        this.#restore(item.meta).catch((cause: unknown) => this.#deps.lifecycle.fail(cause));
         return false;
       }
       const { entries } = item;
@@ -153,10 +132,10 @@ export class Applier<Result> {
         // End the slice after a command that began in an earlier one. Reads and snapshots could otherwise wait for as
         // long as such commands follow each other.
         left = this.#long === undefined ? left - 1 : 0;
-        if (!this.#apply(entry, hasTime)) return this.#loop.isRunning;
+        if (!this.#apply(entry, hasTime)) return this.#deps.lifecycle.isRunning;
         item.next++;
         // The state machine has closed the node during the call.
-        if (!this.#loop.isRunning) return false;
+        if (!this.#deps.lifecycle.isRunning) return false;
         // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
         // to have large results.
         if (!hasTime()) left = 0;
@@ -168,35 +147,36 @@ export class Applier<Result> {
 
   /** Returns `false` if the time slice has ended before the last step of a command. */
   #apply(entry: Entry, hasTime: () => boolean): boolean {
-    if (entry.index <= this.#index) {
+    if (entry.index <= this.#applied.index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
-      this.#loop.proposals.coveredBySnapshot(entry);
+      this.#deps.proposals.coveredBySnapshot(entry);
       return true;
     }
     if (entry.kind === 'command') {
       if (!this.#applyCommand(entry, hasTime)) return false;
     } else if (entry.kind === 'membership') {
-      this.#membership = readMembership(new ByteReader(entry.data));
-      this.#loop.proposals.changeApplied(entry);
+      this.#applied.membership = readMembership(new ByteReader(entry.data));
+      this.#deps.proposals.changeApplied(entry);
     }
-    this.total.entries++;
-    this.total.bytes += entry.data.length;
-    this.#index = entry.index;
-    this.#term = entry.term;
+    this.#applied.total.entries++;
+    this.#applied.total.bytes += entry.data.length;
+    this.#applied.index = entry.index;
+    this.#applied.term = entry.term;
     return true;
   }
 
   /** Returns `false` if the command is applied in steps and needs another turn. */
   #applyCommand(entry: Entry, hasTime: () => boolean): boolean {
     if (this.#long !== undefined) return this.#continueCommand(entry, this.#long, hasTime);
-    this.#loop.stateCheck.beforeCommand(entry.index, entry.data);
-    this.#isApplying = true;
+    this.#deps.stateCheck.beforeCommand(entry.index, entry.data);
+    this.#applied.isApplying = true;
     const steps = this.#machine.applyInSteps(entry);
     if (steps === undefined) {
       this.#endCommand(entry, this.#machine.apply(entry));
       return true;
     }
     this.#long = { steps, ended: deferred() };
+    this.#applied.longCommand = this.#long.ended.promise;
     return this.#continueCommand(entry, this.#long, hasTime);
   }
 
@@ -207,8 +187,8 @@ export class Applier<Result> {
   }
 
   #endCommand(entry: Entry, result: Result): void {
-    this.#isApplying = false;
-    this.#loop.proposals.commandApplied(entry, result);
+    this.#applied.isApplying = false;
+    this.#deps.proposals.commandApplied(entry, result);
   }
 
   /** Returns the command's result, or `undefined` if the time slice has ended before its last step. */
@@ -219,34 +199,35 @@ export class Applier<Result> {
     let step = nextStep(steps);
     for (; step.done !== true; step = nextStep(steps)) if (!hasTime()) return undefined;
     this.#long = undefined;
+    this.#applied.longCommand = undefined;
     ended.resolve();
     return step;
   }
 
   /** Tells the engine and the other parts that the entries `from` to `to` were applied. */
-  #applied(from: LogIndex, to: LogIndex): void {
-    const loop = this.#loop;
-    loop.events.emit({ type: 'applied', from, to });
-    loop.step({ type: 'applied', through: to });
+  #report(from: LogIndex, to: LogIndex): void {
+    const { events, driver, stateCheck, taker } = this.#deps;
+    events.emit({ type: 'applied', from, to });
+    driver.step({ type: 'applied', through: to });
     // Not `to`: a restored snapshot can be newer than the one that the engine requested.
-    loop.stateCheck.applied(this.#index);
-    loop.taker.takeIfDue();
+    stateCheck.applied(this.#applied.index);
+    taker.takeIfDue();
   }
 
   /** Restores the state machine from the stored snapshot, which may be newer than the requested one. */
   async #restore(meta: SnapshotMeta): Promise<void> {
-    if (meta.index <= this.#index) return;
-    const { stateCheck, taker, divergence } = this.#loop;
-    const from = this.#index + 1;
-    this.isRestoring = true;
+    if (meta.index <= this.#applied.index) return;
+    const { stateCheck, taker, divergence } = this.#deps;
+    const from = this.#applied.index + 1;
+    this.#applied.isRestoring = true;
     stateCheck.restoring();
     const { index, term, membership } = await taker.restore(meta);
-    this.isRestoring = false;
-    this.#index = index;
-    this.#term = term;
-    this.#membership = membership;
+    this.#applied.isRestoring = false;
+    this.#applied.index = index;
+    this.#applied.term = term;
+    this.#applied.membership = membership;
     stateCheck.restored(index);
     divergence.restored(index);
-    this.#applied(from, meta.index);
+    this.#report(from, meta.index);
   }
 }

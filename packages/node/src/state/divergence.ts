@@ -3,18 +3,30 @@
  * sends no snapshots, and gives up the leadership, but it still votes. A mark makes this survive a restart. It ends when
  * a comparison confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced it.
  */
-import { type LogIndex, type NodeId, votersOf } from '@synod/core';
+
+import { type EngineKind, type LogIndex, type NodeId, votersOf } from '@synod/core';
 import type { Proposals } from '../calls/proposals.js';
 import type { Reads } from '../calls/reads.js';
 import { StateDivergedError } from '../contracts/errors.js';
+import type { EventStream } from '../contracts/events.js';
 import type { Marks } from '../disk/marks.js';
-import type { LoopCore } from '../loop/loop-core.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly engineKind: EngineKind;
+  /** Returns the digest of the state; `undefined` if the state machine has none. */
+  readonly digest: (() => string | undefined) | undefined;
+  readonly events: EventStream;
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly marks: Marks;
-  readonly reads: Reads;
   readonly proposals: Proposals<unknown>;
+  readonly reads: Reads;
   readonly taker: SnapshotTaker;
 }
 
@@ -25,26 +37,24 @@ const transferRetryTicks = 20;
 
 /** The divergence of one node. */
 export class Divergence {
-  /** The error of all calls; `undefined` unless the node counts as diverged. */
-  error: StateDivergedError | undefined;
   /** Whether to ask for comparisons until one has either confirmed or rejected the state. */
   needsComparison = false;
   /** Members that counted as diverged after their last comparison. */
   readonly divergedMembers = new Set<NodeId>();
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   /** Index of the snapshot that was stored when the node was opened. A newer one to restore comes from a peer. */
   readonly #recoveredIndex: LogIndex;
   /** Number of ticks for which this node has been a diverged leader. */
   #leaderTicks = 0;
 
-  constructor(loop: Loop, recoveredIndex: LogIndex) {
-    this.#loop = loop;
+  constructor(deps: Dependencies, recoveredIndex: LogIndex) {
+    this.#deps = deps;
     this.#recoveredIndex = recoveredIndex;
   }
 
   /** Continues a divergence from before the restart, until a comparison has confirmed the state. */
   recover(): void {
-    const mark = this.#loop.marks.get(markName);
+    const mark = this.#deps.marks.get(markName);
     if (mark === undefined) return;
     this.needsComparison = true;
     void this.#begin(Number(mark) || 0);
@@ -52,22 +62,22 @@ export class Divergence {
 
   /** Handles a comparison in which the states of some members differed. */
   found(index: LogIndex, differing: readonly NodeId[]): void {
-    const emit = () => this.#loop.events.emit({ type: 'stateDiverged', index, differing });
-    if (!differing.includes(this.#loop.id)) return emit();
+    const emit = () => this.#deps.events.emit({ type: 'stateDiverged', index, differing });
+    if (!differing.includes(this.#deps.id)) return emit();
     // A listener may end the process, so the mark must be durable first.
-    void this.#begin(index).then(() => this.error !== undefined && emit());
+    void this.#begin(index).then(() => this.#deps.applied.divergence !== undefined && emit());
   }
 
   /** Must be called when the snapshot through an index has replaced the state. */
   restored(index: LogIndex): void {
-    if (index > this.#recoveredIndex && this.#loop.isRunning) this.end();
+    if (index > this.#recoveredIndex && this.#deps.lifecycle.isRunning) this.end();
   }
 
   /** Lets the node answer again. */
   end(): void {
-    if (this.error === undefined) return;
-    const { marks, events } = this.#loop;
-    this.error = undefined;
+    if (this.#deps.applied.divergence === undefined) return;
+    const { marks, events } = this.#deps;
+    this.#deps.applied.divergence = undefined;
     this.needsComparison = false;
     void marks.set(markName, undefined);
     events.emit({ type: 'stateRepaired' });
@@ -78,29 +88,35 @@ export class Divergence {
    * be able to win elections, because it may be the only running voter that has all committed entries.
    */
   tick(): void {
-    const loop = this.#loop;
-    if (this.error === undefined || loop.leader !== loop.id) {
+    const { applied, driver } = this.#deps;
+    if (applied.divergence === undefined || driver.leader !== this.#deps.id) {
       this.#leaderTicks = 0;
       return;
     }
     if (this.#leaderTicks++ % transferRetryTicks !== 0) return;
-    const { membership, peers } = loop.engine.status();
+    const { membership, peers } = driver.status();
     const [target] = peers
-      .filter(({ id }) => id !== loop.id && votersOf(membership).includes(id))
+      .filter(({ id }) => id !== this.#deps.id && votersOf(membership).includes(id))
       .filter(({ id }) => !this.divergedMembers.has(id))
       .sort((left, right) => left.silentTicks - right.silentTicks);
-    if (target !== undefined) loop.step({ type: 'transferLeadership', to: target.id });
+    if (target !== undefined) driver.step({ type: 'transferLeadership', to: target.id });
   }
 
   /** Resolves when the divergence is recorded. */
   #begin(index: LogIndex): Promise<void> {
-    const { id, engine, digest, reads, proposals, taker, marks } = this.#loop;
+    const { id, engineKind, applied, digest, reads, proposals, taker, marks } = this.#deps;
     const awaitsComparison = this.needsComparison && digest !== undefined;
-    this.error = new StateDivergedError(id, this.error?.index ?? index, engine.kind, awaitsComparison);
-    reads.endAll(this.error);
+    const error = new StateDivergedError(
+      id,
+      applied.divergence?.index ?? index,
+      engineKind,
+      awaitsComparison,
+    );
+    applied.divergence = error;
+    reads.endAll(error);
     // Their results would come from the wrong state.
-    proposals.endAll(this.error);
+    proposals.endAll(error);
     void taker.abandon('the state has diverged');
-    return marks.set(markName, String(this.error.index));
+    return marks.set(markName, String(error.index));
   }
 }

@@ -9,6 +9,7 @@
  * leader that has diverged is not the reference: the first voter that has not diverged is. If all voters have diverged,
  * the state of the first one is declared correct.
  */
+
 import {
   ByteReader,
   ByteWriter,
@@ -16,14 +17,23 @@ import {
   type LogIndex,
   type NodeId,
   type StateMachine,
+  type Transport,
 } from '@synod/core';
 import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
+import { payloadKinds } from '../contracts/payloads.js';
 import { shortened } from '../identity/stored-identity.js';
-import type { LoopCore } from '../loop/loop-core.js';
-import { payloadKinds } from '../loop/payloads.js';
+import type { AppliedState } from '../replica/applied-state.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Divergence } from './divergence.js';
 
-interface Loop extends LoopCore {
+interface Dependencies {
+  readonly id: NodeId;
+  readonly tickMs: number;
+  /** Returns the digest of the state; `undefined` if the state machine has none. */
+  readonly digest: (() => string | undefined) | undefined;
+  readonly transport: Transport;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
   readonly divergence: Divergence;
 }
 
@@ -75,7 +85,7 @@ interface Round {
 
 /** State comparisons of one node. */
 export class StateCheck {
-  readonly #loop: Loop;
+  readonly #deps: Dependencies;
   readonly #everyTicks: number;
   #ticks = 0;
   #round: Round | undefined;
@@ -86,16 +96,16 @@ export class StateCheck {
   /** Digest of the commands since the start of the window; `undefined` if some of them were not applied here. */
   #log: number | undefined = 0;
 
-  constructor(loop: Loop) {
-    this.#loop = loop;
-    this.#everyTicks = Math.max(4, Math.ceil(compareEveryMs / loop.tickMs));
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+    this.#everyTicks = Math.max(4, Math.ceil(compareEveryMs / deps.tickMs));
   }
 
   /** Must be called before a command is applied, while the state is still that of the previous entry. */
   beforeCommand(index: LogIndex, command: Uint8Array): void {
     const round = this.#round;
     if (round?.isTaken === false && index > round.index) this.#take(round);
-    if (this.#loop.digest === undefined) this.#addToLog(index, command);
+    if (this.#deps.digest === undefined) this.#addToLog(index, command);
   }
 
   /** Records that all entries up to an index have been applied. */
@@ -128,9 +138,9 @@ export class StateCheck {
     }
     if (++this.#ticks % this.#everyTicks === 0) this.#announce();
     if (
-      !this.#loop.divergence.needsComparison ||
+      !this.#deps.divergence.needsComparison ||
       this.#ticks % verifyTicks !== 0 ||
-      this.#loop.digest === undefined
+      this.#deps.digest === undefined
     )
       return;
     this.#broadcast({ type: 'verify' });
@@ -141,7 +151,7 @@ export class StateCheck {
   receive(from: NodeId, message: StateMessage): void {
     if (message.type === 'verify') return this.#answerRequest(from);
     if (message.type === 'compare') {
-      if (from === this.#loop.leader) this.#begin(message.index);
+      if (from === this.#deps.driver.leader) this.#begin(message.index);
       return;
     }
     if (this.#round === undefined || this.#round.index < message.index) this.#begin(message.index);
@@ -154,9 +164,10 @@ export class StateCheck {
 
   /** Starts a comparison if this node is the leader. */
   #announce(): void {
-    const { id, leader, engine } = this.#loop;
+    const { id, driver } = this.#deps;
+    const { leader } = driver;
     if (leader !== id) return;
-    const index = engine.status().lastIndex;
+    const index = driver.status().lastIndex;
     if (index === 0 || index === this.#round?.index) return;
     this.#broadcast({ type: 'compare', index });
     this.#begin(index);
@@ -166,10 +177,10 @@ export class StateCheck {
   #answerRequest(from: NodeId): void {
     if (this.#round?.isEvaluated !== false) this.#announce();
     const round = this.#round;
-    const digest = round?.digests.get(this.#loop.id);
+    const digest = round?.digests.get(this.#deps.id);
     if (round === undefined || digest === undefined) return;
-    const isDiverged = this.#loop.divergence.error !== undefined;
-    this.#loop.transport.send(
+    const isDiverged = this.#deps.applied.divergence !== undefined;
+    this.#deps.transport.send(
       from,
       writeStateMessage({ type: 'digest', index: round.index, digest, isDiverged }),
       'protocol',
@@ -177,7 +188,8 @@ export class StateCheck {
   }
 
   #broadcast(message: StateMessage): void {
-    const { id, members, transport } = this.#loop;
+    const { id, transport } = this.#deps;
+    const { members } = this.#deps.driver;
     const payload = writeStateMessage(message);
     for (const member of members.membership.members)
       if (member.id !== id) transport.send(member.id, payload, 'protocol');
@@ -186,7 +198,7 @@ export class StateCheck {
   #begin(index: LogIndex): void {
     // If the state has already advanced beyond this index, the digest at the index can no longer be computed.
     if (index < this.#applied || this.#round?.index === index) return;
-    if (index === this.#applied && !this.#loop.applier.isReadable) return;
+    if (index === this.#applied && !this.#deps.applied.isReadable) return;
     this.#round = {
       index,
       digests: new Map(),
@@ -216,19 +228,20 @@ export class StateCheck {
 
   #take(round: Round): void {
     round.isTaken = true;
-    const { id, divergence } = this.#loop;
-    const digest = this.#loop.digest === undefined ? this.#log : this.#loop.digest();
+    const { id, applied } = this.#deps;
+    const digest = this.#deps.digest === undefined ? this.#log : this.#deps.digest();
     if (digest === undefined) return;
     round.digests.set(id, String(digest));
-    const isDiverged = divergence.error !== undefined;
+    const isDiverged = applied.divergence !== undefined;
     if (isDiverged) round.diverged.add(id);
     this.#broadcast({ type: 'digest', index: round.index, digest: String(digest), isDiverged });
     this.#compareDigests(round, false);
   }
 
   #compareDigests(round: Round, isLate: boolean): void {
-    const { id, leader = id, divergence } = this.#loop;
-    const { members } = this.#loop.members.membership;
+    const { id, divergence } = this.#deps;
+    const { leader = id } = this.#deps.driver;
+    const { members } = this.#deps.driver.members.membership;
     const own = round.digests.get(id);
     if (own === undefined || round.isEvaluated) return;
     if (!isLate && !members.every((member) => round.digests.has(member.id))) return;
@@ -245,7 +258,7 @@ export class StateCheck {
       else divergence.divergedMembers.delete(member);
     }
     // Only a digest of the state itself can confirm the state. That of the commands covers just the current window.
-    if (own === decided && this.#loop.digest !== undefined) divergence.end();
+    if (own === decided && this.#deps.digest !== undefined) divergence.end();
     if (own !== right) divergence.needsComparison = false;
     if (differing.length > 0) divergence.found(round.index, differing);
   }

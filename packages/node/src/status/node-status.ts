@@ -1,9 +1,12 @@
 /** What a node reports about itself. */
-import type { EngineStatus, Epoch, LogIndex, NodeId, SnapshotMeta } from '@synod/core';
+
+import type { EngineStatus, Epoch, LogIndex, NodeId, NodeStorage, SnapshotMeta } from '@synod/core';
 import { copyMembership } from '../calls/proposals.js';
+import type { Platform } from '../contracts/platform.js';
 import type { AdmissionStatus } from '../identity/admission.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
-import type { NodeLoop, NodeState } from '../loop/node-loop.js';
+import type { NodeParts } from '../loop/node-parts.js';
+import type { NodeState } from '../replica/lifecycle.js';
 
 /** The state of a node at one moment. */
 export interface NodeStatus {
@@ -96,51 +99,56 @@ export interface NodeCounters {
 export type LoopStatus = Omit<NodeStatus, 'isReady' | 'isRemoved' | 'reason'>;
 
 /** Collects the status from the parts of a node. */
-export function statusOf(loop: NodeLoop): LoopStatus {
-  const { applier, incarnations } = loop;
-  const engine = loop.engine.status();
-  const { state } = applier;
+export function statusOf(parts: NodeParts, { storage, transport }: Platform): LoopStatus {
+  const { applied, incarnations } = parts;
+  const engine = parts.driver.status();
+  const { state } = applied;
   return {
-    state: loop.state,
-    stall: loop.isRunning ? loop.progress.describe() : undefined,
-    explanation: explain(loop, engine.explanation),
+    state: parts.lifecycle.state,
+    stall: parts.lifecycle.isRunning ? parts.progress.describe() : undefined,
+    explanation: explain(parts, storage, engine.explanation),
     engine: { ...engine, membership: copyMembership(engine.membership) },
-    appliedIndex: applier.index,
-    applied: applier.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
-    diverged: loop.divergence.error !== undefined,
-    damage: loop.repair.reason,
-    snapshotFailure: loop.taker.failure,
-    pendingProposals: loop.proposals.pending,
-    pendingReads: loop.reads.pending,
-    savesInFlight: loop.savesInFlight,
-    receivingSnapshotFrom: loop.receiver.peer,
+    appliedIndex: applied.index,
+    applied: applied.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
+    diverged: parts.applied.divergence !== undefined,
+    damage: parts.repair.reason,
+    snapshotFailure: parts.taker.failure,
+    pendingProposals: parts.proposals.pending,
+    pendingReads: parts.reads.pending,
+    savesInFlight: parts.saves.inFlight,
+    receivingSnapshotFrom: parts.receiver.peer,
     founders: incarnations.identity.founders,
     epoch: incarnations.identity.epoch,
     admission: incarnations.admission.status(),
-    mismatches: loop.identities.mismatches,
-    connected: loop.transport.connected(),
+    mismatches: parts.identities.mismatches,
+    connected: transport.connected(),
   };
 }
 
 /** Collects the counters from the parts of a node. */
-export function countersOf(loop: NodeLoop): NodeCounters {
+export function countersOf(
+  parts: NodeParts,
+  ofPayloads: Pick<NodeCounters, 'messagesReceived' | 'payloadsDropped'>,
+): NodeCounters {
   return {
-    ...loop.proposals.counts,
-    ...loop.reads.counts,
-    ...loop.counts,
-    snapshotsSaved: loop.taker.saved,
-    snapshotsSent: loop.sender.sent,
-    snapshotsReceived: loop.receiver.received,
+    ...parts.proposals.counts,
+    ...parts.reads.counts,
+    saves: parts.saves.completed,
+    entriesSaved: parts.saves.entries,
+    ...ofPayloads,
+    snapshotsSaved: parts.taker.saved,
+    snapshotsSent: parts.sender.sent,
+    snapshotsReceived: parts.receiver.received,
   };
 }
 
-function explain(loop: NodeLoop, ofEngine: string): string {
-  const refusal = loop.refusal();
+function explain(parts: NodeParts, storage: NodeStorage, ofEngine: string): string {
+  const refusal = parts.calls.refusal();
   if (refusal !== undefined) return refusal.message;
-  if (loop.storage.space?.isFull === true)
+  if (storage.space?.isFull === true)
     return `the disk is full: only proposals that free space are accepted; ${ofEngine}`;
-  if (loop.applier.isRestoring) return 'the state machine is being restored from a snapshot';
-  const { failure } = loop.taker;
+  if (parts.applied.isRestoring) return 'the state machine is being restored from a snapshot';
+  const { failure } = parts.taker;
   const grows = failure === undefined ? '' : `the log grows because the last snapshot failed: ${failure}; `;
   return grows + ofEngine;
 }

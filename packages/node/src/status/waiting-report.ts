@@ -2,11 +2,21 @@
  * Describes in one sentence why a node is not taking part in the cluster yet. The sentence appears on the console, in
  * the status and in a metric. Without it, a node that is waiting for other nodes would appear to be working.
  */
-import type { DisconnectCode, HelloRefusal, NodeId } from '@synod/core';
+
+import type { Clock, DisconnectCode, HelloRefusal, NodeId } from '@synod/core';
+import type { EventStream } from '../contracts/events.js';
 import type { PlatformEvent } from '../contracts/platform.js';
 import { recoveriesOf } from '../identity/epoch.js';
-import type { NodeLoop } from '../loop/node-loop.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { ProgressWatch } from '../loop/progress-watch.js';
 import type { LoopStatus } from './node-status.js';
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly events: EventStream;
+  readonly progress: ProgressWatch;
+  readonly calls: LocalCalls;
+}
 
 /**
  * Time for which a node must wait before the reason is reported, in milliseconds. Normal elections and restarts finish
@@ -134,15 +144,17 @@ function notConnected(own: NodeId, peer: NodeId, incoming: string | undefined): 
  * Reports why the node is waiting: first after a few seconds, again whenever the reason changes, and once more when it
  * is resolved.
  */
-export function waitingReport(loop: NodeLoop, currentReason: () => string | undefined): () => void {
+export function waitingReport(
+  { clock, events, progress, calls }: Dependencies,
+  currentReason: () => string | undefined,
+): () => void {
   let reported: string | undefined;
   let sinceMs: number | undefined;
-  const { clock, events, progress } = loop;
   let hasChanged = true;
   events.subscribe(() => (hasChanged = true));
   return () => {
     // The reason is costly to find. Only a stall and a removal can begin without an event.
-    if (!hasChanged && (sinceMs ?? progress.describe() ?? loop.removal) === undefined) return;
+    if (!hasChanged && (sinceMs ?? progress.describe() ?? calls.removal) === undefined) return;
     hasChanged = false;
     const reason = currentReason();
     if (reason === undefined) {

@@ -110,7 +110,7 @@ const bugs: readonly PlantedBug[] = [
   ),
   inStore('ready-without-progress', 'stays ready while its disk hangs (once in Synod)', {
     file: 'node/status/node-status.ts',
-    from: 'loop.isRunning ? loop.progress.describe() : undefined',
+    from: 'parts.lifecycle.isRunning ? parts.progress.describe() : undefined',
     to: 'undefined',
   }),
   inStore('run-taken-twice', 'takes an occurrence without comparing the record', {

@@ -40,7 +40,7 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('no-early-election', 'waits for the election timeout although the leader has died', {
     file: 'node/members/leadership.ts',
-    from: 'if (peer !== this.#loop.leader) return;',
+    from: 'if (peer !== this.#deps.driver.leader) return;',
     to: 'return;',
   }),
   inNode('new-members-ignored', 'does not connect to members that were added', {

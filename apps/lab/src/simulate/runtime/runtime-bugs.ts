@@ -41,7 +41,7 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
     file: 'node/loop/node-loop.ts',
-    from: 'if (this.reads.trustsTime && this.#ticker.isBehind()) this.#tickEngine();',
+    from: 'if (reads.trustsTime && this.#ticker.isBehind()) this.#tickEngine();',
     to: '',
   }),
   inNode('unknown-called-definite', 'reports that a command had no effect although the engine has it', {
@@ -58,11 +58,20 @@ const bugs: readonly PlantedBug[] = [
       to: 'reject(submitted ? error : error);',
     },
   ),
-  inNode('snapshot-index-ahead', 'labels a snapshot with an index that it does not cover yet', {
-    file: 'node/state/applier.ts',
-    from: 'return { index: this.#index, term: this.#term, membership: this.#membership };',
-    to: 'return { index: Math.min(this.#queuedIndex, this.#index + 1), term: this.#term, membership: this.#membership };',
-  }),
+  inNode(
+    'snapshot-index-ahead',
+    'labels a snapshot with an index that it does not cover yet',
+    {
+      file: 'node/replica/applied-state.ts',
+      from: 'return { index: this.index,',
+      to: 'return { index: Math.min(this.queuedIndex, this.index + 1),',
+    },
+    {
+      file: 'node/state/applier.ts',
+      from: 'this.#applied = deps.applied;',
+      to: "this.#applied = Object.defineProperty(deps.applied, 'queuedIndex', { get: () => this.#queuedIndex });",
+    },
+  ),
   inNode('reads-left-open', 'does not end reads when the node is closed', {
     file: 'node/calls/reads.ts',
     from: 'for (const { reject } of this.#calls.takeAll()) reject(error);',
@@ -94,8 +103,8 @@ const bugs: readonly PlantedBug[] = [
   ),
   inNode('transfer-failure-unreported', 'does not tell the engine that a snapshot transfer has failed', {
     file: 'node/snapshots/snapshot-sender.ts',
-    from: "this.#loop.step({ type: 'snapshotSent', peer, delivered });",
-    to: "if (delivered) this.#loop.step({ type: 'snapshotSent', peer, delivered });",
+    from: "this.#deps.driver.step({ type: 'snapshotSent', peer, delivered });",
+    to: "if (delivered) this.#deps.driver.step({ type: 'snapshotSent', peer, delivered });",
   }),
   inNode('restored-after-close', 'finishes a restore although the node was closed', {
     file: 'node/snapshots/snapshot-store.ts',
@@ -114,11 +123,11 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('free-space-not-checked', 'does not notice that a full disk has space again', {
     file: 'node/loop/disk-space-watch.ts',
-    from: 'this.#retry(space).catch((cause: unknown) => loop.failWith(cause));',
+    from: 'this.#retry(space).catch((cause: unknown) => lifecycle.failWith(cause));',
     to: '',
   }),
   inNode('payload-too-long', 'puts more messages into a payload than the transport accepts', {
-    file: 'node/loop/payloads.ts',
+    file: 'node/loop/peer-outbox.ts',
     from: 'if (writer.length > transport.payloadBytesMax && start > 1)',
     to: 'if (writer.length > 2 * transport.payloadBytesMax && start > 1)',
   }),
@@ -192,7 +201,7 @@ const bugs: readonly PlantedBug[] = [
   ),
   inNode('rotten-snapshot-kept', 'does not replace a snapshot that it has found damaged (once in Synod)', {
     file: 'node/snapshots/snapshot-taker.ts',
-    from: 'this.#loop.snapshots.isDamaged || ',
+    from: 'this.#deps.snapshots.isDamaged || ',
     to: '',
   }),
   ...storageBugs,

@@ -1,38 +1,29 @@
-/** The payloads that nodes exchange. The first byte of each says which part of the node it is for. */
-import { ByteWriter, type EngineMessage, type NodeId } from '@synod/core';
-import type { LoopCore } from './loop-core.js';
+/** Packs the messages of the engine into payloads. */
 
-/** Kinds of payloads. */
-export const payloadKinds = {
-  /** Engine messages until the end of the payload. */
-  messages: 1,
-  /** Kinds 2 to 7 are the messages of a snapshot transfer: see `snapshot-messages.ts`. */
-  snapshotBegin: 2,
-  snapshotChunk: 3,
-  snapshotProgress: 4,
-  snapshotResume: 5,
-  snapshotRestart: 6,
-  snapshotSeal: 7,
-  /** See `state-check.ts`. */
-  state: 9,
-  /** See `identity-messages.ts`. */
-  identity: 10,
-  /** See `peer-calls.ts`. */
-  call: 11,
-} as const;
+import { ByteWriter, type EngineMessage, type MessageCodec, type NodeId, type Transport } from '@synod/core';
+import { payloadKinds } from '../contracts/payloads.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Limits } from '../settings/limits.js';
+
+interface Dependencies {
+  readonly limits: Limits;
+  readonly codec: MessageCodec<EngineMessage>;
+  readonly transport: Transport;
+  readonly driver: EngineDriver;
+}
 
 /** Sends engine messages. All messages to one peer in one turn share a payload, which is written into a reused buffer. */
 export class PeerOutbox {
-  readonly #loop: LoopCore;
+  readonly #deps: Dependencies;
   readonly #writers = new Map<NodeId, ByteWriter>();
 
-  constructor(loop: LoopCore) {
-    this.#loop = loop;
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
   }
 
   /** Sends messages. Messages to the same peer keep their order. */
   send(messages: readonly EngineMessage[]): void {
-    const { codec, transport, limits } = this.#loop;
+    const { codec, transport, limits } = this.#deps;
     for (const message of messages) {
       const writer = this.#writers.get(message.to) ?? this.#addWriter(message.to);
       if (writer.length === 0) writer.u8(payloadKinds.messages);
@@ -53,9 +44,9 @@ export class PeerOutbox {
 
   #flush(peer: NodeId, writer: ByteWriter): void {
     if (writer.length === 0) return;
-    const isTaken = this.#loop.transport.send(peer, writer.view(), 'protocol');
+    const isTaken = this.#deps.transport.send(peer, writer.view(), 'protocol');
     writer.clear();
-    if (!isTaken) this.#loop.reportUnreachable(peer);
+    if (!isTaken) this.#deps.driver.reportUnreachable(peer);
   }
 
   /** Sends all buffered messages except the last, which would make the payload too large. */

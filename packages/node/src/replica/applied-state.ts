@@ -1,0 +1,35 @@
+/** How far the state machine has got, and whether its state can be used. The parts in `state/` write this, and others read it. */
+import type { LogIndex, Membership, SnapshotMeta, Term } from '@synod/core';
+import type { StateDivergedError } from '../contracts/errors.js';
+
+/** What is known about the state machine of one node. */
+export class AppliedState {
+  /** Position of the last applied entry, and the membership after it. */
+  index: LogIndex = 0;
+  term: Term = 0;
+  membership: Membership;
+  /** Number of entries that were applied here, and the bytes of their data. */
+  readonly total = { entries: 0, bytes: 0 };
+  /** Whether the state machine is being restored from a snapshot. */
+  isRestoring = false;
+  /** Whether a command is being applied. Functions that the state machine calls at this time must not read the state. */
+  isApplying = false;
+  /** While a command is applied in steps, a promise for its end. The next command begins in a later turn. */
+  longCommand: Promise<void> | undefined;
+  /** The error of all calls; `undefined` unless the node counts as diverged. */
+  divergence: StateDivergedError | undefined;
+
+  constructor(foundingMembership: Membership) {
+    this.membership = foundingMembership;
+  }
+
+  /** Describes the current state: the metadata of a snapshot taken now. */
+  get state(): SnapshotMeta {
+    return { index: this.index, term: this.term, membership: this.membership };
+  }
+
+  /** Whether the state can be read: it is not being restored, and no command is being applied. */
+  get isReadable(): boolean {
+    return !this.isRestoring && !this.isApplying;
+  }
+}

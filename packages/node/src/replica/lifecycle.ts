@@ -1,0 +1,75 @@
+/** Whether a node runs, and why it has ended. */
+import { isSynodError, type SynodError } from '@synod/core';
+import { deferred } from '@synod/core/toolkit';
+import { type ClosedError, ReplicaFailedError } from '../contracts/errors.js';
+import type { EventStream } from '../contracts/events.js';
+
+/** Lifecycle state of a node. It is `starting` until it takes part, which at its first start needs its peers. */
+export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
+
+/** Stops the work of a node. It gets the error for pending calls, and the reason for the end. */
+export type OnEnd = (ofCalls: SynodError, reason: SynodError) => void;
+
+/** The lifecycle of one node. */
+export class Lifecycle {
+  state: NodeState = 'starting';
+  /** Whether the engine gets inputs: the node was admitted and has not ended. */
+  isRunning = false;
+  /** Number of ticks until a lease has expired that this node may have granted before its restart. It starts no earlier. */
+  leaseTicks: number;
+  /** The error of all calls, once the node has ended. */
+  endError: SynodError | undefined;
+  readonly #failed = deferred<never>();
+  readonly failed = this.#failed.promise;
+  readonly #ending = new AbortController();
+  readonly ended: AbortSignal = this.#ending.signal;
+  readonly #events: EventStream;
+  readonly #onEnd: OnEnd;
+
+  /** @param onEnd - Called once, before any listener learns of the end. */
+  constructor(events: EventStream, leaseTicks: number, onEnd: OnEnd) {
+    this.#events = events;
+    this.leaseTicks = leaseTicks;
+    this.#onEnd = onEnd;
+  }
+
+  /** Whether the node has failed or was closed. */
+  get hasEnded(): boolean {
+    return this.endError !== undefined;
+  }
+
+  /** Lets the engine get inputs. */
+  start(): void {
+    if (this.state === 'starting') this.state = 'running';
+    this.isRunning = true;
+  }
+
+  /** Ends the node with a ReplicaFailedError. After any exception in the middle of a step, continuing would be unsafe. */
+  fail(cause: unknown): void {
+    this.failWith(ReplicaFailedError.of(cause));
+  }
+
+  /** Ends the node with an error that says what to do, such as one of the storage. */
+  failWith(cause: unknown): void {
+    if (this.hasEnded) return;
+    const error = isSynodError(cause) ? cause : ReplicaFailedError.of(cause);
+    const ofCalls = error instanceof ReplicaFailedError ? error : ReplicaFailedError.of(error);
+    this.state = 'failed';
+    this.#failed.reject(error);
+    this.#end(ofCalls, error);
+    this.#events.emit({ type: 'failed', reason: ofCalls.reason, cause: ofCalls.cause });
+  }
+
+  /** Ends the node because its owner closes it. */
+  stop(error: ClosedError): void {
+    this.state = 'closed';
+    if (!this.hasEnded) this.#end(error, error);
+  }
+
+  #end(ofCalls: SynodError, reason: SynodError): void {
+    this.endError = ofCalls;
+    this.isRunning = false;
+    this.#onEnd(ofCalls, reason);
+    this.#ending.abort(reason);
+  }
+}
