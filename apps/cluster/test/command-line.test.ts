@@ -83,7 +83,7 @@ describe('the command line', () => {
     [['demo', '--nodes', '0'], '--nodes is 0'],
     [
       ['demo', '--strategy', 'best'],
-      'it must be round-robin, smooth-weighted-round-robin, least-request, power-of-two-choices, peak-ewma, ring-hash or maglev',
+      'it must be adaptive, round-robin, smooth-weighted-round-robin, least-request, peak-ewma, ring-hash or maglev',
     ],
     [['demo', '--election-timeout-ms', '200', '--heartbeat-ms', '100'], 'at least 3 times'],
     [['node', '--id', 'n1'], '--client-listen'],

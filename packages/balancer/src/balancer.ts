@@ -10,6 +10,8 @@ import type { Health } from './health/health.js';
 import { MonotonicClock } from './monotonic-clock.js';
 import { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
 import { EndpointView, SlotTable } from './slot-table.js';
+import { AdaptiveRoundRobin } from './strategies/adaptive-round-robin.js';
+import { PriorityTiers } from './strategies/priority-tiers.js';
 import type { Strategy } from './strategies/strategy.js';
 import { isNumber } from './value-checks.js';
 
@@ -17,8 +19,11 @@ import { isNumber } from './value-checks.js';
 export interface BalancerOptions<E extends Endpoint = Endpoint> {
   /** Initial set of endpoints. Default: empty. */
   readonly endpoints?: readonly E[];
-  /** Strategy that chooses the endpoint. Must not be shared with another balancer. */
-  readonly strategy: Strategy;
+  /**
+   * Strategy that chooses the endpoint. Must not be shared with another balancer. Default: `AdaptiveRoundRobin` within
+   * `PriorityTiers`.
+   */
+  readonly strategy?: Strategy | undefined;
   /**
    * Decides on the health of the endpoints. Must not be shared with another balancer. Default: an
    * `EndpointHealth` with its defaults. With `undefined`, all endpoints always count as healthy.
@@ -40,7 +45,6 @@ const none = {
  * ```ts
  * const balancer = new Balancer({
  *   endpoints: [{ id: 'n1', weight: 3 }, { id: 'n2' }],
- *   strategy: new PowerOfChoices(),
  * });
  * const pick = balancer.pick({ nowMs: performance.now() });
  * if (pick.type === 'picked') {
@@ -61,7 +65,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * {@link update} refuses the endpoints.
    */
   constructor(options: BalancerOptions<E>) {
-    const { endpoints = [], strategy } = parseKnown(options, 'options', ['endpoints', 'strategy', 'health']);
+    const { endpoints = [] } = parseKnown(options, 'options', ['endpoints', 'strategy', 'health']);
+    const { strategy = new PriorityTiers({ strategy: () => new AdaptiveRoundRobin() }) } = options;
     const health = 'health' in options ? options.health : new EndpointHealth();
     parseFunctions(strategy, 'strategy', ['update', 'choose']);
     if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
@@ -74,7 +79,7 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * Replaces the set of endpoints. An endpoint that stays (same id) keeps its requests in flight, its health, its
    * position in the rotation and all other state; its weight and other fields are taken from the new list. An endpoint
    * that is removed and later added again starts with new state, except that its unfinished requests still count as in
-   * flight. For `Maglev` and `RingHash` the order of the list has no effect; other strategies follow that order in
+   * flight. For `Maglev` and `RingHash` the order of the list has no effect; other strategies may follow that order in
    * their first round.
    *
    * @param endpoints - The whole new set. May be empty.
@@ -131,15 +136,15 @@ export class Balancer<E extends Endpoint = Endpoint> {
    *
    * @param pick - The pick that {@link Balancer.pick} returned.
    * @returns `false`, without any effect, when the pick has already ended or belongs to another balancer.
-   * @throws InvalidArgumentError when the result is not one of the three allowed values; the pick is then still in
+   * @throws InvalidArgumentError when the result is not one of the allowed values; the pick is then still in
    * flight. Exceptions of a custom strategy or health policy are passed on after the pick has ended.
    */
   done(pick: Pick<E>, outcome: Outcome): boolean {
     checkPick(pick);
     const { result } = parseObject(outcome, 'outcome');
-    if (result !== 'success' && result !== 'failure' && result !== 'cancelled') {
+    if (result !== 'success' && result !== 'error' && result !== 'failure' && result !== 'cancelled') {
       throw new InvalidArgumentError(
-        `the result of a pick is ${describeValue(result)}: it must be "success", "failure" or "cancelled"`,
+        `the result of a pick is ${describeValue(result)}: it must be "success", "error", "failure" or "cancelled"`,
       );
     }
     if (!pick.end(this)) return false;

@@ -15,7 +15,7 @@ export interface Endpoint {
    * 0 to drain the endpoint (no new picks). Default 1. Leave it out while the weight is unknown.
    */
   readonly weight?: number;
-  /** Tier, from 0 (preferred) to {@link priorityMost}. Default 0. Used only by `PriorityTiers`. */
+  /** Tier, from 0 (preferred) to {@link priorityMost}. Default 0. Used by the default strategy and by `PriorityTiers`. */
   readonly priority?: number;
 }
 

@@ -6,14 +6,13 @@
  *
  * @example
  * ```ts
- * import { Balancer, LeastRequest } from '@synod/balancer';
+ * import { Balancer } from '@synod/balancer';
  *
  * const balancer = new Balancer({
  *   endpoints: [
  *     { id: 'n1', url: 'http://127.0.0.1:7001' },
  *     { id: 'n2', url: 'http://127.0.0.1:7002' },
  *   ],
- *   strategy: new LeastRequest(),
  * });
  * const pick = balancer.pick({ nowMs: performance.now() });
  * if (pick.type === 'picked') {
@@ -50,19 +49,16 @@ export type { PhiEvent, PhiPeerStatus } from './phi/watched-peer.js';
 export { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
 export { Hedging, type HedgingOptions, RetryBudget, type RetryBudgetOptions } from './retries.js';
 export type { EndpointView } from './slot-table.js';
+export { AdaptiveRoundRobin } from './strategies/adaptive-round-robin.js';
 export type { HashOptions } from './strategies/hashing.js';
 export type { FailurePenaltyOptions } from './strategies/least-request.js';
-export {
-  LeastRequest,
-  WeightedLeastRequest,
-  type WeightedLeastRequestOptions,
-} from './strategies/least-request.js';
+export { LeastRequest } from './strategies/least-request.js';
 export { Maglev, type MaglevOptions } from './strategies/maglev.js';
+export { PeakEwma, type PeakEwmaOptions } from './strategies/peak-ewma.js';
 export { PriorityTiers, type PriorityTiersOptions } from './strategies/priority-tiers.js';
 export { RingHash, type RingHashOptions } from './strategies/ring-hash.js';
 export { RoundRobin, type RoundRobinOptions } from './strategies/round-robin.js';
 export type { Strategy } from './strategies/strategy.js';
-export * from './strategies/two-choices.js';
 export {
   SmoothWeightedRoundRobin,
   type SmoothWeightedRoundRobinOptions,

@@ -10,9 +10,9 @@ import type { Outcome, PickContext } from './pick.js';
 import { Hedging, RetryBudget } from './retries.js';
 import { LeastRequest } from './strategies/least-request.js';
 import { Maglev } from './strategies/maglev.js';
+import { PeakEwma } from './strategies/peak-ewma.js';
 import { RoundRobin } from './strategies/round-robin.js';
 import type { Strategy } from './strategies/strategy.js';
-import { PowerOfChoices } from './strategies/two-choices.js';
 import { SmoothWeightedRoundRobin } from './strategies/weighted-round-robin.js';
 
 const hourMs = 3_600_000;
@@ -134,7 +134,10 @@ describe('values of the wrong type', () => {
     ['an endpoint is null', () => balancer.update(untyped([null]))],
     ['the key of a request is an object', () => balancer.pick({ nowMs: 0, key: untyped({}) })],
     ['excluded is "a": it must be an array', () => balancer.pick({ nowMs: 0, excluded: untyped('a') })],
-    ['strategy is undefined', () => new Balancer<Endpoint>(untyped<BalancerOptions>({ endpoints }))],
+    [
+      'strategy is null',
+      () => new Balancer<Endpoint>(untyped<BalancerOptions>({ endpoints, strategy: null })),
+    ],
     [
       'health is true',
       () =>
@@ -144,7 +147,7 @@ describe('values of the wrong type', () => {
     ],
     ['random is null', () => new RoundRobin(untyped({ random: null }))],
     ['random is 7', () => new SmoothWeightedRoundRobin(untyped({ random: 7 }))],
-    ['did you mean choices', () => new PowerOfChoices(untyped({ choises: 3 }))],
+    ['did you mean choices', () => new PeakEwma(untyped({ choises: 3 }))],
     ['did you mean tableSize', () => new Maglev(untyped({ tablesize: 7 }))],
     ['did you mean ejectionMs', () => new EndpointHealth(untyped({ ejection: { ejectMs: 1 } }))],
     ['did you mean windowMs', () => new EndpointHealth(untyped({ slowStart: { window: 1 } }))],

@@ -12,7 +12,7 @@ export interface PickContext {
    * Key of the request, for hashing strategies: the same key goes to the same endpoint. Only the lower 32 bits of a
    * number are used. Without a key, a random one is drawn.
    */
-  readonly key?: string | number;
+  readonly key?: string | number | undefined;
   /** Ids of endpoints that must not be picked, such as those that this request has already tried. */
   readonly excluded?: readonly string[];
 }
@@ -21,16 +21,17 @@ export interface PickContext {
 export interface Outcome {
   /**
    * - `success`: the endpoint answered.
-   * - `failure`: a server error, a timeout or a broken connection. It never improves the latency estimate of the
-   *   endpoint.
-   * - `cancelled`: the caller no longer needs the answer, which says nothing about the endpoint. A request that ran out
-   *   of time is a `failure`.
+   * - `error`: the endpoint answered with an error that the request may have caused, such as HTTP 500. An endpoint with
+   *   more errors than the others gets fewer requests, but is not ejected.
+   * - `failure`: the endpoint is unavailable: a timeout, a broken connection, or an answer such as HTTP 503.
+   * - `cancelled`: the request says nothing about the endpoint, because the caller no longer needs the answer or the
+   *   request was invalid. A request that ran out of time is a `failure`.
    */
-  readonly result: 'success' | 'failure' | 'cancelled';
+  readonly result: 'success' | 'error' | 'failure' | 'cancelled';
   /** Current time in milliseconds, on the clock of {@link PickContext.nowMs}. */
   readonly nowMs: number;
   /** Latency of the endpoint in milliseconds. Default: the time since the pick. */
-  readonly latencyMs?: number;
+  readonly latencyMs?: number | undefined;
 }
 
 /**

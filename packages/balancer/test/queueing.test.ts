@@ -3,10 +3,10 @@ import { Random } from '@synod/core';
 import { Timetable } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import {
+  AdaptiveRoundRobin,
   Balancer,
   LeastRequest,
   PeakEwma,
-  PowerOfChoices,
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
@@ -41,9 +41,9 @@ const manyClients = { workers: 2, clients: 10, load: 0.75, heavyTail: true };
 
 const roundRobin: Create = (random) => new RoundRobin({ random });
 const leastRequest: Create = (random) => new LeastRequest({ random });
-const twoChoices: Create = (random) => new PowerOfChoices({ random });
+const adaptive: Create = (random) => new AdaptiveRoundRobin({ random });
 const peakEwma: Create = (random) => new PeakEwma({ random });
-const randomChoice: Create = (random) => new PowerOfChoices({ random, choices: 1 });
+const randomChoice: Create = (random) => new PeakEwma({ random, choices: 1 });
 
 describe('equal servers', () => {
   it('match M/M/1 with one choice: at 80 % load the mean is 5 times the work, the median ln 2 times the mean', () => {
@@ -53,16 +53,15 @@ describe('equal servers', () => {
     expect(p50Ms / meanMs).toBeCloseTo(Math.LN2, 1);
   });
 
-  it('have the mean of Mitzenmacher with two choices: the sum of load^(2^i - 2)', () => {
+  it('have a lower mean by default than with two random choices, for which Mitzenmacher gives the sum of load^(2^i - 2)', () => {
     const load = 0.8;
     const expected = meanWorkMs * [1, 2, 3, 4, 5].reduce((sum, i) => sum + load ** (2 ** i - 2), 0);
-    const { meanMs } = simulate({ ...equal, load }, twoChoices, 60_000);
-    expect(Math.abs(meanMs / expected - 1)).toBeLessThan(0.06);
+    const { meanMs } = simulate({ ...equal, load }, adaptive, 60_000);
+    expect(meanMs).toBeLessThan(expected);
   });
 
-  it('have the lowest latency with least request, then three choices, two choices, round robin and one choice', () => {
-    const threeChoices: Create = (random) => new PowerOfChoices({ random, choices: 3 });
-    const times = [leastRequest, threeChoices, twoChoices, roundRobin, randomChoice].map(
+  it('have the lowest latency with least request, then the default, round robin and one choice', () => {
+    const times = [leastRequest, adaptive, roundRobin, randomChoice].map(
       (create) => simulate(equal, create, 20_000).p99Ms,
     );
     expect(times).toEqual([...times].sort((left, right) => left - right));
@@ -79,13 +78,13 @@ it('unequal servers: counting requests is better than weights, and these are bet
     simulate({ speeds: repeat(10, 2, 1, 1, 0.5), ...manyClients }, create, 100_000).p99Ms;
   const weighted = p99Ms((random) => new SmoothWeightedRoundRobin({ random }));
   expect(weighted).toBeLessThan(p99Ms(roundRobin) / 10);
-  expect(p99Ms(twoChoices)).toBeLessThan(weighted);
+  expect(p99Ms(adaptive)).toBeLessThan(weighted);
 });
 
 it('temporary slowdowns: the counts of a single client are better than round robin and than average latencies', () => {
   const p99Ms = (create: Create) =>
     simulate({ speeds: repeat(100, 1), slowdowns: true, ...manyClients }, create, 100_000).p99Ms;
-  const counting = p99Ms(twoChoices);
+  const counting = p99Ms(adaptive);
   expect(counting).toBeLessThan(p99Ms(roundRobin));
   expect(counting).toBeLessThan(p99Ms(peakEwma));
 });
@@ -95,8 +94,31 @@ it('a server that fails fast gets more than its share of 5 % only if failures ar
     simulate({ ...equal, speeds: repeat(20, 1), workers: 2, blackHole: true }, create, 10_000).failed;
   expect(failed((random) => new LeastRequest({ random, failureMs: 0 }))).toBeGreaterThan(0.15);
   expect(failed((random) => new PeakEwma({ random, failureMs: 0 }))).toBeGreaterThan(0.05);
-  for (const create of [leastRequest, twoChoices, peakEwma]) expect(failed(create)).toBeLessThan(0.005);
+  for (const create of [leastRequest, adaptive, peakEwma]) expect(failed(create)).toBeLessThan(0.005);
 });
+
+it.runIf(process.env.SYNOD_BALANCER_TABLES)(
+  'prints the response times for the guide',
+  { timeout: 600_000 },
+  () => {
+    const scenarios = [
+      equal,
+      { speeds: repeat(10, 2, 1, 1, 0.5), ...manyClients },
+      { speeds: repeat(100, 1), slowdowns: true, ...manyClients },
+    ];
+    const strategies: Record<string, Create> = {
+      adaptive,
+      roundRobin,
+      weighted: (random) => new SmoothWeightedRoundRobin({ random }),
+      leastRequest,
+      peakEwma,
+      ringHash: (random) => new RingHash({ random }),
+      boundedRingHash: (random) => new RingHash({ random, loadFactor: 1.25 }),
+    };
+    for (const [name, create] of Object.entries(strategies))
+      console.log(name, ...scenarios.map((each) => Math.round(simulate(each, create, 200_000).p99Ms)));
+  },
+);
 
 /** Measures requests after a warm-up of a quarter as many. Every strategy gets the same requests. */
 function simulate(scenario: Scenario, create: Create, requests: number) {

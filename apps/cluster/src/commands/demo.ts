@@ -46,7 +46,7 @@ export function addDemoCommand(program: Command): void {
     .option('--smoke', 'check the store, delivery under packet faults and the failover of a worker, and exit')
     .option('--host <host>', 'address that the gateway listens on', '127.0.0.1')
     .option('--port <n>', `port of the gateway, 0 for any (default: ${portDefault}, or the next free port)`)
-    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'round-robin')
+    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'adaptive')
     .option('--verbose', 'print the complete output of all nodes');
   addSettingFlags(command, sharedSettings).addHelpText('after', help).action(runDemo);
 }

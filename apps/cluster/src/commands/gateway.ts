@@ -20,7 +20,7 @@ export function addGatewayCommand(program: Command): void {
     .description('run a gateway for running nodes')
     .requiredOption('--nodes <list>', 'client addresses of the nodes, as n1=http://HOST:PORT,n2=…')
     .option('--listen <host:port>', 'address to listen on for clients', '127.0.0.1:8700')
-    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'round-robin')
+    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'adaptive')
     .option('--cacert <file>', 'certificate authorities of the nodes, in PEM, for https:// addresses');
   addSettingFlags(command, clientPortFlags)
     .addHelpText(

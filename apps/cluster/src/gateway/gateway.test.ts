@@ -297,7 +297,7 @@ describe('reads through the gateway', () => {
       status: 400,
       body: {
         error: {
-          message: expect.stringMatching(/strategy is "best": it must be round-robin, .* or maglev/),
+          message: expect.stringMatching(/strategy is "best": it must be adaptive, .* or maglev/),
         },
       },
     });

@@ -37,9 +37,10 @@ async function p99MsWith(strategy: ReadStrategy): Promise<number> {
   return sorted[Math.floor(sorted.length * 0.99)] ?? Number.NaN;
 }
 
-it('has at most a quarter of the p99 latency with peak EWMA compared to round robin, with a slow and a killed node', async () => {
+it('has at most a quarter of the p99 latency with the default or peak EWMA compared to round robin, with a slow and a killed node', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
   const roundRobinMs = await p99MsWith('round-robin');
   expect(roundRobinMs).toBeGreaterThanOrEqual(1_000);
+  expect(await p99MsWith('adaptive')).toBeLessThanOrEqual(roundRobinMs / 4);
   expect(await p99MsWith('peak-ewma')).toBeLessThanOrEqual(roundRobinMs / 4);
 });

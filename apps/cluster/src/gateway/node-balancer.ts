@@ -4,6 +4,7 @@
  * run time.
  */
 import {
+  AdaptiveRoundRobin,
   Balancer,
   EndpointHealth,
   type EndpointHealthStatus,
@@ -11,7 +12,6 @@ import {
   LeastRequest,
   Maglev,
   PeakEwma,
-  PowerOfChoices,
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
@@ -44,10 +44,10 @@ const checkIntervalMs = 1_000;
 const loadFactor = 1.25;
 
 const strategies = {
+  adaptive: () => new AdaptiveRoundRobin(),
   'round-robin': () => new RoundRobin(),
   'smooth-weighted-round-robin': () => new SmoothWeightedRoundRobin(),
   'least-request': () => new LeastRequest(),
-  'power-of-two-choices': () => new PowerOfChoices(),
   'peak-ewma': () => new PeakEwma(),
   'ring-hash': () => new RingHash({ loadFactor }),
   maglev: () => new Maglev({ loadFactor }),

@@ -117,8 +117,8 @@ function initOf(
   own: AbortSignal | undefined,
 ): RequestInit {
   const dispatcher = observer.dispatcher(Reflect.get(outgoing.init, 'dispatcher'));
-  const init: RequestInit = { ...outgoing.init, signal: own ?? outgoing.signal ?? null };
-  return Object.assign(init, dispatcher === undefined ? {} : { dispatcher });
+  const init: RequestInit = { signal: own ?? outgoing.signal ?? null, ...outgoing.init };
+  return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
 }
 
 function resultOf(

@@ -1,6 +1,6 @@
 /** `fetch` over a set of servers. */
 
-import { parseInteger, timerDelayMs } from '@synod/core/toolkit';
+import { deferred, onAbort, parseInteger, timerDelayMs } from '@synod/core/toolkit';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { RetryBudget } from '../retries.js';
@@ -15,7 +15,6 @@ import {
   fetchNames,
   pickServer,
   resolveBalancing,
-  updateServers,
 } from './settings.js';
 import { StreamBody } from './stream-body.js';
 
@@ -62,7 +61,7 @@ export function balancedFetch(
   const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
   parseInteger(retriesMax, 'retriesMax', 0, 1_000);
   const { balancer, nowMs } = balancing;
-  const update = (set: readonly (string | URL | Server)[]) => updateServers(balancing, set);
+  const update = (set: readonly (string | URL | Server)[]) => balancing.servers.update(set);
   const feed = isServerSource(servers) ? new ServerFeed(servers, update, options.onSourceError) : undefined;
   const settings = {
     ...balancing,
@@ -95,6 +94,8 @@ export function balancedFetch(
     // As with `fetch` itself, the first request is sent synchronously whenever possible.
     const outgoing = read instanceof Promise ? await read : read;
     if (feed?.hasSet === false) await feed.firstSet(outgoing.signal ?? undefined);
+    const lookup = balancing.servers.prepare(false);
+    if (lookup !== undefined) await untilAborted(lookup, outgoing.signal);
     throwIfAborted(outgoing);
     if (outgoing.isReplayable) return await sendWithRetries(outgoing);
     const stream = new StreamBody(outgoing.init.body);
@@ -119,11 +120,22 @@ export function balancedFetch(
         return last.response;
       }
       if (attempts >= retriesMax || !isRetryable(outgoing, last, stream)) return unwrap(last);
+      // The failure may have started a lookup, which can find servers for the retry.
+      const recheck = balancing.servers.prepare(true);
+      if (recheck !== undefined) await untilAborted(recheck, outgoing.signal);
+      outgoing.signal?.throwIfAborted();
       if (!admitRetry(balancing, budget, tried, last)) return unwrap(last);
     }
   };
 
   return Object.assign(send, { balancer, update, close: () => feed?.close() });
+}
+
+/** Waits for a promise, or until the signal is aborted. */
+async function untilAborted(wait: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
+  if (signal?.aborted) return;
+  const aborted = deferred();
+  await Promise.race([wait, aborted.promise]).finally(onAbort(signal, () => aborted.resolve()));
 }
 
 /** Throws the caller's abort reason, as `fetch` does. A body that is a stream is cancelled with the same reason. */

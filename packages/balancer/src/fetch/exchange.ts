@@ -5,6 +5,7 @@
  */
 import type { Outcome, Pick } from '../pick.js';
 import type { ServerEndpoint } from './server.js';
+import type { Destination, Probe } from './server-set.js';
 import type { Balancing } from './settings.js';
 
 /** How a request to a server ended: as {@link Outcome.result} defines it, or because the caller's time limit passed. */
@@ -19,6 +20,8 @@ export class Exchange {
   readonly #balancing: Balancing;
   readonly #signal: AbortSignal | undefined;
   readonly #startedAtMs: number;
+  #probe: Probe | undefined;
+  #status = 0;
   /** Time from the start to the status line, in milliseconds; `undefined` until the status line arrives. */
   latencyMs: number | undefined;
   /** Whether the server has answered with a status that counts as a failure. */
@@ -37,6 +40,16 @@ export class Exchange {
     this.#startedAtMs = balancing.nowMs();
   }
 
+  /** Changes undici's options for the request so that it goes to the picked address of a host name. */
+  route(request: Destination, dispatcher: object): void {
+    this.#probe = this.#balancing.servers.route(request, this.#pick.endpoint, dispatcher);
+  }
+
+  /** Records that a connection is ready, and undici is about to write the request. */
+  starting(): void {
+    this.#probe?.starting();
+  }
+
   /**
    * Records that a status line has arrived. Informational responses (1xx) are ignored, because the final one follows.
    *
@@ -45,6 +58,7 @@ export class Exchange {
   statusReceived(status: number): void {
     if (status < 200 || this.result !== undefined) return;
     this.latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
+    this.#status = status;
     this.hasFailingStatus = this.#balancing.isFailure(status);
   }
 
@@ -70,6 +84,7 @@ export class Exchange {
   ended(end: ExchangeEnd): void {
     if (this.result !== undefined) return;
     this.result = 'cancelled';
+    this.#probe?.ended();
     const latencyMs = this.latencyMs;
     try {
       const nowMs = this.#balancing.nowMs();
@@ -78,8 +93,9 @@ export class Exchange {
         nowMs,
       );
       this.result = result;
-      const outcome = { result, nowMs, ...(latencyMs === undefined ? {} : { latencyMs }) };
-      this.#balancing.balancer.done(this.#pick, outcome);
+      this.#balancing.balancer.done(this.#pick, { result, nowMs, latencyMs });
+      if (result === 'failure' && latencyMs === undefined)
+        this.#balancing.servers.failed(this.#pick.endpoint, nowMs);
     } catch {
       // The caller's clock, strategy or health policy threw. Ignore the exception, so that it does not affect the
       // request.
@@ -95,12 +111,18 @@ export class Exchange {
     if (isStream && end !== 'success' && !this.hasFailingStatus) return 'cancelled';
     if (this.hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
     if (end === 'success') inBody.answered(id, this.latencyMs ?? 0);
-    if (end === 'success' || (end === 'cancelled' && hasStatus)) return end;
+    if (end === 'success' || (end === 'cancelled' && hasStatus)) return resultOfStatus(this.#status) ?? end;
     // Either an abort before the response, or a timeout in its body, which may be endless by design.
     return (hasStatus ? inBody : beforeStatus).abandoned(id, nowMs - this.#startedAtMs)
       ? 'failure'
       : 'cancelled';
   }
+}
+
+/** Returns the result for an error status that is not a failure of the server. */
+function resultOfStatus(status: number): Outcome['result'] | undefined {
+  if (status >= 500 || status === 429) return 'error';
+  return status >= 400 ? 'cancelled' : undefined;
 }
 
 /** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */

@@ -1,9 +1,10 @@
 /**
- * Observes requests through the callbacks of their undici handlers. This shows when a response body has ended, without
- * reading the response. A `fetch` call is observed by wrapping undici's dispatcher, which sends all requests for Node's
- * `fetch`: one for the call, and another one for each redirect.
+ * Observes a `fetch` call by wrapping undici's dispatcher, which sends all requests for Node's `fetch`: one for the
+ * call, and another one for each redirect.
  */
-import { type Exchange, type ExchangeEnd, isServerFault, isTimeout } from './exchange.js';
+import type { Exchange, ExchangeEnd } from './exchange.js';
+import { observeHandler } from './observed-handler.js';
+import type { Destination } from './server-set.js';
 
 type Dispatch = (options: object, handler: object) => unknown;
 
@@ -12,12 +13,13 @@ interface Dispatcher {
 }
 
 /**
- * Global symbols under which undici stores its default dispatcher. `setGlobalDispatcher` can replace it at any time.
+ * Global symbols under which undici stores its default dispatcher, before version 8 and since. `setGlobalDispatcher` can
+ * replace it at any time. Version 8 keeps an adapter under the first, which has no HTTP/2 and hides mocks.
  */
-const globalDispatchers = [
-  Symbol.for('undici.globalDispatcher.1'),
-  Symbol.for('undici.globalDispatcher.2'),
-] as const;
+const legacyKey = Symbol.for('undici.globalDispatcher.1');
+const currentKey = Symbol.for('undici.globalDispatcher.2');
+const platformKey =
+  Number.parseInt(globalThis.process?.versions?.undici ?? '', 10) >= 8 ? currentKey : legacyKey;
 
 /** Observes one `fetch` through its dispatcher. */
 export class FetchObserver {
@@ -61,7 +63,16 @@ export class FetchObserver {
   dispatcher(given: unknown): object | undefined {
     const inner = given ?? globalDispatcher();
     if (!isDispatcher(inner)) return undefined;
-    const dispatch: Dispatch = (options, handler) => inner.dispatch(options, this.#observe(options, handler));
+    const dispatch: Dispatch = (options, handler) => {
+      // The option `fetch` can be from an older undici than the platform's.
+      const sender: Dispatcher =
+        given || 'onRequestStart' in handler ? inner : Reflect.get(globalThis, legacyKey);
+      const request: Destination = { ...options };
+      // A mock may let some requests through to the network, and still needs the name for the others.
+      if (String(request.origin) === this.#origin && !Reflect.get(inner, 'isMockActive'))
+        this.#exchange.route(request, sender);
+      return sender.dispatch(request, this.#observe(options, handler));
+    };
     return new Proxy(inner, {
       // The getters of undici's classes read private fields, so they must be called on the original object.
       get: (target, name): unknown => {
@@ -92,6 +103,7 @@ export class FetchObserver {
         if (this.#isSettled && !this.#hasStarted)
           throw new DOMException('the attempt was given up', 'AbortError');
         this.#hasStarted = true;
+        this.#exchange.starting();
       },
       statusReceived: (status) => {
         this.#hasStarted = true;
@@ -108,109 +120,11 @@ export class FetchObserver {
 
 /** Returns undici's global dispatcher; `undefined` if there is none. In Node it exists once `Request` has been used. */
 export function globalDispatcher(): unknown {
-  for (const key of globalDispatchers) {
-    const dispatcher: unknown = Reflect.get(globalThis, key);
-    if (dispatcher !== undefined) return dispatcher;
-  }
-  return undefined;
+  return Reflect.get(globalThis, platformKey);
 }
 
 function isDispatcher(value: unknown): value is Dispatcher {
   return (
     typeof value === 'object' && value !== null && 'dispatch' in value && typeof value.dispatch === 'function'
   );
-}
-
-/** Receives the events of a request. */
-interface Observer {
-  /** Called when a connection is ready, before the first byte is written. If it throws, nothing is written. */
-  starting?(): void;
-  /** Called when a status line has arrived, including informational ones (1xx). */
-  statusReceived(status: number): void;
-  /** Called when the response has arrived completely or the request has failed. */
-  ended(end: ExchangeEnd): void;
-}
-
-type Callback = (...values: unknown[]) => unknown;
-
-const currentNames = [
-  'onRequestStart',
-  'onRequestUpgrade',
-  'onResponseStarted',
-  'onResponseStart',
-  'onResponseData',
-  'onResponseEnd',
-  'onResponseError',
-] as const;
-const earlierNames = [
-  'onConnect',
-  'onRequestSent',
-  'onBodySent',
-  'onResponseStarted',
-  'onHeaders',
-  'onUpgrade',
-  'onData',
-  'onComplete',
-  'onError',
-] as const;
-
-/**
- * Creates a handler that passes on every callback unchanged and reports the events to an observer. Undici has two kinds
- * of handler: the current one (`onRequestStart` and so on) and the legacy one (`onConnect` and so on), which Node's
- * `fetch` uses.
- *
- * @param handler - The caller's handler, of either kind.
- * @param observer - Is called before the handler.
- */
-export function observeHandler(handler: object, observer: Observer): object {
-  // Set when the caller aborts the request or the caller's handler throws. Undici then reports an error that looks like
-  // a broken connection.
-  let abortedByCaller = false;
-  const pass = (name: string, values: unknown[]): unknown => {
-    const callback: unknown = Reflect.get(handler, name);
-    if (typeof callback !== 'function') return undefined;
-    try {
-      return Reflect.apply(callback, handler, values);
-    } catch (error) {
-      abortedByCaller = true;
-      throw error;
-    }
-  };
-  const failed = (error: unknown, isAborted = false): void => {
-    if (isTimeout(error)) observer.ended('timeout');
-    else observer.ended(!abortedByCaller && !isAborted && isServerFault(error) ? 'failure' : 'cancelled');
-  };
-  const succeeded = (): void => observer.ended('success');
-  const observed: Record<string, Callback> = {
-    onRequestStart: () => observer.starting?.(),
-    onHeaders: (status) => observer.statusReceived(Number(status)),
-    onUpgrade: succeeded,
-    onComplete: succeeded,
-    onError: (error) => failed(error),
-    onResponseStart: (_controller, status) => observer.statusReceived(Number(status)),
-    onRequestUpgrade: succeeded,
-    onResponseEnd: succeeded,
-    onResponseError: (controller, error) =>
-      failed(error, Reflect.get(Object(controller), 'aborted') === true),
-  };
-  const onConnect: Callback = (abort, ...rest) => {
-    const abortAndRecord = (reason: unknown): unknown => {
-      abortedByCaller = true;
-      return typeof abort === 'function' ? Reflect.apply(abort, undefined, [reason]) : undefined;
-    };
-    observer.starting?.();
-    return pass('onConnect', [abortAndRecord, ...rest]);
-  };
-  const isCurrent = typeof Reflect.get(handler, 'onRequestStart') === 'function';
-  const entries: [string, Callback][] = [];
-  for (const name of isCurrent ? currentNames : earlierNames) {
-    // Undici tests which callbacks a legacy handler defines, so the wrapper must not define additional callbacks.
-    if (!isCurrent && typeof Reflect.get(handler, name) !== 'function') continue;
-    const observe: Callback = (...values) => {
-      observed[name]?.(...values);
-      return pass(name, values);
-    };
-    entries.push([name, name === 'onConnect' ? onConnect : observe]);
-  }
-  return Object.fromEntries(entries);
 }

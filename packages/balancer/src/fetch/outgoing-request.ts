@@ -62,6 +62,9 @@ export function readOutgoing(
   // A path that starts with two slashes would be parsed as a host, and lose its first segment.
   const url = new URL(String(input).replace(/^\//, `${placeholder}/`), placeholder);
   checkProtocol(url);
+  // Nothing is left to validate. The first `Request` is still needed, because it creates Node's dispatcher.
+  if (init === undefined && url.username + url.password === '' && globalDispatcher() !== undefined)
+    return describe(url, { method: 'GET' }, {}, undefined);
   if (typeof init !== 'object' && init !== undefined) new Request(url, init);
   const { signal, ...parts } = partsOf(init ?? {});
   if (parts.body !== undefined) Object.assign(parts, { body: copyBody(parts.body) });
@@ -99,7 +102,7 @@ function readRequest(
 
 function describe(
   url: URL,
-  { method, headers }: Request,
+  { method, headers }: { readonly method: string; readonly headers?: Headers },
   init: RequestInit,
   signal: AbortSignal | null | undefined,
 ): OutgoingRequest {
@@ -110,7 +113,7 @@ function describe(
     method,
     signal: signal ?? undefined,
     isReplayable: isReplayable(init.body),
-    isIdempotent: idempotentMethods.has(method) || headers.has(idempotencyKey),
+    isIdempotent: idempotentMethods.has(method) || headers?.has(idempotencyKey) === true,
   };
 }
 

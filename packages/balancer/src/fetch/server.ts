@@ -8,7 +8,7 @@ import type { Endpoint } from '../endpoint.js';
 export interface Server extends Omit<Endpoint, 'id'> {
   /**
    * Address, such as `http://10.0.0.1:8080`, or `https://example.org/api` with a path that is prepended to all request
-   * paths.
+   * paths. In Node, each address of a host name is a server, and they share the weight.
    */
   readonly url: string | URL;
   /** Unique name within the set. Default: the address. */
@@ -25,6 +25,8 @@ export interface ServerEndpoint extends Endpoint {
   readonly origin: string;
   /** Prefix of every path: empty, or for example `/api`. */
   readonly prefix: string;
+  /** `origin` with an IP address instead of the host name, if this server is one of the addresses of that name. */
+  readonly connectTo?: string;
 }
 
 /**

@@ -13,19 +13,15 @@ import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';
 import type { Pick } from '../pick.js';
 import type { Hedging, RetryBudget } from '../retries.js';
-import { PriorityTiers } from '../strategies/priority-tiers.js';
 import type { Strategy } from '../strategies/strategy.js';
-import { PowerOfChoices } from '../strategies/two-choices.js';
 import { checkDelay } from '../value-checks.js';
 import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
+import { ServerSet } from './server-set.js';
 import { SilentServers } from './silent-servers.js';
 
 /** Settings of load balancing. */
 export interface BalancingOptions {
-  /**
-   * Strategy that chooses the server. Default: `PowerOfChoices`, which uses the less busy of two random servers, within
-   * `PriorityTiers`.
-   */
+  /** Strategy that chooses the server. Default: `AdaptiveRoundRobin` within `PriorityTiers`. */
   readonly strategy?: Strategy;
   /** Determines which servers are healthy. Default: `EndpointHealth` with its defaults. */
   readonly health?: Health;
@@ -74,6 +70,7 @@ export interface BalancedFetchOptions extends BalancingOptions {
 /** Settings with the defaults filled in. */
 export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> {
   readonly balancer: Balancer<ServerEndpoint>;
+  readonly servers: ServerSet;
   /** For requests that were given up before their status line, and for those that timed out in their body. */
   readonly silentServers: Readonly<Record<'beforeStatus' | 'inBody', SilentServers>>;
 }
@@ -96,17 +93,26 @@ export function resolveBalancing(
   ownNames: readonly string[] = [],
 ): Balancing {
   parseKnown(options, 'options', [...balancingNames, ...ownNames]);
-  const { strategy = new PriorityTiers({ strategy: () => new PowerOfChoices() }) } = options;
-  const { health = new EndpointHealth(), nowMs = () => performance.now(), keyOf = () => undefined } = options;
-  const { isFailure = (status) => failures.has(status) } = options;
+  const { strategy, health = new EndpointHealth() } = options;
+  const nowMs = checkingResult('nowMs', options.nowMs, ['number']) ?? (() => performance.now());
+  const endpoints = endpointsOf(servers);
+  const balancer = new Balancer({ endpoints, strategy, health });
+  const silentServers = { beforeStatus: new SilentServers(), inBody: new SilentServers() };
+  const apply = (changed: readonly ServerEndpoint[]): void => {
+    balancer.update(changed, nowMs());
+    const ids = new Set(changed.map(({ id }) => id));
+    for (const each of Object.values(silentServers)) each.keepOnly(ids);
+  };
   return {
-    balancer: new Balancer({ endpoints: endpointsOf(servers), strategy, health }),
+    balancer,
+    servers: new ServerSet(endpoints, apply, nowMs),
     health,
-    silentServers: { beforeStatus: new SilentServers(), inBody: new SilentServers() },
-    nowMs: checkingResult('nowMs', nowMs, ['number']),
+    silentServers,
+    nowMs,
     // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
-    isFailure: checkingResult('isFailure', isFailure, ['boolean']),
-    keyOf: checkingResult('keyOf', keyOf, ['string', 'undefined']),
+    isFailure:
+      checkingResult('isFailure', options.isFailure, ['boolean']) ?? ((status) => failures.has(status)),
+    keyOf: checkingResult('keyOf', options.keyOf, ['string', 'undefined']) ?? (() => undefined),
   };
 }
 
@@ -117,25 +123,10 @@ export function pickServer(
   tried: string[],
 ): Pick<ServerEndpoint> | NoServerError {
   const key = keyOf(request);
-  const pick = balancer.pick({ nowMs: nowMs(), excluded: tried, ...(key === undefined ? {} : { key }) });
+  const pick = balancer.pick({ nowMs: nowMs(), excluded: tried, key });
   if (pick.type === 'none') return new NoServerError(pick.reason);
   tried.push(pick.endpoint.id);
   return pick;
-}
-
-/**
- * Replaces the set of servers.
- *
- * @throws InvalidArgumentError when an address is not valid or is given twice.
- */
-export function updateServers(
-  { balancer, silentServers, nowMs }: Balancing,
-  servers: readonly (string | URL | Server)[],
-): void {
-  const endpoints = endpointsOf(servers);
-  balancer.update(endpoints, nowMs());
-  const ids = new Set(endpoints.map(({ id }) => id));
-  for (const each of Object.values(silentServers)) each.keepOnly(ids);
 }
 
 /**
@@ -162,9 +153,10 @@ const typeTexts = {
 /** Wraps a function of the caller, so that a result of another type throws an `InvalidArgumentError`. */
 function checkingResult<Values extends unknown[], Result>(
   name: string,
-  given: (...values: Values) => Result,
+  given: ((...values: Values) => Result) | undefined,
   types: readonly (keyof typeof typeTexts)[],
-): (...values: Values) => Result {
+): typeof given {
+  if (given === undefined) return undefined;
   parseFunction(given, name);
   return (...values) => {
     const result = given(...values);

@@ -9,9 +9,9 @@ import type { Dispatcher } from 'undici';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { Exchange } from './exchange.js';
-import { observeHandler } from './observers.js';
+import { type Observer, observeHandler } from './observed-handler.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
-import { type BalancingOptions, pickServer, resolveBalancing, updateServers } from './settings.js';
+import { type Balancing, type BalancingOptions, pickServer, resolveBalancing } from './settings.js';
 
 export type { Server, ServerEndpoint } from './server.js';
 export { NoServerError } from './server.js';
@@ -47,43 +47,70 @@ export function balance(
   const balancing = resolveBalancing(servers, options);
   // Undici's retries dispatch a request again with the same handler, so the handler identifies the request.
   const triedBy = new WeakMap<object, string[]>();
-  const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (request, handler) => {
-    const tried = triedBy.get(handler) ?? [];
-    triedBy.set(handler, tried);
-    let pick: Pick<ServerEndpoint> | NoServerError;
-    try {
-      pick = pickServer(balancing, request, tried);
-      // When all servers have been tried, a new round begins, because undici decides how often to retry.
-      if (pick instanceof NoServerError && tried.splice(0).length > 0)
-        pick = pickServer(balancing, request, tried);
-      if (pick instanceof NoServerError) throw pick;
-    } catch (error) {
-      return reportError(handler, error);
-    }
-    const { origin, prefix } = pick.endpoint;
-    const exchange = new Exchange(pick, balancing);
-    const path = isRelative(request.path) ? `${prefix}${request.path}` : request.path;
-    const observed = observeHandler(handler, {
-      statusReceived: (status) => {
-        // Redirects use the same handler too, but need not avoid this server.
-        if (status >= 200 && status < 400) triedBy.delete(handler);
-        exchange.statusReceived(status);
-        exchange.answered();
-      },
-      // An error of the request's own body does not count against the server.
-      ended: (end) => exchange.ended(end === 'failure' && hasFailed(request.body) ? 'cancelled' : end),
-    });
-    try {
-      return dispatch({ ...request, origin, path }, observed);
-    } catch (error) {
-      exchange.ended('cancelled');
-      throw error;
-    }
+  const interceptor: Dispatcher.DispatcherComposeInterceptor = (dispatch) => {
+    const send: Dispatcher['dispatch'] = (request, handler) => {
+      let exchange: Exchange | undefined;
+      try {
+        const tried = triedBy.get(handler) ?? [];
+        const pick = pickInRounds(balancing, request, tried);
+        exchange = new Exchange(pick, balancing);
+        const { origin, prefix } = pick.endpoint;
+        const routed = { ...request };
+        routed.origin = origin;
+        if (prefix !== '' && isRelative(request.path)) routed.path = `${prefix}${request.path}`;
+        exchange.route(routed, dispatch);
+        const observer = observerOf(exchange, request.body, (mayBeRetried) =>
+          mayBeRetried ? triedBy.set(handler, tried) : triedBy.delete(handler),
+        );
+        return dispatch(routed, observeHandler(handler, observer));
+      } catch (error) {
+        exchange?.ended('cancelled');
+        return reportError(handler, error);
+      }
+    };
+    return (request, handler) => {
+      const lookup = balancing.servers.prepare(triedBy.has(handler));
+      if (lookup === undefined) return send(request, handler);
+      // `send` throws only if the handler cannot take errors, and then nobody is left to tell.
+      lookup.then(() => send(request, handler)).catch(() => {});
+      return true;
+    };
   };
   return Object.assign(interceptor, {
     balancer: balancing.balancer,
-    update: (set: readonly (string | URL | Server)[]) => updateServers(balancing, set),
+    update: (set: readonly (string | URL | Server)[]) => balancing.servers.update(set),
   });
+}
+
+/** Picks a server. When all have been tried, a new round begins, because undici decides how often to retry. */
+function pickInRounds(
+  balancing: Balancing,
+  request: Dispatcher.DispatchOptions,
+  tried: string[],
+): Pick<ServerEndpoint> {
+  const pick = pickServer(balancing, request, tried);
+  if (!(pick instanceof NoServerError)) return pick;
+  if (tried.length === 0) throw pick;
+  tried.length = 0;
+  return pickInRounds(balancing, request, tried);
+}
+
+/** @param remember - Is told whether the next request with the same handler must avoid this server. */
+function observerOf(exchange: Exchange, body: unknown, remember: (mayBeRetried: boolean) => void): Observer {
+  return {
+    starting: () => exchange.starting(),
+    statusReceived: (status) => {
+      // Redirects use the same handler too, but need not avoid this server.
+      if (status >= 300) remember(status >= 400);
+      exchange.statusReceived(status);
+      exchange.answered();
+    },
+    ended: (end) => {
+      if (end !== 'success') remember(true);
+      // An error of the request's own body does not count against the server.
+      exchange.ended(end === 'failure' && hasFailed(body) ? 'cancelled' : end);
+    },
+  };
 }
 
 /**

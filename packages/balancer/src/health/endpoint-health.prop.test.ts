@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
+import { AdaptiveRoundRobin } from '../strategies/adaptive-round-robin.js';
 import { RoundRobin } from '../strategies/round-robin.js';
-import { PowerOfChoices } from '../strategies/two-choices.js';
 import { SmoothWeightedRoundRobin } from '../strategies/weighted-round-robin.js';
 import { EndpointHealth } from './endpoint-health.js';
 
@@ -36,7 +36,7 @@ const step = fc.oneof(
 const strategies = [
   () => new RoundRobin({ random: new Random(1) }),
   () => new SmoothWeightedRoundRobin({ random: new Random(1) }),
-  () => new PowerOfChoices({ random: new Random(1) }),
+  () => new AdaptiveRoundRobin({ random: new Random(1) }),
 ];
 
 it('ejected and unhealthy endpoints are picked only in a panic or as a last resort, and a pick succeeds while any endpoint is available', () => {

@@ -63,7 +63,7 @@ export interface EndpointHealthStatus {
  * @example
  * ```ts
  * const health = new EndpointHealth({ slowStart: { windowMs: 10_000 } });
- * const balancer = new Balancer({ endpoints, strategy: new PeakEwma(), health });
+ * const balancer = new Balancer({ endpoints, health });
  * // balancer.done(pick, { result: 'failure', nowMs }) five times in a row ejects that endpoint
  * ```
  */
@@ -215,9 +215,10 @@ export class EndpointHealth implements Health {
     const record = this.#records.get(slot);
     if (record === undefined) return;
     if (!wasAnswered && record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
-    if (result === 'success') record.forgetBrokenAnswers();
+    const isComplete = result === 'success' || result === 'error';
+    if (isComplete) record.forgetBrokenAnswers();
     if (result === 'failure' && wasAnswered) record.countBrokenAnswer();
-    if (result === 'success' && !wasAnswered) this.#succeeded(record);
+    if (isComplete && !wasAnswered) this.#succeeded(record);
     else if (result === 'failure') this.#failed(record);
     if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
   }

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
 import type { Endpoint } from '../endpoint.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
-import { WeightedLeastRequest } from './least-request.js';
+import { AdaptiveRoundRobin } from './adaptive-round-robin.js';
 import { Maglev } from './maglev.js';
 import { RingHash } from './ring-hash.js';
 import type { Strategy } from './strategy.js';
@@ -64,13 +64,14 @@ function balancerWithPast(strategy: Strategy, past: readonly Step[], last: reado
   return balancer;
 }
 
-const inTurn: readonly (readonly [string, (random: Random) => Strategy])[] = [
-  ['SmoothWeightedRoundRobin', (random) => new SmoothWeightedRoundRobin({ random })],
-  ['WeightedLeastRequest', (random) => new WeightedLeastRequest({ random })],
+const inTurn: readonly (readonly [string, number, (random: Random) => Strategy])[] = [
+  ['SmoothWeightedRoundRobin', 2, (random) => new SmoothWeightedRoundRobin({ random })],
+  // Each of the six endpoints can be up to one turn from its share.
+  ['AdaptiveRoundRobin', 6, (random) => new AdaptiveRoundRobin({ random })],
 ];
 
-describe.each(inTurn)('%s', (_, create) => {
-  it('gives each endpoint its new share at once, to within two picks', () => {
+describe.each(inTurn)('%s', (_, awayMost, create) => {
+  it(`gives each endpoint its new share at once, to within ${awayMost} picks`, () => {
     fc.assert(
       fc.property(scenario, ({ seed, past, last }) => {
         const balancer = balancerWithPast(create(new Random(seed)), past, last);
@@ -82,7 +83,7 @@ describe.each(inTurn)('%s', (_, create) => {
           for (const each of endpoints) {
             if (each.id === picked) each.count += 1;
             const away = Math.abs(each.count - turn * each.share);
-            beyond = Math.max(beyond, away - 2);
+            beyond = Math.max(beyond, away - awayMost);
           }
         }
         expect(beyond).toBeLessThan(1e-6);

@@ -6,9 +6,10 @@ import { Balancer } from '../balancer.js';
 import type { Endpoint, Slot } from '../endpoint.js';
 import type { Pick } from '../pick.js';
 import { EndpointView } from '../slot-table.js';
+import { AdaptiveRoundRobin } from './adaptive-round-robin.js';
 import { LeastRequest } from './least-request.js';
+import { PeakEwma } from './peak-ewma.js';
 import type { Strategy } from './strategy.js';
-import { PeakEwma, PowerOfChoices } from './two-choices.js';
 
 const weights = fc.array(fc.constantFrom(0.5, 1, 1, 3), { minLength: 1, maxLength: 8 });
 
@@ -63,20 +64,6 @@ describe('never picks a busier endpoint', () => {
       { numRuns: 50 },
     );
   });
-
-  it.each([1, 2, 3, 8])('power of choices: of %s distinct random endpoints', (choices) => {
-    fc.assert(
-      fc.property(weights, fc.nat(), (given, seed) => {
-        const strategy = new PowerOfChoices({ random: new Random(seed), choices });
-        run(strategy, given, seed, (id, considered, loadOf) => {
-          expect(new Set(considered).size).toBe(Math.min(choices, given.length));
-          expect(considered).toHaveLength(Math.min(choices, given.length));
-          expect(loadOf(id)).toBe(Math.min(...considered.map(loadOf)));
-        });
-      }),
-      { numRuns: 30 },
-    );
-  });
 });
 
 it('least request: with k equal endpoints and m picks, each gets ⌊m/k⌋ or ⌈m/k⌉', () => {
@@ -109,10 +96,10 @@ it('least request: with k equal endpoints and m picks, each gets ⌊m/k⌋ or �
   );
 });
 
-it('power of choices: two idle endpoints get half of the picks each', () => {
+it('peak EWMA: two idle endpoints get half of the picks each', () => {
   const balancer = new Balancer({
     endpoints: named([1, 1]),
-    strategy: new PowerOfChoices({ random: new Random(4) }),
+    strategy: new PeakEwma({ random: new Random(4) }),
   });
   let first = 0;
   for (let request = 0; request < 10_000; request++) {
@@ -198,7 +185,7 @@ describe('peak EWMA', () => {
 
 const strategies: readonly (readonly [string, (random: Random) => Strategy])[] = [
   ['least request', (random) => new LeastRequest({ random, failureMs: 2000 })],
-  ['power of choices', (random) => new PowerOfChoices({ random, failureMs: 2000 })],
+  ['adaptive round robin', (random) => new AdaptiveRoundRobin({ random })],
   ['peak EWMA', (random) => new PeakEwma({ random, failureMs: 2000 })],
 ];
 
@@ -223,8 +210,7 @@ it.each(strategies)('%s: an endpoint that fails immediately gets at most an equa
 });
 
 it.each([
-  [() => new PowerOfChoices({ random: new Random(1), choices: 0 }), 'choices is 0: it must be an integer'],
-  [() => new PowerOfChoices({ random: new Random(1), bias: -1 }), 'bias is -1: it must be a number from 0'],
+  [() => new PeakEwma({ random: new Random(1), choices: 0 }), 'choices is 0: it must be an integer'],
   [() => new PeakEwma({ random: new Random(1), decayMs: 0 }), 'decayMs is 0: it must be'],
   [() => new LeastRequest({ random: new Random(1), failureMs: Number.NaN }), 'failureMs is NaN: it must be'],
 ])('options out of range are rejected: %#', (create, message) => {

@@ -6,13 +6,14 @@ import { Balancer } from '../balancer.js';
 import type { Endpoint } from '../endpoint.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Outcome, Pick } from '../pick.js';
-import { LeastRequest, WeightedLeastRequest } from './least-request.js';
+import { AdaptiveRoundRobin } from './adaptive-round-robin.js';
+import { LeastRequest } from './least-request.js';
 import { Maglev } from './maglev.js';
+import { PeakEwma } from './peak-ewma.js';
 import { PriorityTiers } from './priority-tiers.js';
 import { RingHash } from './ring-hash.js';
 import { RoundRobin } from './round-robin.js';
 import type { Strategy } from './strategy.js';
-import { PeakEwma, PowerOfChoices } from './two-choices.js';
 import { SmoothWeightedRoundRobin } from './weighted-round-robin.js';
 
 const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -52,7 +53,7 @@ const steps: fc.Arbitrary<readonly Step[]> = fc.array(
         type: fc.constant('done' as const),
         which: fc.nat(),
         times: fc.integer({ min: 1, max: 2 }),
-        result: fc.constantFrom('success', 'success', 'failure', 'cancelled'),
+        result: fc.constantFrom('success', 'success', 'error', 'failure', 'cancelled'),
       }),
     },
     {
@@ -72,8 +73,7 @@ const strategies: readonly (readonly [name: string, create: (random: Random) => 
   ['RoundRobin', (random) => new RoundRobin({ random })],
   ['SmoothWeightedRoundRobin', (random) => new SmoothWeightedRoundRobin({ random })],
   ['LeastRequest', (random) => new LeastRequest({ random })],
-  ['WeightedLeastRequest', (random) => new WeightedLeastRequest({ random })],
-  ['PowerOfChoices', (random) => new PowerOfChoices({ random })],
+  ['AdaptiveRoundRobin', (random) => new AdaptiveRoundRobin({ random })],
   ['PeakEwma', (random) => new PeakEwma({ random })],
   ['RingHash', (random) => new RingHash({ random, pointsPerWeight: 4 })],
   ['RingHash, bounded', (random) => new RingHash({ random, pointsPerWeight: 4, loadFactor: 1.25 })],

@@ -1,6 +1,6 @@
 /**
  * Least request: picks the endpoint with the fewest requests in flight relative to its weight. A slow endpoint keeps
- * its requests longer, so it gets fewer. The weighted form lets requests in flight reduce the weights of a round robin.
+ * its requests longer, so it gets fewer.
  */
 
 import { parseKnown, parseNumber } from '@synod/core/toolkit';
@@ -9,7 +9,6 @@ import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
 import { type RoundRobinOptions, Turn } from './round-robin.js';
 import type { Strategy } from './strategy.js';
-import { SmoothTurns } from './weighted-round-robin.js';
 
 /** Settings of strategies that count requests in flight. */
 export interface FailurePenaltyOptions {
@@ -25,7 +24,7 @@ export interface FailurePenaltyOptions {
  * requests in flight, f the decaying count of recent failures (see {@link FailurePenaltyOptions}), and w the weight.
  *
  * @remarks
- * A pick compares all endpoints; for thousands of them, use `PowerOfChoices`. Equally loaded endpoints take turns,
+ * A pick compares all endpoints; for thousands of them, use the default strategy. Equally loaded endpoints take turns,
  * starting at a random one: k endpoints that stay tied get ⌊m/k⌋ or ⌈m/k⌉ of m picks each.
  *
  * @example
@@ -81,79 +80,8 @@ export class LeastRequest implements Strategy {
 
   /** {@inheritDoc Strategy.ended} */
   ended(slot: Slot, result: Outcome['result'], _latencyMs: number, nowMs: number): void {
-    if (result === 'failure') this.#penalty.add(slot, nowMs);
+    if (result === 'failure' || result === 'error') this.#penalty.add(slot, nowMs);
   }
-}
-
-/** Settings of {@link WeightedLeastRequest}. */
-export interface WeightedLeastRequestOptions extends RoundRobinOptions, FailurePenaltyOptions {
-  /**
-   * How strongly requests in flight reduce a weight, 0 to 100. With 0, the strategy is plain smooth weighted round
-   * robin. Greater values make it behave more like `LeastRequest`. Default 1.
-   */
-  readonly bias?: number;
-}
-
-/**
- * Smooth weighted round robin with the weights w / (a + f + 1)^bias, where a is the number of requests in flight and f
- * the decaying count of recent failures. This is what Envoy does for endpoints of unequal weight (API
- * `LeastRequestLbConfig.active_request_bias`), except that all weights are recomputed for each pick.
- *
- * @remarks Idle endpoints share requests by weight, whereas `LeastRequest` and `PowerOfChoices` would send all requests
- *   to the endpoint with the greatest weight. Busy endpoints get fewer requests. A pick visits all endpoints.
- */
-export class WeightedLeastRequest implements Strategy {
-  readonly name = 'weighted least request';
-  readonly #bias: number;
-  readonly #penalty: FailurePenalty;
-  readonly #turns: SmoothTurns;
-  readonly #weightOf = (slot: Slot): number => this.#weight(slot);
-  #view: EndpointView | undefined;
-  #nowMs = 0;
-
-  /** @throws InvalidArgumentError when an option is out of range. */
-  constructor(options: WeightedLeastRequestOptions = {}) {
-    parseKnown(options, 'options', ['random', 'bias', 'failureMs']);
-    this.#turns = new SmoothTurns(options.random);
-    this.#bias = parseNumber(options.bias ?? 1, 'bias', 0, 100);
-    this.#penalty = new FailurePenalty(options);
-  }
-
-  /** {@inheritDoc Strategy.update} */
-  update(view: EndpointView): void {
-    this.#view = view;
-    this.#turns.update(view);
-    this.#penalty.update(view);
-  }
-
-  /** {@inheritDoc Strategy.choose} */
-  choose(_context: PickContext, nowMs: number): Slot {
-    this.#nowMs = nowMs;
-    return this.#view === undefined ? noSlot : this.#turns.next(this.#view, this.#weightOf);
-  }
-
-  /** {@inheritDoc Strategy.ended} */
-  ended(slot: Slot, result: Outcome['result'], _latencyMs: number, nowMs: number): void {
-    if (result === 'failure') this.#penalty.add(slot, nowMs);
-  }
-
-  #weight(slot: Slot): number {
-    const view = this.#view;
-    if (view === undefined) return 0;
-    return (
-      view.weight(slot) / busyness(view.inFlight(slot) + this.#penalty.of(slot, this.#nowMs), this.#bias)
-    );
-  }
-}
-
-/**
- * Returns (active + 1)^bias, by which an endpoint's weight is divided to account for its requests in flight.
- *
- * @param active - Requests in flight.
- * @param bias - The exponent.
- */
-export function busyness(active: number, bias: number): number {
-  return bias === 1 ? active + 1 : (active + 1) ** bias;
 }
 
 /**
@@ -164,7 +92,7 @@ export function busyness(active: number, bias: number): number {
  * the same effect as if each failed request took `failureMs`: an endpoint whose requests all fail gets as much traffic
  * as an endpoint whose latency is `failureMs`.
  */
-export class FailurePenalty {
+class FailurePenalty {
   readonly #failureMs: number;
   #penalties: Float64Array = new Float64Array(0);
   #stampsMs: Float64Array = new Float64Array(0);

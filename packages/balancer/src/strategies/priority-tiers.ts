@@ -35,7 +35,7 @@ interface Tier {
  *
  * @example
  * ```ts
- * const strategy = new PriorityTiers({ strategy: () => new PowerOfChoices() });
+ * const strategy = new PriorityTiers({ strategy: () => new LeastRequest() });
  * const endpoints = [{ id: 'near' }, { id: 'far', priority: 1 }];
  * const balancer = new Balancer({ endpoints, strategy });
  * ```
@@ -91,6 +91,7 @@ export class PriorityTiers implements Strategy {
 
   /** {@inheritDoc Strategy.choose} */
   choose(context: PickContext, nowMs: number): Slot {
+    if (this.#tiers.length === 1) return this.#tiers[0]?.strategy.choose(context, nowMs) ?? noSlot;
     const drawn = this.#tiers[drawTier(this.loads(), this.#random.float())];
     let found = drawn?.strategy.choose(context, nowMs) ?? noSlot;
     // The request may exclude all endpoints of the drawn tier. Then the other tiers are tried in order.

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
-import { LeastRequest, WeightedLeastRequest } from './least-request.js';
+import { AdaptiveRoundRobin } from './adaptive-round-robin.js';
+import { LeastRequest } from './least-request.js';
 import { RoundRobin } from './round-robin.js';
 import type { Strategy } from './strategy.js';
 import { SmoothWeightedRoundRobin } from './weighted-round-robin.js';
@@ -94,6 +95,7 @@ describe('smooth weighted round robin', () => {
 });
 
 const unweighted: readonly (readonly [string, (random: Random) => Strategy])[] = [
+  ['AdaptiveRoundRobin', (random) => new AdaptiveRoundRobin({ random })],
   ['RoundRobin', (random) => new RoundRobin({ random })],
   ['LeastRequest', (random) => new LeastRequest({ random })],
 ];
@@ -147,38 +149,5 @@ it('round robin: no endpoint is picked twice between two picks of one that stays
       for (const turn of picked.join('').split('a')) expect(new Set(turn).size).toBe(turn.length);
     }),
     { numRuns: 300 },
-  );
-});
-
-describe('weighted least request', () => {
-  it('equals smooth weighted round robin with bias 0, or without requests in flight', () => {
-    fc.assert(
-      fc.property(weights, fc.constantFrom(0, 1, 2), (given, bias) => {
-        const reference = sequence(new SmoothWeightedRoundRobin({ random: fromStart }), given, 60);
-        expect(sequence(new WeightedLeastRequest({ bias, random: fromStart }), given, 60)).toEqual(reference);
-      }),
-      { numRuns: 60 },
-    );
-  });
-
-  it.each([
-    // Envoy's arithmetic, w / (active + 1)^bias: 2/(1+1) against 1, 4/(1+1)^2 against 1, 2/(0+1) against 1.
-    [[2, 1], 1, 1, 0.5],
-    [[4, 1], 2, 1, 0.5],
-    [[2, 1], 1, 0, 2 / 3],
-    [[1, 1], 1, 3, 0.2],
-  ])(
-    'weights %j, bias %s, %s requests in flight at the first endpoint: its share is %s',
-    (given, bias, active, share) => {
-      const strategy = new WeightedLeastRequest({ bias, random: fromStart });
-      const balancer = new Balancer({ endpoints: named(given), strategy });
-      for (let held = 0; held < active; ) {
-        const pick = balancer.pick({ nowMs: 0 });
-        if (pick.type === 'picked' && pick.endpoint.id === 'n0') held += 1;
-        else if (pick.type === 'picked') balancer.done(pick, { result: 'success', nowMs: 0 });
-      }
-      const picks = Array.from({ length: 600 }, () => pickAndEnd(balancer));
-      expect(picks.filter((id) => id === 'n0').length / 600).toBeCloseTo(share, 2);
-    },
   );
 });

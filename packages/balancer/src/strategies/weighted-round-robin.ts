@@ -38,7 +38,6 @@ const skippedMost = 128;
 export class SmoothWeightedRoundRobin implements Strategy {
   readonly name = 'smooth weighted round robin';
   readonly #turns: SmoothTurns;
-  readonly #weightOf = (slot: Slot): number => this.#view?.weight(slot) ?? 0;
   #view: EndpointView | undefined;
 
   /** @throws InvalidArgumentError when an option is not valid. */
@@ -55,7 +54,7 @@ export class SmoothWeightedRoundRobin implements Strategy {
   /** {@inheritDoc Strategy.choose} */
   choose(): Slot {
     const view = this.#view;
-    return view === undefined ? noSlot : this.#turns.next(view, this.#weightOf);
+    return view === undefined ? noSlot : this.#turns.next(view);
   }
 }
 
@@ -67,7 +66,7 @@ export class SmoothWeightedRoundRobin implements Strategy {
  * Credit is relative to the sum of weights: a credit of 1000 is worth half a pick when the weights sum to 2000, and a
  * hundred picks when they sum to 10. So when the sum changes, all credits are scaled by the same factor.
  */
-export class SmoothTurns {
+class SmoothTurns {
   readonly #random: Random;
   #credits: Float64Array = new Float64Array(0);
   /** Weight of each endpoint in the current turn. */
@@ -96,19 +95,15 @@ export class SmoothTurns {
     for (const slot of stayed) this.#credits[slot] = (this.#credits[slot] ?? 0) - sum / stayed.length;
   }
 
-  /**
-   * Picks the next endpoint.
-   *
-   * @param weightOf - Returns the weight of an endpoint in this turn; 0 leaves it out.
-   */
-  next(view: EndpointView, weightOf: (slot: Slot) => number): Slot {
+  /** Picks the next endpoint. */
+  next(view: EndpointView): Slot {
     const { slots } = view;
     const credits = this.#credits;
     const weights = this.#weights;
     let total = 0;
     for (let place = 0; place < slots.length; place++) {
       const slot = slots[place] ?? noSlot;
-      const weight = weightOf(slot);
+      const weight = view.weight(slot);
       weights[slot] = weight;
       total += weight;
     }
@@ -132,8 +127,7 @@ export class SmoothTurns {
   }
 
   #skipTurns(view: EndpointView): void {
-    const weightOf = (slot: Slot): number => view.weight(slot);
-    for (let left = this.#random.integer(0, skippedMost); left > 0; left--) this.next(view, weightOf);
+    for (let left = this.#random.integer(0, skippedMost); left > 0; left--) this.next(view);
   }
 
   #scale(slots: readonly Slot[], total: number): void {

@@ -9,7 +9,6 @@ import {
   type Outcome,
   PeakEwma,
   type Pick,
-  PowerOfChoices,
   RingHash,
   RoundRobin,
   SmoothWeightedRoundRobin,
@@ -29,7 +28,7 @@ interface Dispatcher {
 export const balancer: Comparison = {
   peers: ['undici@7.30.2', 'load-balancers@1.3.52'],
   imports: [
-    ['@synod/balancer', 'Balancer, PowerOfChoices'],
+    ['@synod/balancer', 'Balancer'],
     ['@synod/balancer/fetch', 'balancedFetch'],
     ['@synod/balancer/undici', 'balance'],
     ['undici', 'BalancedPool'],
@@ -44,11 +43,12 @@ export const balancer: Comparison = {
         async () => (await dispatcher.request({ origin: 'http://service', method: 'GET', path: '/' })).body,
       );
     const get = balancedFetch(urls);
+    const pooled: object = { dispatcher: new BalancedPool(urls) };
     const pickOneOf = (size: number) => {
       const theirs: { pick(): number } = new (loadPeer('load-balancers').P2cBalancer)(size);
       return {
         'load-balancers': repeating(() => theirs.pick()),
-        'two choices': picks(new PowerOfChoices(), size),
+        default: picks(undefined, size),
         'round robin': picks(new RoundRobin(), size),
         'weighted round robin': picks(new SmoothWeightedRoundRobin(), size),
         'least request': picks(new LeastRequest(), size),
@@ -59,22 +59,30 @@ export const balancer: Comparison = {
     };
     return {
       "undici's request": {
-        '@synod/balancer/undici': request(new Agent().compose(balance(urls))),
         BalancedPool: request(new BalancedPool(urls)),
+        '@synod/balancer/undici': request(new Agent().compose(balance(urls))),
+        'an interceptor that only sets the origin': request(new Agent().compose(rotating(urls))),
       },
       fetch: {
+        BalancedPool: inTurn(() => fetch('http://service/', pooled)),
         '@synod/balancer/fetch': inTurn(() => get('/')),
         'no balancer': inTurn(() => fetch(`${urls[0]}/`)),
       },
       'pick one of 3': pickOneOf(3),
-      'pick one of 100': pickOneOf(100),
-      'pick one of 10,000': pickOneOf(10_000),
+      'pick one of 1,000': pickOneOf(1000),
     };
   },
 };
 
+/** The cheapest possible interceptor, which shows what undici's `compose` costs. */
+function rotating(urls: readonly string[]) {
+  let sent = 0;
+  return (dispatch: (options: object, handler: object) => boolean) => (options: object, handler: object) =>
+    dispatch({ ...options, origin: urls[sent++ % urls.length] }, handler);
+}
+
 /** Picks an endpoint and reports the request as done, with one request in flight. */
-function picks(strategy: Strategy, size: number): Repeat {
+function picks(strategy: Strategy | undefined, size: number): Repeat {
   const endpoints: readonly Endpoint[] = Array.from({ length: size }, (_, number) => ({
     id: `n${number}`,
     weight: 1 + (number % 3),

@@ -1,0 +1,144 @@
+/**
+ * The addresses behind the host name of a server.
+ *
+ * A dispatcher does not reveal whether it is a proxy or a mock, or has its own lookup. Each of these needs the name. So
+ * a dispatcher gets the name until it has been seen to connect to one of the name's addresses. Browsers and mocks never
+ * report a connection, and so cause no lookup.
+ */
+import { deferred } from '@synod/core/toolkit';
+
+/** Age from which the next request renews the addresses. The system's resolver does not report a TTL. */
+export const refreshMs = 5000;
+/** Minimum time between lookups that failed connections cause. */
+const recheckMs = 1000;
+/** Time for which a lookup can delay requests. */
+const waitMsMost = 500;
+
+/** Undici's message on the diagnostics channel `undici:client:sendHeaders`. */
+interface SentHeaders {
+  readonly request?: { readonly origin?: unknown };
+  readonly socket?: { readonly remoteAddress?: string; readonly remotePort?: number };
+}
+
+/** Follows the DNS records of one origin. Requests cause all lookups, so an idle client has no timer. */
+export class HostName {
+  /** Value of the header `Host`. */
+  readonly host: string;
+  /** The origin with each address instead of the name. Empty while the name has only ever had one address. */
+  origins: readonly string[] = [];
+  /** While a lookup is running: resolves when it has ended or is late. */
+  waiting: Promise<void> | undefined;
+  readonly #url: URL;
+  readonly #onChange: () => void;
+  /** The dispatchers that connect to the addresses of the name. */
+  readonly #direct = new WeakSet<object>();
+  /** The address to which the first of them has connected. */
+  #peer: string | undefined;
+  #addresses: readonly string[] = [];
+  #lookup: Promise<void> | undefined;
+  #lookedUpAtMs = Number.NEGATIVE_INFINITY;
+  #recheckedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** @param onChange - Called when {@link origins} has changed. */
+  constructor(origin: string, onChange: () => void) {
+    this.#url = new URL(origin);
+    this.host = this.#url.host;
+    this.#onChange = onChange;
+  }
+
+  /** Returns whether a dispatcher may be given an address instead of the name. */
+  isDirect(dispatcher: object): boolean {
+    return this.#direct.has(dispatcher);
+  }
+
+  /** Finds out where a dispatcher has connected. Call it just before undici writes a request to the name. */
+  async probe(dispatcher: object, nowMs: number): Promise<void> {
+    const peer = await this.#nextPeer();
+    if (peer === undefined) return;
+    if (Math.abs(nowMs - this.#lookedUpAtMs) >= refreshMs) this.#lookUp(nowMs);
+    await this.#lookup;
+    if (!this.#addresses.includes(peer)) return;
+    this.#direct.add(dispatcher);
+    this.#peer ??= peer;
+    this.#publish();
+  }
+
+  /** Starts a lookup, if any dispatcher uses the addresses. */
+  refresh(nowMs: number): void {
+    if (this.#peer !== undefined) this.#lookUp(nowMs);
+  }
+
+  /** Starts a lookup because an address has failed, and may have been replaced. */
+  recheck(nowMs: number): void {
+    if (Math.abs(nowMs - this.#recheckedAtMs) < recheckMs) return;
+    this.#recheckedAtMs = nowMs;
+    this.refresh(nowMs);
+  }
+
+  /** Returns the address to which undici writes a request for this origin, before the next microtask. */
+  async #nextPeer(): Promise<string | undefined> {
+    const { origin, port, protocol } = this.#url;
+    const ownPort = Number(port || (protocol === 'https:' ? 443 : 80));
+    const channel = globalThis.process
+      ?.getBuiltinModule?.('node:diagnostics_channel')
+      ?.channel('undici:client:sendHeaders');
+    const sent: SentHeaders[] = [];
+    const listener = (message: unknown) => sent.push(Object(message));
+    channel?.subscribe(listener);
+    await Promise.resolve();
+    channel?.unsubscribe(listener);
+    const { request, socket } = sent[0] ?? {};
+    return String(request?.origin) === origin && socket?.remotePort === ownPort
+      ? socket.remoteAddress
+      : undefined;
+  }
+
+  #lookUp(nowMs: number): void {
+    if (this.#lookup !== undefined) return;
+    this.#lookedUpAtMs = nowMs;
+    const { promise, end } = limitedWait();
+    this.waiting = promise;
+    this.#lookup = this.#readAddresses()
+      // After an error the last addresses stay in use.
+      .catch(() => {})
+      .finally(() => {
+        this.#lookup = undefined;
+        this.waiting = undefined;
+        end();
+      });
+  }
+
+  async #readAddresses(): Promise<void> {
+    const dns = globalThis.process.getBuiltinModule('node:dns');
+    const records = await dns.promises.lookup(this.#url.hostname, { all: true });
+    if (records.length === 0) return;
+    this.#addresses = [...new Set(records.map(({ address }) => address))].sort();
+    this.#publish();
+  }
+
+  #publish(): void {
+    const peer = this.#peer;
+    if (peer === undefined) return;
+    // Only the family that is known to work. Otherwise a server with both would also count twice.
+    const ofFamily = this.#addresses.filter((address) => address.includes(':') === peer.includes(':'));
+    const addresses = ofFamily.length > 0 ? ofFamily : this.#addresses;
+    if (this.origins.length === 0 && addresses.join() === peer) return;
+    const { protocol, port } = this.#url;
+    const hosts = addresses.map((address) => (address.includes(':') ? `[${address}]` : address));
+    const origins = hosts.map((host) => `${protocol}//${host}${port && `:${port}`}`);
+    if (origins.join() === this.origins.join()) return;
+    this.origins = origins;
+    this.#onChange();
+  }
+}
+
+/** Returns a promise that resolves when `end` is called, or when requests have waited long enough for addresses. */
+export function limitedWait(): { readonly promise: Promise<void>; readonly end: () => void } {
+  const { promise, resolve } = deferred();
+  const timer = setTimeout(resolve, waitMsMost);
+  const end = () => {
+    clearTimeout(timer);
+    resolve();
+  };
+  return { promise, end };
+}

@@ -1,0 +1,179 @@
+/**
+ * The default strategy: weighted round robin that adapts to errors, latency and load. The comparison with one random
+ * endpoint is the power of two choices (Mitzenmacher, 2001).
+ */
+import type { Random } from '@synod/core';
+import { parseKnown } from '@synod/core/toolkit';
+import { randomOrDefault } from '../default-random.js';
+import { noSlot, type Slot } from '../endpoint.js';
+import type { Outcome } from '../pick.js';
+import type { EndpointView } from '../slot-table.js';
+import type { RoundRobinOptions } from './round-robin.js';
+import { ErrorScore, LatencyScore, Totals } from './scores.js';
+import type { Strategy } from './strategy.js';
+import { type TurnEntry, TurnQueue } from './turn-queue.js';
+
+/** State of one endpoint. */
+interface Entry extends TurnEntry {
+  readonly slot: Slot;
+  readonly errors: ErrorScore;
+  readonly latency: LatencyScore;
+  /** Weight in the view, times the factor for latency. */
+  weightBeforeErrors: number;
+  /** Turns passed on minus turns taken over, within ± {@link owedMost}. */
+  owed: number;
+  /** Requests in a row that did not succeed, up to {@link missesMost}. */
+  misses: number;
+}
+
+const owedMost = 16;
+const missesMost = 3;
+
+/**
+ * Gives endpoints turns in proportion to their weights, at any load, with three corrections:
+ *
+ * - An endpoint with clearly more errors than the others loses weight, down to 1/64.
+ * - An endpoint that is more than twice as slow as the others loses weight, down to 1/32.
+ * - A busy endpoint passes its turn to a less busy one, and gets it back when it has caught up.
+ *
+ * @remarks
+ * This is the default strategy, within `PriorityTiers`. A pick takes O(log n), or O(n) if it excludes endpoints.
+ *
+ * @example
+ * ```ts
+ * const strategy = new AdaptiveRoundRobin({ random: new Random(7) }); // the same calls give the same picks
+ * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2', weight: 2 }], strategy });
+ * ```
+ */
+export class AdaptiveRoundRobin implements Strategy {
+  readonly name = 'adaptive round robin';
+  readonly #random: Random;
+  /** The endpoints that can be picked. */
+  readonly #queue = new TurnQueue<Entry>();
+  readonly #errors = new Totals();
+  readonly #latencies = new Totals();
+  #bySlot: (Entry | undefined)[] = [];
+  /** Sum of {@link Entry.weightBeforeErrors}. */
+  #totalWeight = 0;
+  #view: EndpointView | undefined;
+  #version = -1;
+
+  /** @throws InvalidArgumentError when an option is not valid. */
+  constructor(options: RoundRobinOptions = {}) {
+    this.#random = randomOrDefault(parseKnown(options, 'options', ['random']).random);
+  }
+
+  /** {@inheritDoc Strategy.update} */
+  update(view: EndpointView): void {
+    const before = this.#bySlot;
+    this.#view = view;
+    this.#bySlot = Array.from({ length: view.capacity });
+    for (const slot of view.slots) this.#bySlot[slot] = before[slot];
+    for (const slot of view.added) this.#bySlot[slot] = this.#createEntry(slot);
+    const removed = this.#queue.entries.filter((entry) => entry !== this.#bySlot[entry.slot]);
+    for (const entry of removed) this.#queue.remove(entry);
+    this.#weighAll(view);
+  }
+
+  /** {@inheritDoc Strategy.choose} */
+  choose(): Slot {
+    const view = this.#view;
+    if (view === undefined) return noSlot;
+    if (view.excluded.length > 0) return this.#chooseForRetry(view);
+    if (view.version !== this.#version) this.#weighAll(view);
+    const due = this.#queue.next();
+    if (due === undefined) return noSlot;
+    // With regular turns, an endpoint could keep getting the one bad request of a repeating sequence.
+    if (due.weight < view.weight(due.slot)) this.#queue.schedule(due, 0.5 + this.#random.float());
+    if (view.inFlight(due.slot) === 0) return due.slot;
+    const other = this.#drawOther(due);
+    if (other === undefined || !takesTurn(view, other, due)) return due.slot;
+    due.owed = Math.min(owedMost, due.owed + 1);
+    other.owed = Math.max(-owedMost, other.owed - 1);
+    return other.slot;
+  }
+
+  /** {@inheritDoc Strategy.ended} */
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number): void {
+    const entry = this.#bySlot[slot];
+    if (entry === undefined || this.#view === undefined) return;
+    entry.misses = result === 'success' ? 0 : Math.min(missesMost, entry.misses + 1);
+    if (result === 'cancelled') return;
+    if (result === 'success') {
+      entry.errors.succeeded();
+      entry.latency.succeeded(latencyMs);
+    } else {
+      const others = this.#totalWeight - entry.weightBeforeErrors;
+      entry.errors.failed(others > 0 ? Math.max(1, entry.weightBeforeErrors / others) : 1);
+    }
+    this.#weigh(this.#view, entry);
+  }
+
+  #createEntry(slot: Slot): Entry {
+    const errors = new ErrorScore(this.#errors);
+    const latency = new LatencyScore(this.#latencies);
+    return {
+      slot,
+      errors,
+      latency,
+      weightBeforeErrors: 0,
+      owed: 0,
+      misses: 0,
+      weight: 1,
+      dueAt: 0,
+      place: -1,
+    };
+  }
+
+  /** Draws an endpoint by weight, so that retries use up no turns. */
+  #chooseForRetry(view: EndpointView): Slot {
+    let chosen = noSlot;
+    let total = 0;
+    for (const entry of this.#bySlot) {
+      if (entry === undefined) continue;
+      const weight = view.weight(entry.slot) * entry.latency.factor * entry.errors.factor;
+      total += weight;
+      if (this.#random.float() * total < weight) chosen = entry.slot;
+    }
+    return chosen;
+  }
+
+  #drawOther({ place }: Entry): Entry | undefined {
+    const { entries } = this.#queue;
+    const drawn = Math.floor(this.#random.float() * (entries.length - 1));
+    return entries[drawn < place ? drawn : drawn + 1];
+  }
+
+  #weighAll(view: EndpointView): void {
+    this.#version = view.version;
+    for (const entry of this.#bySlot) if (entry !== undefined) this.#weigh(view, entry);
+    this.#totalWeight = this.#queue.entries.reduce((sum, entry) => sum + entry.weightBeforeErrors, 0);
+  }
+
+  #weigh(view: EndpointView, entry: Entry): void {
+    const weight = view.weight(entry.slot) * entry.latency.factor;
+    this.#totalWeight += weight - entry.weightBeforeErrors;
+    entry.weightBeforeErrors = weight;
+    if (weight === 0) {
+      if (entry.place >= 0) this.#queue.remove(entry);
+    } else if (entry.place >= 0) {
+      this.#queue.setWeight(entry, weight * entry.errors.factor);
+    } else {
+      // An endpoint that returns from an ejection gets its trial in the next round.
+      entry.errors.reset();
+      // The random start keeps clients from all picking the same endpoints at the same time.
+      this.#queue.add(entry, weight, this.#random.float());
+    }
+  }
+}
+
+/** Returns whether another endpoint takes the turn of the one that is due. */
+function takesTurn(view: EndpointView, other: Entry, due: Entry): boolean {
+  // An endpoint that rejects requests at once is never busy, and must not attract more of them.
+  if (other.misses > due.misses) return false;
+  const load = view.inFlight(due.slot) / due.weight;
+  const inFlight = view.inFlight(other.slot);
+  // Without the repayment, a light endpoint would lose turns whenever it has a single request in flight.
+  if (other.owed > 0 && other.owed > due.owed) return inFlight / other.weight < load;
+  return (inFlight + 1) / other.weight <= load;
+}

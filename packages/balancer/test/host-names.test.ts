@@ -1,0 +1,225 @@
+/** Tests a host name as the set of servers, with Node's `fetch` and with each maintained version of undici. */
+import dns from 'node:dns';
+import { once } from 'node:events';
+import * as http from 'node:http';
+import * as http2 from 'node:http2';
+import { connect, type Server, type Socket } from 'node:net';
+import { reservePorts } from '@synod/testing/processes';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import type { Dispatcher } from 'undici';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { balancedFetch } from '../src/fetch/index.js';
+import { balance } from '../src/fetch/undici.js';
+import { undicis } from './undicis.js';
+
+const [a, b, c, d] = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
+/** Other systems have only one loopback address. */
+const onLinux = describe.runIf(process.platform === 'linux');
+const stops = new Map<string, () => void>();
+let records: readonly string[];
+let lookUp: () => Promise<unknown>;
+let port: number;
+let url: string;
+let nowMs: number;
+let hosts: Set<unknown>;
+const clock = { nowMs: () => nowMs };
+
+const answerOf = (addresses: readonly string[]) =>
+  addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }));
+const lookupOf = (addresses: () => readonly string[]) =>
+  ((_name: string, { all }: dns.LookupOptions, done: (...values: unknown[]) => void) =>
+    setImmediate(done, null, all ? answerOf(addresses()) : addresses()[0], 4)) as never;
+
+beforeEach(async () => {
+  records = [a, b, c];
+  nowMs = 0;
+  hosts = new Set();
+  port = await reservePorts(2);
+  url = `http://api.test:${port}`;
+  lookUp = () => new Promise((resolve) => setImmediate(resolve, answerOf(records)));
+  const { lookup } = dns;
+  const fake = lookupOf(() => records);
+  vi.spyOn(dns, 'lookup').mockImplementation((...values) =>
+    (values[0] === 'api.test' ? fake : lookup)(...values),
+  );
+  vi.spyOn(dns.promises, 'lookup').mockImplementation(() => lookUp() as never);
+  // On a busy machine, the time limit for a lookup could pass.
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  for (const address of [a, b, c, d]) {
+    const server = http.createServer((request, response) => {
+      hosts.add(request.headers.host);
+      response
+        .writeHead(request.url === '/moved' ? 302 : 200, { location: '/', connection: 'close' })
+        .end(address);
+    });
+    await listen(server, address, port);
+  }
+});
+
+afterEach(() => {
+  for (const stop of stops.values()) stop();
+  stops.clear();
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+async function listen(server: Server, address: string, at: number): Promise<void> {
+  const sockets: Socket[] = [];
+  server.on('connection', (socket) => sockets.push(socket));
+  await once(server.listen(at, address), 'listening');
+  stops.set(`${address}:${at}`, () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+}
+
+/** Sends a batch of requests, and returns the distinct answers. */
+async function answersOf(send: (path: string) => Promise<{ text(): Promise<string> }>): Promise<string[]> {
+  const answers = await Promise.all(Array.from({ length: 12 }, async () => (await send('/')).text()));
+  return [...new Set(answers)].sort();
+}
+
+onLinux("Node's fetch", () => {
+  it('spreads the first batch over all addresses of the family that works, and keeps the name', async () => {
+    records = [a, b, c, '::1'];
+    const client = balancedFetch([url], clock);
+    expect(await answersOf(client)).toEqual([a, b, c]);
+    expect(client.balancer.status()).toHaveLength(3);
+    expect((await client('/moved')).url).toBe(`${url}/`);
+    expect([...hosts]).toEqual([`api.test:${port}`]);
+  });
+
+  it.each([[[a, b]], [[b]]])('follows the records from one address to %j', async (later) => {
+    records = [a];
+    const client = balancedFetch([url], clock);
+    expect(await answersOf(client)).toEqual([a]);
+    records = later;
+    nowMs += 5000;
+    await answersOf(client);
+    expect(await answersOf(client)).toEqual(later);
+  });
+
+  it('sends nothing to outdated addresses after a pause', async () => {
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    records = [d];
+    nowMs += 60_000;
+    expect(await answersOf(client)).toEqual([d]);
+  });
+
+  it('loses no POST when all addresses are replaced at once', async () => {
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    for (const address of records) stops.get(`${address}:${port}`)?.();
+    records = [d];
+    expect(await answersOf((path) => client(path, { method: 'POST', body: 'x' }))).toEqual([d]);
+  });
+
+  it.each([
+    ['fails', () => Promise.reject(new Error('EAI_AGAIN'))],
+    ['is empty', () => Promise.resolve([])],
+    ['hangs', () => new Promise(() => {})],
+  ])('keeps the addresses while DNS %s', async (_, broken) => {
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    lookUp = broken;
+    nowMs += 60_000;
+    const stop = new AbortController();
+    const aborted = client('/', { signal: stop.signal });
+    stop.abort(new Error('not needed'));
+    await expect(aborted).rejects.toThrow('not needed');
+    const answers = answersOf(client);
+    vi.advanceTimersByTime(500);
+    expect(await answers).toEqual([a, b, c]);
+  });
+
+  it("divides a name's weight among its addresses, and drains them together", async () => {
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    client.update([{ url, weight: 6 }, `http://${d}:${port}`]);
+    expect(client.balancer.status().map(({ weight }) => weight)).toEqual([2, 2, 2, 1]);
+    client.update([{ url, weight: 0 }, `http://${d}:${port}`]);
+    expect(await answersOf(client)).toEqual([d]);
+  });
+});
+
+const adapters = undicis.flatMap(
+  ([version, undici]) =>
+    [
+      [version, 'balancedFetch', undici],
+      [version, 'balance', undici],
+    ] as const,
+);
+
+onLinux.each(adapters)('undici %i with %s', (_, adapter, undici) => {
+  function clientOf(agent: Dispatcher, server = url): Parameters<typeof answersOf>[0] {
+    if (adapter === 'balancedFetch') {
+      const client = balancedFetch([server], { fetch: undici.fetch as never, ...clock });
+      return (path) => client(path, { dispatcher: agent } as never);
+    }
+    const dispatcher = agent.compose(balance([server], clock));
+    return async (path) =>
+      (await undici.request(`http://service${path}`, { dispatcher, headers: ['x', '1'] })).body;
+  }
+
+  it('uses all addresses, with the name as Host', async () => {
+    expect(await answersOf(clientOf(new undici.Agent()))).toEqual([a, b, c]);
+    expect([...hosts]).toEqual([`api.test:${port}`]);
+  });
+
+  it('checks the certificate of each address against the name', async () => {
+    const authority = createAuthority({ name: 'test', days: 1 });
+    for (const address of records) {
+      const pair = issueCertificate(authority, {
+        dnsNames: [address === c ? 'other.test' : 'api.test'],
+        ipAddresses: [address],
+        days: 1,
+      });
+      const server = http2.createSecureServer({ allowHTTP1: true, ...pair }, (_request, response) =>
+        response.end(address),
+      );
+      await listen(server, address, port + 1);
+    }
+    const client = clientOf(
+      new undici.Agent({ connect: { ca: authority.cert } }),
+      `https://api.test:${port + 1}`,
+    );
+    const answers = await answersOf((path) => client(path).catch(({ code }) => new Response(code)));
+    // Only `balancedFetch` retries.
+    expect(answers).toEqual(adapter === 'balance' ? [a, b, 'ERR_TLS_CERT_ALTNAME_INVALID'] : [a, b]);
+  });
+
+  it('gives the name to a mock, without a lookup', async () => {
+    const mock = new undici.MockAgent();
+    mock.disableNetConnect();
+    mock.get(url).intercept({ path: '/' }).reply(200, 'mocked').persist();
+    expect(await answersOf(clientOf(mock))).toEqual(['mocked']);
+    expect(dns.promises.lookup).not.toHaveBeenCalled();
+  });
+
+  it('gives the name to a proxy', async () => {
+    const targets = new Set<unknown>();
+    const proxy = http.createServer((request, response) => {
+      targets.add(new URL(request.url ?? '').host);
+      response.end(d);
+    });
+    proxy.on('connect', (request, socket) => {
+      targets.add(request.url);
+      socket.write('HTTP/1.1 200 OK\r\n\r\n');
+      socket
+        .on('error', () => {})
+        .pipe(connect(port, d))
+        .on('error', () => {})
+        .pipe(socket);
+    });
+    await listen(proxy, a, port + 1);
+    expect(await answersOf(clientOf(new undici.ProxyAgent(`http://${a}:${port + 1}`)))).toEqual([d]);
+    expect([...targets]).toEqual([`api.test:${port}`]);
+  });
+
+  it("leaves the name to an agent's own lookup", async () => {
+    expect(await answersOf(clientOf(new undici.Agent({ connect: { lookup: lookupOf(() => [d]) } })))).toEqual(
+      [d],
+    );
+  });
+});
