@@ -102,6 +102,8 @@ async function recover(options: RecoveryOptions, signal: AbortSignal): Promise<R
     signal.throwIfAborted();
     const storage = await openWalForRecovery(fileSystem);
     try {
+      // Opening the log can wait for the disk.
+      signal.throwIfAborted();
       await beginEpoch(directory, storage, machine, recovery, index);
     } finally {
       await storage.close();
