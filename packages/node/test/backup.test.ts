@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { createMembership, type EngineKind, type Entry } from '@synod/core';
 import { openWalDirectory, useWalDirectory } from '@synod/storage-wal';
-import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import { type NodeOptions, openNode } from '../src/index.js';
@@ -106,7 +106,7 @@ describe.each(['raft', 'paxos'] as const)('a recovery of a damaged disk on %s', 
     const { node, add } = await start(at('n1'), { engine, ...options });
     for (let count = 0; count < 9; count++) await add(1);
     const last = await add(1);
-    if (options.snapshotEntries) await eventually(() => node.metrics().snapshotsSaved > 0);
+    if (options.snapshotEntries) await expect.poll(() => node.metrics().snapshotsSaved).toBeGreaterThan(0);
     await node.stop();
     return last;
   }
