@@ -5,7 +5,7 @@
  */
 
 import { type FileSystem, type Incarnation, StorageFullError } from '@synod/core';
-import { parseKnown } from '@synod/core/toolkit';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { isOutOfSpace, RecoveryInterruptedError, StorageCorruptError } from './errors.js';
 import {
   listIfExists,
@@ -80,6 +80,7 @@ export async function openWal(options: WalOptions): Promise<WalStorage> {
  * @throws {@link StorageCorruptError} when the identity file is damaged or missing; nothing is changed then.
  */
 export async function openWalForRecovery(fileSystem: FileSystem): Promise<WalStorage> {
+  parseObject(fileSystem, 'fileSystem');
   const { own } = await requireIdentity(fileSystem);
   const options = { fileSystem, incarnation: own };
   await writeMark(fileSystem, recoveringMark, 'a recovery of the quorum has begun');

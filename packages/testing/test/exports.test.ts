@@ -13,6 +13,7 @@ const internalEntries = [
   './internal/applications',
   './internal/embed',
   './internal/http',
+  './internal/tasks',
   './toolkit',
   './engine-parts',
   './processes',
