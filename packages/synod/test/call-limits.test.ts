@@ -152,10 +152,7 @@ describe.each<[string, (options: Options, limits?: Limits) => Promise<AnyNode>]>
     await calls.restore(patient);
     const before = await recoverQuorum({ directory, dryRun: true });
     await abortOnHungDisk(calls.recover);
-    // A recovery that has begun to write is completed, so the next one finds the new epoch.
-    const again = await calls.recover(patient);
-    expect(again.logEnd.index).toBeGreaterThan(before.logEnd.index);
-    expect({ ...again, logEnd: before.logEnd }).toEqual(before);
+    expect(await calls.recover(patient)).toEqual(before);
   });
 
   it('joins only within its time limit, and only once it has its client port', async () => {
