@@ -44,7 +44,7 @@ const bodiesBytesMax = 64 * bodyBytesMax;
  * @throws InvalidArgumentError when an option is wrong.
  */
 export function createRequestHandler(
-  observer: NodeObserver & { keyRoutes?(): readonly HttpRoute[] },
+  observer: NodeObserver,
   options: HandlerOptions = {},
 ): RequestHandler {
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
@@ -52,7 +52,9 @@ export function createRequestHandler(
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
   const access = new ClientAccess({ operatorTokens: parseTokens(token, 'token') });
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
-  const routes = [...(observer.keyRoutes?.() ?? []), ...operatorRoutes(observer)];
+  // The observer of a store also has routes for its keys.
+  const store: NodeObserver & { keyRoutes?(): readonly HttpRoute[] } = observer;
+  const routes = [...(store.keyRoutes?.() ?? []), ...operatorRoutes(observer)];
 
   const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
     let request: HttpRequest | undefined;
