@@ -43,10 +43,7 @@ const bodiesBytesMax = 64 * bodyBytesMax;
  * @param observer - An observer that is attached to its node.
  * @throws InvalidArgumentError when an option is wrong.
  */
-export function createRequestHandler(
-  observer: NodeObserver,
-  options: HandlerOptions = {},
-): RequestHandler {
+export function createRequestHandler(observer: NodeObserver, options: HandlerOptions = {}): RequestHandler {
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
   const node = parseFunctions(observer, 'observer', ['attached']).attached();
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
