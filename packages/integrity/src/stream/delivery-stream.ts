@@ -48,7 +48,7 @@ export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfO
  *   `PEER_DEAD` if the peer is silent, `PEER_CLOSED` if it was destroyed or restarted, and `PEER_FAULTY` if it violates
  *   the protocol. The data is neither encrypted nor authenticated.
  *
- * @example Over a link with `send` and a `message` event. The other side does the same, and reads.
+ * @example Over a link with a send method and a message event. The other side does the same, and reads.
  * ```ts
  * const stream = new DeliveryStream({ send: (datagram) => link.send(datagram) });
  * link.on('message', (datagram) => stream.receive(datagram));
