@@ -30,12 +30,12 @@ const receiveBufferBytes = 4 * 2 ** 20;
  * ```
  */
 export function udpStream(socket: Socket, options: UdpStreamOptions = {}): DeliveryStream {
-  parseFunctions(socket, 'socket', ['send', 'on', 'close', 'remoteAddress']);
   const { host, port, ...streamOptions } = parseKnown(options, 'options', [
     'host',
     'port',
     ...streamOptionNames,
   ]);
+  parseFunctions(socket, 'socket', ['send', 'on', 'close', 'remoteAddress']);
   if (host !== undefined) parseString(host, 'host');
   if (host !== undefined || port !== undefined) parseInteger(port, 'port', 1, 65_535);
   const isConnected = succeeds(() => socket.remoteAddress());
