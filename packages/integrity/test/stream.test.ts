@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { InvalidArgumentError, Random } from '@synod/core';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DeliveryStream, type StreamOptions } from '../src/stream/index.js';
 
 beforeEach(
@@ -99,6 +99,20 @@ describe('a transfer', () => {
     expect(await after(100_000, text(link.server))).toEqual(['question']);
     link.server.end('answer');
     expect(await after(100, text(link.client))).toEqual(['answer']);
+  });
+
+  it.each(['write', 'end'] as const)('warns of a late %s without allowHalfOpen', async (method) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const { client, server } = new Link();
+    client.end('question');
+    await after(1000, text(server));
+    server.end();
+    expect(warn).not.toHaveBeenCalled();
+    server[method]('answer');
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('allowHalfOpen'), { type: 'SynodWarning', code: 'LATE_WRITE' }],
+    ]);
   });
 
   it('waits for a reader that pauses for minutes, with a bounded buffer', async () => {

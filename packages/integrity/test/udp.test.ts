@@ -13,7 +13,7 @@ async function bind() {
   return { socket, port: socket.address().port };
 }
 
-it.each(['a name', 'a connected socket'])(
+it.each(['a name', 'a connected socket', 'a connecting socket'])(
   'a client with %s gets its echo, and both sockets close',
   async (way) => {
     const { socket, port } = await bind();
@@ -22,7 +22,8 @@ it.each(['a name', 'a connected socket'])(
     socket.send('noise', port);
     await once(socket, 'message');
     const own = createSocket('udp4');
-    if (way !== 'a name') await new Promise<void>((resolve) => own.connect(port, resolve));
+    if (way !== 'a name') own.connect(port);
+    if (way === 'a connected socket') await once(own, 'connect');
     const client = udpStream(own, way === 'a name' ? { host: 'localhost', port } : {});
     const sent = 'echo '.repeat(50_000);
     client.end(sent);

@@ -82,6 +82,11 @@ export class Connection {
     this.#heartbeatAtMs = listen ? undefined : 0;
   }
 
+  /** Begins the handshake, if this side only listened so far. */
+  connect(): void {
+    this.#heartbeatAtMs ??= 0;
+  }
+
   /** Handles a datagram from anyone. */
   receive(bytes: Uint8Array, nowMs: number): void {
     if (this.phase === 'closed') return;
@@ -176,9 +181,9 @@ export class Connection {
     }
   }
 
-  /** Lets the peer send more, as far as the application has read the delivered bytes. */
-  setUnread(unreadBytes: number): void {
-    const limit = this.receivedBytes - unreadBytes + bufferBytes;
+  /** Lets the peer send more, given the total number of bytes that the application has read. */
+  setRead(readBytes: number): void {
+    const limit = readBytes + bufferBytes;
     if (this.phase !== 'open' || limit < this.#limit + bufferBytes / 16) return;
     this.#limit = limit;
     this.#sendHeartbeat();

@@ -2,7 +2,14 @@
 import { randomInt } from 'node:crypto';
 import { Duplex } from 'node:stream';
 import { SynodError } from '@synod/core';
-import { parseBytes, parseChoice, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
+import {
+  emitWarning,
+  parseBytes,
+  parseChoice,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+} from '@synod/core/toolkit';
 import { defaultDeadAfterMs } from '../ack-retry/options.js';
 import { Queue } from '../ack-retry/queue.js';
 import { Connection, type StreamStatus } from './connection.js';
@@ -36,6 +43,9 @@ export interface DeliveryStreamOptions extends StreamOptions {
 
 type Callback = (error?: Error | null) => void;
 
+/** While the reader pauses, this many blocks are joined, so that small blocks cost little more than their bytes. */
+const joinedBlocks = 1024;
+
 /** Names of the {@link StreamOptions}. */
 export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfOpen'];
 
@@ -63,9 +73,10 @@ export class DeliveryStream extends Duplex {
   #onFinished: Callback | undefined;
   #onClosed: (() => void) | undefined;
   #isUsedForWriting = false;
+  #warnsOfLateWrite = false;
   /** Received data that the reader has not asked for yet. */
   readonly #unread = new Queue<Uint8Array>();
-  #unreadBytes = 0;
+  #readBytes = 0;
   #wantsData = true;
   #isEndPushed = false;
   #isSending = false;
@@ -98,6 +109,12 @@ export class DeliveryStream extends Duplex {
     return this.#connection.phase === 'connecting';
   }
 
+  /** Makes a stream with `listen: true` begin the handshake, for example once its link has a destination. */
+  connect(): void {
+    this.#connection.connect();
+    this.#scheduleTurn();
+  }
+
   /**
    * Handles a datagram from the link. Damaged and foreign ones are counted and ignored.
    *
@@ -113,6 +130,28 @@ export class DeliveryStream extends Duplex {
   /** Returns the counters of ignored datagrams, and the status of both directions. */
   status(): StreamStatus {
     return this.#connection.status();
+  }
+
+  /** @hidden */
+  override write(chunk: unknown, encoding?: BufferEncoding | Callback, done?: Callback): boolean {
+    this.#warnIfLate(chunk);
+    return super.write(chunk, encoding as BufferEncoding, done);
+  }
+
+  /** @hidden */
+  override end(chunk?: unknown, encoding?: BufferEncoding | Callback, done?: Callback): this {
+    this.#warnIfLate(chunk);
+    return super.end(chunk, encoding as BufferEncoding, done);
+  }
+
+  /** Node.js reports a write to a closed stream only to its callback. Throwing would let the peer crash this process. */
+  #warnIfLate(chunk: unknown): void {
+    if (!this.#warnsOfLateWrite || !(typeof chunk === 'string' || ArrayBuffer.isView(chunk))) return;
+    this.#warnsOfLateWrite = false;
+    emitWarning(
+      'data was not sent, because the stream ended when its peer did: set allowHalfOpen: true to answer later',
+      { code: 'LATE_WRITE' },
+    );
   }
 
   /** @hidden */
@@ -134,7 +173,11 @@ export class DeliveryStream extends Duplex {
   /** @hidden */
   override _read(): void {
     this.#wantsData = true;
-    if (this.#unread.length > 0) this.#scheduleTurn();
+    if (this.#hasUnread) this.#scheduleTurn();
+  }
+
+  get #hasUnread(): boolean {
+    return this.#readBytes < this.#connection.receivedBytes;
   }
 
   /** @hidden */
@@ -189,25 +232,29 @@ export class DeliveryStream extends Duplex {
   #continueReading(): void {
     const connection = this.#connection;
     const unread = this.#unread;
-    const received = Buffer.concat(connection.delivered.splice(0));
-    if (received.length > 0) unread.push(received);
-    this.#unreadBytes += received.length;
+    if (this.#wantsData || connection.delivered.length >= joinedBlocks) {
+      const received = Buffer.concat(connection.delivered.splice(0));
+      if (received.length > 0) unread.push(received);
+    }
     for (let chunk = unread.at(0); chunk !== undefined && this.#wantsData; chunk = unread.at(0)) {
       unread.shift();
-      this.#unreadBytes -= chunk.length;
+      this.#readBytes += chunk.length;
       // `push` can call `_read`.
       this.#wantsData = false;
       if (this.push(chunk)) this.#wantsData = true;
     }
-    connection.setUnread(this.#unreadBytes);
-    if (!connection.hasReceivedAll || unread.length > 0 || this.#isEndPushed) return;
+    connection.setRead(this.#readBytes);
+    if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);
   }
 
   #closeIfDone(): void {
     const { closeReason, hasSentAll, hasReceivedAll, receivedBytes } = this.#connection;
-    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) this.end();
+    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) {
+      this.end();
+      this.#warnsOfLateWrite = true;
+    }
     const onlyWrites = this.readableFlowing === null && receivedBytes === 0;
     // Without a reader, `end` would never be emitted.
     if (onlyWrites && this.writableFinished && this.#isEndPushed) this.read(0);

@@ -38,13 +38,17 @@ export function udpStream(socket: Socket, options: UdpStreamOptions = {}): Deliv
   parseFunctions(socket, 'socket', ['send', 'on', 'close', 'remoteAddress']);
   if (host !== undefined) parseString(host, 'host');
   if (host !== undefined || port !== undefined) parseInteger(port, 'port', 1, 65_535);
-  const isConnected = succeeds(() => socket.remoteAddress());
+  let isConnected = succeeds(() => socket.remoteAddress());
   let peer = { address: host, port };
   const stream = new DeliveryStream({
     listen: port === undefined && !isConnected,
     send: (datagram) =>
       isConnected ? socket.send(datagram) : socket.send(datagram, peer.port, peer.address),
     ...streamOptions,
+  });
+  socket.on('connect', () => {
+    isConnected = true;
+    stream.connect();
   });
   socket.on('message', (datagram, source) => {
     // Nothing can be sent to port 0.
