@@ -92,16 +92,39 @@ describe('a transfer', () => {
     expect(outcomes).toEqual([undefined, true, 'short']);
   });
 
-  it('can be answered much later with allowHalfOpen', async () => {
-    const link = new Link();
-    link.server = link.streamTo('client', { allowHalfOpen: true });
-    link.client.end('question');
-    expect(await after(100_000, text(link.server))).toEqual(['question']);
-    link.server.end('answer');
-    expect(await after(100, text(link.client))).toEqual(['answer']);
+  it.each(['before', 'after'])('is answered much later if the client reads %s writing', async (when) => {
+    const { client, server } = new Link();
+    const written = write(client, Buffer.from('question'));
+    const answer = when === 'before' ? text(client) : written.then(() => text(client));
+    expect(await after(100_000, text(server), answer)).toEqual(['question', 'pending']);
+    server.end('answer');
+    expect(await after(100, answer)).toEqual(['answer']);
+    expect([client.closed, server.closed]).toEqual([true, true]);
   });
 
-  it.each(['write', 'end'] as const)('warns of a late %s without allowHalfOpen', async (method) => {
+  it('closes soon if the writer exits as soon as it has finished', async () => {
+    const link = new Link();
+    link.client.end('file', () => {
+      link.carry = () => [];
+    });
+    expect(await after(6000, text(link.server))).toEqual(['file']);
+    expect([link.server.closed, link.server.errored]).toEqual([true, null]);
+  });
+
+  it.each(['client', 'server'] as const)(
+    'waits for a late reader with allowHalfOpen on the %s',
+    async (side) => {
+      const link = new Link();
+      link[side].destroy();
+      link[side] = link.streamTo(side === 'client' ? 'server' : 'client', { allowHalfOpen: true });
+      link.client.end('question');
+      expect(await after(100_000, text(link.server))).toEqual(['question']);
+      link.server.end('answer');
+      expect(await after(100, text(link.client))).toEqual(['answer']);
+    },
+  );
+
+  it.each(['write', 'end'] as const)('warns of a late %s that nobody was waiting for', async (method) => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     const { client, server } = new Link();

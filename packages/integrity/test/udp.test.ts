@@ -38,6 +38,15 @@ it.each(['a name', 'a connected socket', 'a connecting socket'])(
   },
 );
 
+it('an unread answer does not keep the socket open, and can be read later', async () => {
+  const { socket, port } = await bind();
+  const own = createSocket('udp4');
+  const client = udpStream(own, { port }).end('question');
+  udpStream(socket).resume().end('answer');
+  await once(own, 'close');
+  expect(await text(client)).toBe('answer');
+});
+
 it('a port that is in use fails the stream', async () => {
   const { socket, port } = await bind();
   await expect(text(udpStream(createSocket('udp4').bind(port, '127.0.0.1')))).rejects.toThrow('EADDRINUSE');

@@ -12,7 +12,7 @@ import type { Segment } from '../ack-retry/segments.js';
 import { DeliverySender } from '../ack-retry/sender.js';
 import type { SenderStatus } from '../ack-retry/sender-values.js';
 import { openFrame } from '../frame.js';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase } from './heartbeat.js';
+import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase, type Reading } from './heartbeat.js';
 
 /** Status of a {@link DeliveryStream}. Counters start when the stream is created. */
 export interface StreamStatus {
@@ -69,6 +69,8 @@ export class Connection {
   /** Total number of bytes that the peer may send. */
   #limit = bufferBytes;
   #isEnded = false;
+  #reading: Reading = 'undecided';
+  #peerReading: Reading = 'undecided';
   #heartbeatAtMs: number | undefined;
   /** Sum of the heartbeat intervals without an answer. Unlike elapsed time, it excludes pauses of this process. */
   #silentMs = 0;
@@ -121,7 +123,7 @@ export class Connection {
       if (phase !== 'open') return;
       // The sender is the peer of an earlier process at this address. Tell it that its stream no longer exists.
       const reset = { from: to, to: from, limit: 0, hasSentAll: false, hasReceivedAll: false };
-      this.outgoing.push(encodeHeartbeat({ phase: 'closed', ...reset }));
+      this.outgoing.push(encodeHeartbeat({ phase: 'closed', reading: 'ignores', ...reset }));
     }
   }
 
@@ -134,9 +136,10 @@ export class Connection {
     this.#takeEffects();
   }
 
-  #onPeerState({ phase, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
+  #onPeerState({ phase, reading, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
     if (this.phase === 'open') this.#silentMs = 0;
     this.#peer.limit = Math.max(this.#peer.limit, limit);
+    if (reading !== 'undecided' && this.#peerReading !== 'reads') this.#peerReading = reading;
     this.#peer.hasSentAll ||= hasSentAll;
     this.hasReceivedAll ||= hasSentAll;
     this.hasSentAll ||= hasReceivedAll && this.#isEnded;
@@ -189,6 +192,21 @@ export class Connection {
     this.#sendHeartbeat();
   }
 
+  /** Tells the peer whether the application reads. Once it has read, that does not change. */
+  setReading(reading: Reading): void {
+    if (this.#reading === reading || this.#reading === 'reads') return;
+    this.#reading = reading;
+    if (this.phase === 'open') this.#sendHeartbeat();
+  }
+
+  /** Whether the peer reads what this side sends, or may still begin to. */
+  get mayPeerRead(): boolean {
+    if (this.phase === 'closed') return false;
+    if (this.#peerReading !== 'undecided') return this.#peerReading === 'reads';
+    // A peer decides as soon as it has sent all, unless its process exits at that moment.
+    return !this.#peer.hasSentAll || this.#silentMs <= 3 * heartbeatMs;
+  }
+
   /** Begins to close. The phase becomes `closed` when the peer has answered, or after a time. */
   close(nowMs: number): void {
     this.phase = this.phase === 'open' ? 'closing' : 'closed';
@@ -226,7 +244,7 @@ export class Connection {
         this.phase === 'connecting' ? 'no peer has accepted the stream' : 'the peer has not answered';
       this.#abort(
         'PEER_DEAD',
-        `${peer} for ${deadAfterMs} ms (deadAfterMs): check that it runs and can be reached`,
+        `${peer} for ${deadAfterMs} ms (deadAfterMs): check that it runs, can be reached, and has no other peer`,
       );
       return;
     }
@@ -289,7 +307,17 @@ export class Connection {
   #sendHeartbeat(to = this.#peer.id): void {
     const { phase, hasSentAll, hasReceivedAll } = this;
     const from = this.#settings.id;
-    this.outgoing.push(encodeHeartbeat({ from, to, limit: this.#limit, phase, hasSentAll, hasReceivedAll }));
+    this.outgoing.push(
+      encodeHeartbeat({
+        from,
+        to,
+        limit: this.#limit,
+        phase,
+        reading: this.#reading,
+        hasSentAll,
+        hasReceivedAll,
+      }),
+    );
   }
 
   #abort(code: string, message: string): void {

@@ -24,8 +24,8 @@ export interface StreamOptions {
   /** Maximum size of a datagram in bytes, from 1200 to 65,000. Default 1200, which fits every IPv6 path. */
   readonly datagramBytesMax?: number;
   /**
-   * By default, a side that has read to the end, and has neither written nor been piped into, ends its own direction
-   * too. Set this to `true` to begin an answer later. You must then call `end()`.
+   * After a one-way transfer, the other direction ends by itself if it has neither a writer nor a reader. Set this to
+   * `true` on either side to keep it open until `end()` is called. Default `false`.
    */
   readonly allowHalfOpen?: boolean;
 }
@@ -54,7 +54,8 @@ export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfO
  * UDP, use {@link udpStream}.
  *
  * @remarks `finish` means that the peer's stream has received all bytes, and `end` that all bytes of the peer were
- *   read. The stream closes when both directions have ended. An incomplete transfer fails with a `SynodError`:
+ *   read. `disconnect` means that the link is no longer needed, although data may remain to be read. The stream closes
+ *   when both directions have ended. An incomplete transfer fails with a `SynodError`:
  *   `PEER_DEAD` if the peer is silent, `PEER_CLOSED` if it was destroyed or restarted, and `PEER_FAULTY` if it violates
  *   the protocol. The data is neither encrypted nor authenticated.
  *
@@ -79,6 +80,7 @@ export class DeliveryStream extends Duplex {
   #readBytes = 0;
   #wantsData = true;
   #isEndPushed = false;
+  #isDisconnected = false;
   #isSending = false;
   #isTurnScheduled = false;
   #timer: NodeJS.Timeout | undefined;
@@ -97,6 +99,7 @@ export class DeliveryStream extends Duplex {
       datagramBytesMax: parseInteger(options.datagramBytesMax ?? 1200, 'datagramBytesMax', 1200, 65_000),
     });
     this.#isUsedForWriting = parseChoice(options.allowHalfOpen ?? false, 'allowHalfOpen', [true, false]);
+    if (options.allowHalfOpen) this.#connection.setReading('reads');
     this.once('pipe', () => {
       this.#isUsedForWriting = true;
     });
@@ -149,7 +152,7 @@ export class DeliveryStream extends Duplex {
     if (!this.#warnsOfLateWrite || !(typeof chunk === 'string' || ArrayBuffer.isView(chunk))) return;
     this.#warnsOfLateWrite = false;
     emitWarning(
-      'data was not sent, because the stream ended when its peer did: set allowHalfOpen: true to answer later',
+      'data was not sent, because the peer had ended and was not reading: let the peer read earlier, or set allowHalfOpen: true',
       { code: 'LATE_WRITE' },
     );
   }
@@ -212,6 +215,8 @@ export class DeliveryStream extends Duplex {
     if (!this.destroyed) this.#closeIfDone();
     this.#setTimer();
     if (this.#connection.phase !== 'closed') return;
+    if (!this.#isDisconnected) this.emit('disconnect');
+    this.#isDisconnected = true;
     this.#onClosed?.();
     this.#onClosed = undefined;
   }
@@ -244,14 +249,16 @@ export class DeliveryStream extends Duplex {
       if (this.push(chunk)) this.#wantsData = true;
     }
     connection.setRead(this.#readBytes);
+    if (this.listenerCount('data') + this.listenerCount('readable') > 0) connection.setReading('reads');
+    else if (this.writableFinished) connection.setReading('ignores');
     if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);
   }
 
   #closeIfDone(): void {
-    const { closeReason, hasSentAll, hasReceivedAll, receivedBytes } = this.#connection;
-    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) {
+    const { closeReason, hasSentAll, hasReceivedAll, receivedBytes, mayPeerRead } = this.#connection;
+    if (this.readableEnded && !this.#isUsedForWriting && !mayPeerRead && !this.writableEnded) {
       this.end();
       this.#warnsOfLateWrite = true;
     }

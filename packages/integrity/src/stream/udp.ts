@@ -61,8 +61,9 @@ export function udpStream(socket: Socket, options: UdpStreamOptions = {}): Deliv
   });
   // A failed receive reports an ICMP message, which only means that a datagram was lost.
   socket.on('error', (error: NodeJS.ErrnoException) => error.syscall === 'recvmsg' || stream.destroy(error));
-  socket.on('close', () => stream.destroy());
-  stream.on('close', () => succeeds(() => socket.close()));
+  const destroy = () => stream.destroy();
+  socket.on('close', destroy);
+  stream.on('disconnect', () => succeeds(() => socket.off('close', destroy).close()));
   const enlargeBuffer = () => succeeds(() => socket.setRecvBufferSize(receiveBufferBytes));
   if (!enlargeBuffer()) socket.once('listening', enlargeBuffer);
   return stream;
