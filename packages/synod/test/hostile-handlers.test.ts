@@ -83,3 +83,23 @@ it('a slow command or timer takes effect, and a warning names it', async () => {
     'the timer sweep has blocked the leader for 1600 ms',
   ]);
 });
+
+it('calls go on after a key from a user has led a handler to Object.prototype', () => {
+  const { commands } = play(
+    machine({
+      initial: { users: {}, rows: [] as object[] },
+      commands: {
+        configure({ users }, [user, group]: [string, string]) {
+          Reflect.get(users, user)[group].theme = { isDark: true };
+        },
+        add: ({ rows }, id: number) => rows.push({ id }),
+      },
+    }),
+  );
+  try {
+    commands.configure(['constructor', 'prototype']);
+    expect(commands.add(7)).toBe(1);
+  } finally {
+    Reflect.deleteProperty(Object.prototype, 'theme');
+  }
+});

@@ -369,7 +369,7 @@ function parseLimits(given: Partial<TransportLimits>): TransportLimits {
   parseInteger(limits.socketBytesMax, 'limits.socketBytesMax', 4096, bytesMax);
   parseInteger(limits.pendingHandshakesMax, 'limits.pendingHandshakesMax', 1, 65536);
   parseInteger(limits.handshakeTimeoutMs, 'limits.handshakeTimeoutMs', 1, timerDelayMsMax);
-  for (const name in defaultHandshakeRateLimits)
+  for (const name of Object.keys(defaultHandshakeRateLimits))
     parseInteger(Reflect.get(limits, name), `limits.${name}`, 1, 1_000_000);
   parseInteger(limits.callsOpenMax, 'limits.callsOpenMax', 1, 2 ** 20);
   parseInteger(limits.callBytesMax, 'limits.callBytesMax', frameBytesMax, 2 ** 40);

@@ -172,7 +172,7 @@ function hashOf(value: unknown): number {
     if (value.length <= hashedBytesMax) for (const byte of value) hash = mix(hash, byte);
   } else if (typeof value === 'object' && value !== null) {
     const fields = value as Readonly<Record<string, unknown>>;
-    for (const name in fields) {
+    for (const name of Object.keys(fields)) {
       if (name === 'events' || name === 'reason') continue;
       const field = fields[name];
       const isLog = (name === 'entries' || name === 'committed') && Array.isArray(field);

@@ -62,7 +62,7 @@ export function plainSize(value: unknown): number {
   if (value instanceof Map) for (const [key, part] of value) size += plainSize(key) + plainSize(part);
   else if (Array.isArray(value) || value instanceof Set) for (const part of value) size += plainSize(part);
   else
-    for (const name in value)
+    for (const name of Object.keys(value))
       size += name.length + plainSize((value as Readonly<Record<string, unknown>>)[name]);
   return size;
 }
