@@ -35,7 +35,7 @@ export interface ServeOptions {
   readonly token?: string | readonly string[] | undefined;
   /**
    * Serves the routes of `requestHandler` on this port too, for the commands of the program `synod`, with this token.
-   * Default: not served.
+   * It allows reading and changing all data, and changing the members. Default: not served.
    */
   readonly operatorToken?: string | readonly string[] | undefined;
   /**
