@@ -36,7 +36,8 @@ export async function runWith(runtime, file, { consumer, expected }) {
 export async function runWithJest(folder, examples) {
   for (const { consumer, commonJs, expected } of examples) {
     const test = `test('the example', async () => {
-      const [fs, childProcess] = [require('node:fs'), require('node:child_process')];
+      const fs = require('node:fs');
+      const childProcess = require('node:child_process');
       process.chdir(__dirname);
       // An example may start itself a second time. Both processes then print to one file.
       process.argv = [process.execPath, __dirname + '/example.cjs'];

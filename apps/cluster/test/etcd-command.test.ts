@@ -316,7 +316,8 @@ test('commands, offline too, and the gateway use the names of members, and pass 
 test('a member that has missed the start of authentication does not serve REST requests', async () => {
   const numbers = [40, 41, 42];
   const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
-  const [late, ...others] = [startMember(40, flags), startMember(41, flags), startMember(42, flags)];
+  const late = startMember(40, flags);
+  const others = [startMember(41, flags), startMember(42, flags)] as const;
   await Promise.all([late, ...others].map((member) => logged(member)));
   await stop(late);
   // A follower admits this request before authentication is enabled, and forwards it afterwards.

@@ -12,7 +12,10 @@ import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
 import { undicis } from './undicis.js';
 
-const [a, b, c, d] = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
+const a = '127.0.0.2';
+const b = '127.0.0.3';
+const c = '127.0.0.4';
+const d = '127.0.0.5';
 /** Other systems have only one loopback address. */
 const onLinux = describe.runIf(process.platform === 'linux');
 const stops = new Map<string, () => void>();

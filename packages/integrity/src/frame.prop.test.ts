@@ -15,7 +15,10 @@ function decode(
   chunkLengths: readonly number[],
 ): { frames: number[][]; isDamaged?: true } {
   const frames: number[][] = [];
-  for (let [start, arrived, turn] = [0, 0, 0]; ; ) {
+  let start = 0;
+  let arrived = 0;
+  let turn = 0;
+  for (;;) {
     const opened = openFrame(stream.subarray(0, arrived), start, expectation);
     if (opened.type === 'damaged') return { frames, isDamaged: true };
     if (opened.type === 'whole') {

@@ -30,7 +30,8 @@ import type { OpenOptions } from './node/open-machine.js';
  *
  * @example A node that joins later.
  * ```ts
- * const [address, join] = ['ws://10.0.0.4:7000', 'ws://10.0.0.1:7000'];
+ * const address = 'ws://10.0.0.4:7000';
+ * const join = 'ws://10.0.0.1:7000';
  * const node = await open({ machine: locks, id: 'n4', directory: 'data/n4', address, join, token });
  * await node.members.replace('n3', 'n4');
  * ```

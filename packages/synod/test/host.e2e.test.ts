@@ -41,7 +41,8 @@ it.for(Object.entries(programs))('%s', async ([, program]) => {
     import { AsyncLocalStorage } from 'node:async_hooks';
     import { machine } from 'synod';
     import { openCluster } from 'synod/testing';
-    const [storage, handlers] = [new AsyncLocalStorage(), []];
+    const storage = new AsyncLocalStorage();
+    const handlers = [];
     const running = machine({ initial: {}, commands: { run: (_, at) => handlers[at]() } });
     const cluster = await storage.run('open', () => openCluster(running, { size: 1 }));
     const node = cluster.node('n1');

@@ -115,7 +115,8 @@ async function runOne(flags: Flags): Promise<number> {
     given === undefined || given.trimStart().startsWith('{') ? given : await fs.readFile(given, 'utf8');
   const script = json === undefined ? simulation.draw(seeds[0]) : simulation.parse(json);
   // The files are written afterwards, because a simulated process cannot do real I/O.
-  const [lines, blocks]: [string[], Uint8Array[]] = [[], []];
+  const lines: string[] = [];
+  const blocks: Uint8Array[] = [];
   const outputs: Outputs = {
     log: log === undefined ? undefined : (line) => lines.push(`${line}\n`),
     record: record === undefined ? undefined : (block) => blocks.push(block),

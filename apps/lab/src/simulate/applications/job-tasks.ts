@@ -26,7 +26,8 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
   const started = new Set<number>();
   history.listeners.push(({ key, value = '' }, previous) => {
     if (key !== 'synod/schedules/tick' || previous?.value === undefined) return;
-    const [before, after]: [Record, Record] = [JSON.parse(previous.value), JSON.parse(value)];
+    const before: Record = JSON.parse(previous.value);
+    const after: Record = JSON.parse(value);
     const problem = findGap(before, after, started, catchupWindowMs);
     if (problem !== undefined) world.fail('schedules', problem);
     if (value.length > recordBytesMax)

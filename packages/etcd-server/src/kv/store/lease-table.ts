@@ -98,7 +98,9 @@ export class LeaseTable {
     const listing = { tree, moved: new KeyTree() };
     this.#listings.add(listing);
     try {
-      for (let [filled, first] = [0, '']; filled < keys.length; ) {
+      let filled = 0;
+      let first = '';
+      while (filled < keys.length) {
         const rest = { first, end: undefined };
         const page = [...tree.keysIn(rest, listingPage), ...listing.moved.keysIn(rest, listingPage)].sort();
         invariant(page.length > 0, 'a key of the lease must be in its tree, or have moved');
