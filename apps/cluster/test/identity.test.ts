@@ -59,7 +59,7 @@ async function stop(id: string): Promise<void> {
 async function put(urls: readonly string[], key: string): Promise<void> {
   await waitFor(`${key} to be written`, async () => {
     for (const url of urls) {
-      const response = await fetch(`${url}/v1/kv/${key}?timeoutMs=500`, {
+      const response = await fetch(`${url}/v1/kv/${key}`, {
         method: 'PUT',
         body: 'value',
         // A node that is stopped waits a second for open connections.

@@ -246,6 +246,24 @@ describe('a single node', () => {
     expect(await statusOf('/metrics', 'wrong')).toBe(200);
   });
 
+  it('refuses a query that it does not understand, says what is allowed, and changes nothing', async () => {
+    await using store = await embed({ ...(await single()), serve: { port: 0, operatorToken: token } });
+    await store.client.keys('').put('a', 1);
+    const headers = { authorization: `Bearer ${token}` };
+    for (const [method, target, advice] of [
+      ['DELETE', 'kv?prefix=a&limit=1', /limit.* is not known: .*prefix/],
+      ['PUT', 'kv/a?expectedModRevision=1', /expectedModRevision.* is not known: .*previous/],
+      ['GET', 'kv?prefx=a', /did you mean prefix/],
+      ['POST', 'compact?rev=1', /did you mean revision/],
+      ['GET', 'kv?keysOnly=1', /it must be true or false/],
+    ] as const) {
+      const response = await fetch(`${store.endpoint}/v1/${target}`, { method, headers });
+      expect(response.status, target).toBe(400);
+      expect(await response.text()).toMatch(advice);
+    }
+    expect((await store.client.keys('').get('a'))?.value).toBe(1);
+  });
+
   it('refuses unsafe and wrong options, and leaves its directory and port free', async () => {
     const options = { ...(await single()), serve: { port: await reservePorts() } };
     const { port } = options.serve;

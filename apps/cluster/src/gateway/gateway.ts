@@ -153,15 +153,15 @@ export class Gateway {
     return [
       route('GET', '/v1/health', 'anyone', () => this.#health()),
       route('GET', '/v1/cluster', 'operator', () => json(this.#cluster())),
-      route('GET', '/v1/cluster/samples', 'operator', ({ query }) => {
+      route('GET', '/v1/cluster/samples?since', 'operator', ({ query }) => {
         const sinceMs = parseIntegerText(query.get('since') ?? 0, 'since', 0);
         return json({ samples: this.#samples.since(sinceMs) });
       }),
-      route('GET', '/v1/cluster/events', 'operator', (request, outgoing) => {
+      route('GET', '/v1/cluster/events?since', 'operator', (request, outgoing) => {
         streamClusterEvents(this.directory, this.events, request, outgoing);
         return 'streamed';
       }),
-      route('GET', '/v1/recording', 'operator', (request, outgoing) =>
+      route('GET', '/v1/recording?minutes&bytes', 'operator', (request, outgoing) =>
         streamRecordings(this.directory.nodes(), request, outgoing),
       ),
       route('GET', '/metrics', 'monitor', () => metricsAnswer(formatMetrics(this.#metrics()))),
@@ -170,7 +170,7 @@ export class Gateway {
       ...faultRoutes({ ...this.#options, events: this.events }, (id) => this.#node(id)),
       ...['/health', '/livez', '/readyz'].map((path) => route('GET', path, 'anyone', probe)),
       // The nodes check the logins. Requests for keys have their own route only because traces are named after routes.
-      ...['/v1/kv/*', '/*'].flatMap((path) =>
+      ...['/v1/kv/*?*', '/*'].flatMap((path) =>
         (['GET', 'PUT', 'POST', 'DELETE'] as const).map((method) => route(method, path, 'client', pass)),
       ),
     ];

@@ -59,7 +59,8 @@ export class HttpRequest {
    * @throws InvalidArgumentError for any other value.
    */
   flag(name: string): boolean {
-    return parseChoice(this.query.get(name) ?? 'false', name, ['', 'true', 'false']) !== 'false';
+    const value = this.query.get(name) ?? 'false';
+    return value === '' || parseChoice(value, name, ['true', 'false']) === 'true';
   }
 
   /**

@@ -46,10 +46,10 @@ export function operatorRoutes(observer: NodeObserver & Partial<StoreOperations>
   };
   const setFrozen = (frozen: boolean) => observer.setFrozen(frozen).then(() => respond({ frozen }));
   return [
-    route('GET', '/v1/status', { root: 'forHash' }, async (request) =>
+    route('GET', '/v1/status?hash', { root: 'forHash' }, async (request) =>
       respond(request.flag('hash') ? await observer.statusWithHash() : observer.status()),
     ),
-    route('GET', '/v1/health', 'anyone', (request) => {
+    route('GET', '/v1/health?voter', 'anyone', (request) => {
       const { id, ready = false, state, engine, reason, problems } = observer.status();
       const isLearner = engine?.membership.members.some((each) => each.id === id && each.role === 'learner');
       const document = { node: id, healthy: ready, state, leader: engine?.leader, reason, problems };
@@ -62,22 +62,22 @@ export function operatorRoutes(observer: NodeObserver & Partial<StoreOperations>
       ),
     ),
     route('GET', '/v1/explain', { root: 'diagnosis' }, async () => respond(await observer.explain())),
-    route('GET', '/v1/may-stop', { root: 'diagnosis' }, async ({ query }) => {
+    route('GET', '/v1/may-stop?id', { root: 'diagnosis' }, async ({ query }) => {
       const answer = await observer.mayStop(query.get('id') ?? undefined);
       if (answer.mayStop) return respond(answer);
       throw new RestError({ code: 'NODE_NEEDED', message: answer.reason });
     }),
-    route('GET', '/v1/log', { root: 'local' }, (request) =>
+    route('GET', '/v1/log?last', { root: 'local' }, (request) =>
       respond(observer.log(parseInteger(numberOf(request, 'last') ?? 50, 'last', 1, 1_000))),
     ),
-    route('GET', '/v1/events', { root: 'local' }, (request, outgoing) => {
+    route('GET', '/v1/events?since', { root: 'local' }, (request, outgoing) => {
       streamEvents(observer.events, request, outgoing);
       return 'streamed';
     }),
     route('GET', '/v1/jobs', { root: 'local' }, () => ofStore(observer.jobs?.())),
     route('GET', '/v1/alarms', { root: 'leader' }, () => ofStore(observer.alarms?.('list'))),
     route('DELETE', '/v1/alarms', { root: 'leader' }, () => ofStore(observer.alarms?.('disarm'))),
-    route('POST', '/v1/compact', { root: 'leader' }, (request) =>
+    route('POST', '/v1/compact?revision', { root: 'leader' }, (request) =>
       ofStore(observer.compact?.(numberOf(request, 'revision'))),
     ),
     backupRoute(observer),
@@ -86,10 +86,10 @@ export function operatorRoutes(observer: NodeObserver & Partial<StoreOperations>
     route('PUT', '/v1/members/*', { root: 'leader' }, async (request) =>
       members(request, { ...(await request.json(memberExample)), type: 'set', id: request.rest }),
     ),
-    route('DELETE', '/v1/members/*', { root: 'leader' }, (request) =>
+    route('DELETE', '/v1/members/*?ifIndex', { root: 'leader' }, (request) =>
       members(request, { type: 'remove', id: request.rest, ifIndex: numberOf(request, 'ifIndex') }),
     ),
-    route('POST', '/v1/transfer-leadership', { root: 'leader' }, (request) =>
+    route('POST', '/v1/transfer-leadership?to', { root: 'leader' }, (request) =>
       members(request, { type: 'transfer', to: request.query.get('to') ?? undefined }),
     ),
     route('PUT', '/v1/frozen', { root: 'barrier' }, () => setFrozen(true)),
@@ -112,7 +112,7 @@ export function recordingRoute(observer: {
     const range = { minutes: numberOf(request, 'minutes'), bytes: numberOf(request, 'bytes') };
     return { body: readFiles(await observer.recordedFiles(range, request)) };
   });
-  return route('GET', '/v1/recording', { root: 'local' }, send);
+  return route('GET', '/v1/recording?minutes&bytes', { root: 'local' }, send);
 }
 
 /** Returns a response with metrics. */

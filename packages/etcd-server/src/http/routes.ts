@@ -1,5 +1,6 @@
 /** Routes of an HTTP interface, and their responses. Routes match the raw path, because keys are bytes. */
 import type * as http from 'node:http';
+import { parseKnown } from '@synod/core/toolkit';
 import type { HttpRequest, RequestLocation } from './http-request.js';
 import { errorDocument, RestError } from './rest-errors.js';
 
@@ -56,14 +57,29 @@ export interface HttpRoute {
   readonly handler: HttpHandler;
 }
 
-/** Returns a route. */
+/** Clients send these without knowing whether they reach a gateway (`node`), or members that have names (`ids`). */
+const commonParameters = ['node', 'ids'];
+
+/**
+ * Returns a route. Below `/v1/`, it refuses unknown query parameters. Other paths ignore them, as in etcd.
+ *
+ * @param pattern - The path and the names of its query parameters, as in `/v1/kv?prefix&limit`. `?*` allows all names.
+ */
 export function route(
   method: HttpRoute['method'],
-  path: string,
+  pattern: string,
   access: Access,
   handler: HttpHandler,
 ): HttpRoute {
-  return { method, path, access, handler };
+  const [path = '', query] = pattern.split('?');
+  if (!path.startsWith('/v1/') || query === '*') return { method, path, access, handler };
+  const names = [...(query?.split('&') ?? []), ...commonParameters];
+  const checked: HttpHandler = (request, outgoing) => {
+    if (request.target !== request.path)
+      parseKnown(Object.fromEntries(request.query), `the query of ${method} ${path}`, names);
+    return handler(request, outgoing);
+  };
+  return { method, path, access, handler: checked };
 }
 
 /** Returns a response with a JSON document, which must not be cached. */

@@ -46,11 +46,11 @@ type OpenKeys = () => { readonly store: Backend; readonly node: string };
 /** Returns the routes below `/v1/kv`. The store checks their permissions key by key. */
 export function keyRoutes(open: OpenKeys, access: Access): readonly HttpRoute[] {
   return [
-    route('GET', '/v1/kv', access, serve(open, range)),
-    route('DELETE', '/v1/kv', access, serve(open, removePrefix)),
+    route('GET', '/v1/kv?prefix&limit&keysOnly&afterBase64&consistency', access, serve(open, range)),
+    route('DELETE', '/v1/kv?prefix', access, serve(open, removePrefix)),
     route('POST', '/v1/kv/*/compare-and-set', access, serve(open, compareAndSet)),
-    route('GET', '/v1/kv/*', access, serve(open, get)),
-    route('PUT', '/v1/kv/*', access, serve(open, put)),
+    route('GET', '/v1/kv/*?consistency', access, serve(open, get)),
+    route('PUT', '/v1/kv/*?previous', access, serve(open, put)),
     route('DELETE', '/v1/kv/*', access, serve(open, removeKey)),
   ];
 }
@@ -58,9 +58,9 @@ export function keyRoutes(open: OpenKeys, access: Access): readonly HttpRoute[] 
 /** Returns the further routes that the dashboard's key browser needs. */
 export function browsingRoutes(open: OpenKeys): readonly HttpRoute[] {
   return [
-    route('GET', '/v1/history', 'client', serve(open, history)),
-    route('GET', '/v1/changes', 'client', serve(open, changes)),
-    route('GET', '/v1/leases', 'client', serve(open, leases)),
+    route('GET', '/v1/history?key&limit&consistency', 'client', serve(open, history)),
+    route('GET', '/v1/changes?prefix&since&limit&consistency', 'client', serve(open, changes)),
+    route('GET', '/v1/leases?limit&consistency', 'client', serve(open, leases)),
   ];
 }
 
