@@ -164,6 +164,8 @@ describe('disk damage', () => {
     const exit = await cluster.exitOf(follower);
     expect(exit.code).toBe(10);
     expect(exit.message).toMatch(/STORAGE_CORRUPT: wal\/\S+ is damaged at offset \d+: expected .* found/);
+    expect(exit.message).toContain('copy the directory first');
+    expect(exit.message).toContain(`recover-quorum --data ${path.join(cluster.data, follower)}`);
     const [, offset] = /at offset (\d+)/.exec(exit.message) ?? [];
     expect(Math.abs(Number(offset) - middle)).toBeLessThan(400);
     await cluster.up.printed('STORAGE_CORRUPT');

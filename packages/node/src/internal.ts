@@ -1,7 +1,7 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
 export { ownerOnly, processTable } from '@synod/storage-wal';
-export { type NodeCaller, withAdvice } from './application/advice.js';
+export { type NodeCaller, withAdvice, withDirectory } from './application/advice.js';
 export { applicationOptionNames, prepareApplicationNode } from './application/application-node.js';
 export { simulated, simulatedParts } from './application/simulated-parts.js';
 export { firstNumberAfter } from './backup/first-number.js';

@@ -7,9 +7,10 @@ import { describeThrown } from '@synod/core/toolkit';
 
 /** What to do about a damaged storage that does not open. */
 export const corruptAdvice =
-  'if a majority of the voters is intact, remove this member from the cluster and add it again under a new id with an ' +
-  'empty directory, which loses nothing. Otherwise see what this disk still has ("synod recover-quorum --data DIR"), or ' +
-  'restore a backup ("synod restore FILE --data DIR")';
+  'copy the directory first, because the damaged files are deleted after a recovery. If this is the only member, or no ' +
+  'majority of the voters is intact, see what this disk still has ("synod recover-quorum --data DIR"), or restore a backup ' +
+  '("synod restore FILE --data NEW_DIR"). If a majority is intact, remove this member from the cluster and add it again ' +
+  'under a new id with an empty directory, which loses nothing';
 
 /** Location and description of damaged data. */
 export interface Corruption {
@@ -42,7 +43,7 @@ export class StorageCorruptError extends SynodError {
   constructor(file: string, offset: number, expected: string, found: string) {
     const finding = `${file} is damaged at offset ${offset}: expected ${expected}, found ${found}`;
     const risk =
-      'This node may have lost votes or entries that other nodes rely on, so it must not run with the remaining data';
+      'This node may have lost votes or acknowledged writes, so it must not run with the remaining data';
     super({ code: 'STORAGE_CORRUPT', message: `${finding}. ${risk}: ${corruptAdvice}.` });
     this.finding = finding;
     this.file = file;

@@ -3,7 +3,7 @@
 import * as path from 'node:path';
 import { base64Of, MemberNames } from '@synod/etcd-server/internal';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
-import { readMachineKind, storeKind } from '@synod/node/internal';
+import { readMachineKind, storeKind, withDirectory } from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
 import { inspectWal, useWalDirectory, type WalInspection } from '@synod/storage-wal';
 import type { Command } from 'commander';
@@ -95,7 +95,8 @@ async function verify(directory: string, flags: VerifyFlags): Promise<void> {
   const inspection = await useWalDirectory(directory, (fileSystem) => inspectWal(fileSystem));
   const names = await MemberNames.read(directory);
   if (flags.json === true) printLine(JSON.stringify(documentOf(inspection), null, 2));
-  else for (const line of inspectionLines(inspection)) printLine(names.inText(line));
+  else
+    for (const line of inspectionLines(inspection)) printLine(withDirectory(names.inText(line), directory));
   failUnlessIntact(directory, inspection);
 }
 

@@ -25,8 +25,8 @@ export interface DumpFilter {
 
 /** Descriptions of the verdicts. */
 const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
-  whole: 'intact: no acknowledged data is missing',
-  torn: 'torn: the last write was interrupted by a crash; no acknowledged data is missing',
+  whole: 'intact: no data acknowledged in this epoch is missing',
+  torn: 'torn: the last write was interrupted by a crash; no data acknowledged in this epoch is missing',
   corrupt: 'corrupt: acknowledged data is damaged or missing',
 };
 

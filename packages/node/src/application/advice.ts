@@ -51,6 +51,7 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
     );
   if (error instanceof TransportListenError && !isLibrary)
     return `${error.message}. Set the address with ${spell('listen')}${program === 'node' ? ' and --peers' : ''}`;
+  if (error.code === 'STORAGE_CORRUPT' && !isLibrary) return withDirectory(error.message, directory);
   if (error.code === 'INCARNATION_LOST' && isLibrary)
     return (
       `the disk of ${id} was replaced or wiped, and the votes on it are lost: restore its original ` +
@@ -58,6 +59,11 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
       `directory, with join: '${join}', and call node.members.replace('${id}', 'NEW ID')`
     );
   return undefined;
+}
+
+/** Puts the path into the advice of a damaged storage, which does not know its own directory. */
+export function withDirectory(advice: string, directory: string): string {
+  return advice.replace('recover-quorum --data DIR', () => `recover-quorum --data ${directory}`);
 }
 
 function adviceOnIdentity(

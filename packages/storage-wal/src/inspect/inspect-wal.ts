@@ -217,7 +217,7 @@ function inspectedLog(recovered: RecoveredEntries): InspectedLog {
 
 const replaceAdvice =
   'a node of a cluster with three or more voters repairs its log and its snapshot when it is started. If it refuses to ' +
-  `start, and ${corruptAdvice}`;
+  `start, or the cluster is smaller, ${corruptAdvice}`;
 
 /** Order in which findings are reported. */
 const kindsByWeight: readonly WalFindingKind[] = ['corruption', 'tornTail', 'leftover'];
@@ -265,5 +265,5 @@ function meaningOf(file: string): string {
     return 'the storage does not know whether it may vote, and does not know its peers: a peer whose disk was wiped would be accepted';
   if (file.startsWith(snapshotsDirectory))
     return 'the state through the index of this snapshot cannot be read, and the log before it may be gone';
-  return 'acknowledged entries, votes or promises are damaged or missing, and other nodes rely on them';
+  return 'acknowledged entries, votes or promises are damaged or missing';
 }
