@@ -137,7 +137,7 @@ export const programSettings = {
   configFile: text('FILE', asInEtcd),
   /** Data directory of this node. The default of `synod etcd` is NAME.etcd. */
   directory: text('DIR', { flag: 'data', etcd: 'data-dir', option: 'directory' }),
-  /** Id of this node. A node that replaces a lost one needs a new id. Without it, the id is derived as in etcd. */
+  /** Id of this node. A node that replaces a lost one needs a new id. Required unless the node has a `--name`, as in etcd. */
   id: text('ID', { option: 'id' }),
   /** With `--id`: name of the cluster, the same on every node. */
   cluster: text('NAME', { option: 'cluster' }),
