@@ -20,6 +20,8 @@ interface Entry extends TurnEntry {
   readonly latency: LatencyScore;
   /** Weight in the view, times the factor for latency. */
   weightBeforeErrors: number;
+  /** The same while the endpoint has no recent error, otherwise 0. */
+  workingWeight: number;
   /** Turns passed on minus turns taken over, within ± {@link owedMost}. */
   owed: number;
   /** Requests in a row that did not succeed, up to {@link missesMost}. */
@@ -52,9 +54,12 @@ export class AdaptiveRoundRobin implements Strategy {
   readonly #queue = new TurnQueue<Entry>();
   readonly #errors = new Totals();
   readonly #latencies = new Totals();
+  readonly #variances = new Totals();
   #bySlot: (Entry | undefined)[] = [];
   /** Sum of {@link Entry.weightBeforeErrors}. */
   #totalWeight = 0;
+  /** Sum of {@link Entry.workingWeight}. */
+  #workingWeight = 0;
   #view: EndpointView | undefined;
   #version = -1;
 
@@ -83,9 +88,11 @@ export class AdaptiveRoundRobin implements Strategy {
     if (view.version !== this.#version) this.#weighAll(view);
     const due = this.#queue.next();
     if (due === undefined) return noSlot;
-    // With regular turns, an endpoint could keep getting the one bad request of a repeating sequence.
-    if (due.weight < view.weight(due.slot)) this.#queue.schedule(due, 0.5 + this.#random.float());
-    if (view.inFlight(due.slot) === 0) return due.slot;
+    const isBusy = view.inFlight(due.slot) > 0;
+    // With regular turns, an endpoint could keep getting the one bad or long request of a repeating sequence.
+    if (isBusy || due.misses > 0 || due.weight < view.weight(due.slot))
+      this.#queue.schedule(due, 0.5 + this.#random.float());
+    if (!isBusy) return due.slot;
     const other = this.#drawOther(due);
     if (other === undefined || !takesTurn(view, other, due)) return due.slot;
     due.owed = Math.min(owedMost, due.owed + 1);
@@ -103,20 +110,23 @@ export class AdaptiveRoundRobin implements Strategy {
       entry.errors.succeeded();
       entry.latency.succeeded(latencyMs);
     } else {
-      const others = this.#totalWeight - entry.weightBeforeErrors;
-      entry.errors.failed(others > 0 ? Math.max(1, entry.weightBeforeErrors / others) : 1);
+      // The running sum keeps a rounding error when no endpoint is left in it.
+      const othersWork = this.#workingWeight > this.#totalWeight * 1e-9;
+      const others = othersWork ? this.#workingWeight : this.#totalWeight - entry.weightBeforeErrors;
+      entry.errors.failed(others > 0 ? Math.max(1, this.#totalWeight / others - 1) : 1, othersWork);
     }
     this.#weigh(this.#view, entry);
   }
 
   #createEntry(slot: Slot): Entry {
     const errors = new ErrorScore(this.#errors);
-    const latency = new LatencyScore(this.#latencies);
+    const latency = new LatencyScore(this.#latencies, this.#variances);
     return {
       slot,
       errors,
       latency,
       weightBeforeErrors: 0,
+      workingWeight: 0,
       owed: 0,
       misses: 0,
       weight: 1,
@@ -148,12 +158,16 @@ export class AdaptiveRoundRobin implements Strategy {
     this.#version = view.version;
     for (const entry of this.#bySlot) if (entry !== undefined) this.#weigh(view, entry);
     this.#totalWeight = this.#queue.entries.reduce((sum, entry) => sum + entry.weightBeforeErrors, 0);
+    this.#workingWeight = this.#queue.entries.reduce((sum, entry) => sum + entry.workingWeight, 0);
   }
 
   #weigh(view: EndpointView, entry: Entry): void {
     const weight = view.weight(entry.slot) * entry.latency.factor;
     this.#totalWeight += weight - entry.weightBeforeErrors;
     entry.weightBeforeErrors = weight;
+    const workingWeight = entry.errors.isWorking ? weight : 0;
+    this.#workingWeight += workingWeight - entry.workingWeight;
+    entry.workingWeight = workingWeight;
     if (weight === 0) {
       if (entry.place >= 0) this.#queue.remove(entry);
     } else if (entry.place >= 0) {

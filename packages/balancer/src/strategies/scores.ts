@@ -19,6 +19,8 @@ const errorRateLeast = 1 / 64;
 const errorRateOfOutage = 0.95;
 /** A success after this many errors in a row is taken as a repair. */
 const errorsOfOutage = 6;
+/** Successes in a row after which an error is no longer recent. */
+const successesOfWorking = 4;
 
 /**
  * Tests whether an endpoint succeeds half as often as the others, with a cumulative sum of log-likelihood ratios (Page,
@@ -28,6 +30,7 @@ export class ErrorScore {
   readonly #others: MeanOfOthers;
   #bits = 0;
   #errorsInARow = 0;
+  #successesInARow = successesOfWorking;
 
   constructor(totals: Totals) {
     this.#others = new MeanOfOthers(totals);
@@ -38,17 +41,29 @@ export class ErrorScore {
     return this.#bits > toleratedBits ? 2 ** (toleratedBits - this.#bits) : 1;
   }
 
+  /** Whether the endpoint has no recent error. */
+  get isWorking(): boolean {
+    return this.#successesInARow >= successesOfWorking;
+  }
+
   succeeded(): void {
     const rate = this.#others.beside(0) ?? 0;
     if (this.#errorsInARow >= errorsOfOutage) this.reset();
     this.#errorsInARow = 0;
+    this.#successesInARow++;
     // One bit, and more where successes are rare. Otherwise a weight that was reduced by chance would stay low for long.
     this.#bits = Math.max(0, this.#bits - 1 / (1 - Math.min(rate, errorRateOfOutage)));
   }
 
-  /** @param dominance - The endpoint's weight divided by that of the others, at least 1. A long series of errors reduces it that much further. */
-  failed(dominance: number): void {
-    const rate = Math.max(errorRateLeast, this.#others.beside(1) ?? 0);
+  /**
+   * @param dominance - The failing weight divided by the rest, at least 1. A long series of errors reduces the weight that much further.
+   * @param othersWork - Whether any endpoint has no recent error.
+   */
+  failed(dominance: number, othersWork: boolean): void {
+    const meanRate = this.#others.beside(1) ?? 0;
+    // If most requests go to broken endpoints, the mean hides those that work.
+    const isBroken = othersWork && this.#errorsInARow >= errorsOfOutage;
+    const rate = Math.max(errorRateLeast, isBroken ? 0 : meanRate);
     const evidence = rate > errorRateOfOutage ? -1 : Math.log2((1 + rate) / (2 * rate));
     // Errors in a row are not independent: they may be one bad request that is repeated.
     const added = this.#errorsInARow > 0 ? Math.min(1, evidence) : evidence;
@@ -56,6 +71,7 @@ export class ErrorScore {
     const most = toleratedBits + halvingsMost + further;
     this.#bits = Math.max(0, Math.min(most, this.#bits + added));
     this.#errorsInARow++;
+    this.#successesInARow = 0;
   }
 
   /** Restores the full weight, until the next error. */
@@ -72,6 +88,8 @@ const toleratedLogRatio = Math.LN2;
 const logRatioMost = toleratedLogRatio + Math.log(32) / 2;
 /** Number of answers over which the ratio is averaged. */
 const latencySamples = 8;
+/** The same for each unit of variance of the logarithms, if that is more: a mix of cheap and expensive requests needs more answers. */
+const samplesPerVariance = 32;
 
 /**
  * The ratio r of an endpoint's latency to that of the others. Above 2, the weight is multiplied by (2 / r)². The mean is
@@ -79,9 +97,12 @@ const latencySamples = 8;
  */
 export class LatencyScore {
   readonly #others: MeanOfOthers;
+  readonly #variance: MeanOfOthers;
+  #previous: number | undefined;
   #logRatio = 0;
 
-  constructor(totals: Totals) {
+  constructor(totals: Totals, variances: Totals) {
+    this.#variance = new MeanOfOthers(variances);
     this.#others = new MeanOfOthers(totals);
   }
 
@@ -92,8 +113,15 @@ export class LatencyScore {
 
   succeeded(latencyMs: number): void {
     const own = Math.log(latencyMs + noiseMs);
-    const sample = own - (this.#others.beside(own) ?? own);
-    this.#logRatio = Math.min(logRatioMost, this.#logRatio + (sample - this.#logRatio) / latencySamples);
+    // From successive answers of one endpoint, so that differences between endpoints are not taken for chance.
+    const variance = this.#variance.beside((own - (this.#previous ?? own)) ** 2 / 2) ?? 0;
+    // Long requests end last, so after each loss of weight an endpoint looks slower for a while. The margin covers that.
+    const margin = Math.min(toleratedLogRatio, variance / 4);
+    const sample = own - (this.#others.beside(own) ?? own) - margin;
+    // An endpoint with a reduced weight gives fewer answers, and would otherwise take long to recover.
+    const samples = Math.max(latencySamples, samplesPerVariance * variance * this.factor);
+    this.#previous = own;
+    this.#logRatio = Math.min(logRatioMost, this.#logRatio + (sample - this.#logRatio) / samples);
   }
 }
 
