@@ -56,7 +56,9 @@ const among = (count: number, ...first: SimulatedServer[]) =>
   Array.from({ length: count }, (_, at) => first[at] ?? {});
 const some = (share: number) => (_: number, random: Random) => random.chance(share);
 const heavyTail = (_: number, random: Random) => (random.chance(0.05) ? 15 : 0.25);
+const widelySpread = (_: number, random: Random) => 1000 ** random.float() / 10;
 const broken = { fails: 1 };
+const heavyBroken = { fails: 1, weight: 50 };
 
 const grid: readonly (readonly [string, Situation, Figure, least: number, most: number])[] = [
   ['weights 1:2', { servers: weighted(1, 2) }, 'share', 31, 36],
@@ -73,6 +75,7 @@ const grid: readonly (readonly [string, Situation, Figure, least: number, most: 
     8,
     12,
   ],
+  ['weights 1:2, cheap and expensive URLs', { servers: weighted(1, 2), cost: widelySpread }, 'share', 29, 38],
   ['fifty equal servers', { servers: among(50) }, 'busiest', 2, 2.5],
   ['every third request is long', { servers: among(3), cost: (at) => (at % 3 ? 1 : 20) }, 'busiest', 33, 39],
   ['slow start', { servers: Array(4).fill({ ms: 500 }), slowStart: true }, 'share', 5, 10],
@@ -86,6 +89,8 @@ const grid: readonly (readonly [string, Situation, Figure, least: number, most: 
   ['four of five answer 500', { servers: among(5, broken, broken, broken, broken) }, 'errors', 0, 13],
   ['one of twenty answers 500', { servers: among(20, broken) }, 'errors', 0, 0.5],
   ['the heavy one of 99:1 answers 500', { servers: among(2, { fails: 1, weight: 99 }) }, 'errors', 0, 3],
+  ['the heavy two of 50:50:1 answer 500', { servers: among(3, heavyBroken, heavyBroken) }, 'errors', 0, 5],
+  ['nine of ten answer 500', { servers: among(10, ...Array(9).fill(broken)) }, 'errors', 0, 7],
   ['one answers 500 and the other is slow', { servers: [broken, { ms: 500 }] }, 'errors', 0, 5],
   ['one of three answers 500 to half', { servers: among(3, { fails: 0.5 }) }, 'errors', 0, 5],
   // Near the limit of what is detected. The bar is round robin.
@@ -149,9 +154,10 @@ function simulate(situation: Situation, [type, inFlight]: Load): Record<Figure, 
   function send(): void {
     if (sent === requests) return;
     const request = sent++;
-    const pick = pickServer(balancing, { method: 'GET', path: '/' }, []);
+    const line = { method: 'GET', path: '/' };
+    const pick = pickServer(balancing, line, []);
     if (pick instanceof NoServerError) throw pick;
-    const exchange = new Exchange(pick, balancing);
+    const exchange = new Exchange(line, pick, balancing);
     const at = Number(pick.endpoint.id);
     const {
       ms = usualMs,

@@ -21,6 +21,8 @@ const onLinux = describe.runIf(process.platform === 'linux');
 const stops = new Map<string, () => void>();
 let records: readonly string[];
 let lookUp: () => Promise<unknown>;
+/** Addresses that answer 503. */
+let unavailable: readonly string[];
 let port: number;
 let url: string;
 let nowMs: number;
@@ -35,6 +37,7 @@ const lookupOf = (addresses: () => readonly string[]) =>
 
 beforeEach(async () => {
   records = [a, b, c];
+  unavailable = [];
   nowMs = 0;
   hosts = new Set();
   port = await reservePorts(2);
@@ -51,8 +54,9 @@ beforeEach(async () => {
   for (const address of [a, b, c, d]) {
     const server = http.createServer((request, response) => {
       hosts.add(request.headers.host);
+      const status = unavailable.includes(address) ? 503 : 200;
       response
-        .writeHead(request.url === '/moved' ? 302 : 200, { location: '/', connection: 'close' })
+        .writeHead(request.url === '/moved' ? 302 : status, { location: '/', connection: 'close' })
         .end(address);
     });
     await listen(server, address, port);
@@ -64,6 +68,7 @@ afterEach(() => {
   stops.clear();
   vi.useRealTimers();
   vi.restoreAllMocks();
+  vi.unstubAllEnvs();
 });
 
 async function listen(server: Server, address: string, at: number): Promise<void> {
@@ -134,6 +139,29 @@ onLinux("Node's fetch", () => {
     const answers = answersOf(client);
     vi.advanceTimersByTime(500);
     expect(await answers).toEqual([a, b, c]);
+  });
+
+  it('keeps a single address while DNS fails', async () => {
+    records = [a];
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    const error = Object.assign(new Error('no answer'), { code: 'EAI_AGAIN' });
+    lookUp = () => Promise.reject(error);
+    vi.mocked(dns.lookup).mockImplementation(((
+      _name: string,
+      _options: unknown,
+      done: (error: Error) => void,
+    ) => setImmediate(done, error)) as never);
+    expect(await answersOf(client)).toEqual([a]);
+  });
+
+  it.each([[[a]], [[a, b]]])('retries at a new address when %j answer 503', async (before) => {
+    records = before;
+    const client = balancedFetch([url], clock);
+    await answersOf(client);
+    unavailable = before;
+    records = [d];
+    expect(await answersOf(client)).toEqual([d]);
   });
 
   it("divides a name's weight among its addresses, and drains them together", async () => {
@@ -218,6 +246,13 @@ onLinux.each(adapters)('undici %i with %s', (_, adapter, undici) => {
     await listen(proxy, a, port + 1);
     expect(await answersOf(clientOf(new undici.ProxyAgent(`http://${a}:${port + 1}`)))).toEqual([d]);
     expect([...targets]).toEqual([`api.test:${port}`]);
+  });
+
+  it('sends nothing to a proxy from which NO_PROXY exempts the name', async () => {
+    vi.stubEnv('http_proxy', `http://${a}:${port + 1}`);
+    vi.stubEnv('no_proxy', 'localhost, .test');
+    expect(await answersOf(clientOf(new undici.EnvHttpProxyAgent()))).toEqual([a]);
+    expect(await answersOf(clientOf(new undici.Agent()))).toEqual(adapter === 'balance' ? [a] : [a, b, c]);
   });
 
   it("leaves the name to an agent's own lookup", async () => {

@@ -62,7 +62,7 @@ export function startAttempt(
 ): Attempt {
   const { origin, prefix } = pick.endpoint;
   const { attemptTimeoutMs, isHedging } = settings;
-  const exchange = new Exchange(pick, settings, outgoing.signal);
+  const exchange = new Exchange(outgoing, pick, settings, outgoing.signal);
   const observer = new FetchObserver(exchange, origin);
   // Only hedging and the attempt timeout need a separate AbortController. Without them, `fetch` gets the caller's
   // signal directly.

@@ -4,6 +4,7 @@
  * server errors count against a server.
  */
 import type { Outcome, Pick } from '../pick.js';
+import type { RequestLine } from './bad-urls.js';
 import type { ServerEndpoint } from './server.js';
 import type { Destination, Probe } from './server-set.js';
 import type { Balancing } from './settings.js';
@@ -16,6 +17,7 @@ const streamMs = 5000;
 
 /** A request to one server. It counts as in flight until {@link Exchange.ended}. */
 export class Exchange {
+  readonly #request: RequestLine;
   readonly #pick: Pick<ServerEndpoint>;
   readonly #balancing: Balancing;
   readonly #signal: AbortSignal | undefined;
@@ -33,7 +35,8 @@ export class Exchange {
    * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
    * @param signal - The caller's signal. Some versions of `fetch` do not pass its reason on to the dispatcher.
    */
-  constructor(pick: Pick<ServerEndpoint>, balancing: Balancing, signal?: AbortSignal) {
+  constructor(request: RequestLine, pick: Pick<ServerEndpoint>, balancing: Balancing, signal?: AbortSignal) {
+    this.#request = request;
     this.#signal = signal;
     this.#pick = pick;
     this.#balancing = balancing;
@@ -93,13 +96,25 @@ export class Exchange {
         nowMs,
       );
       this.result = result;
-      this.#balancing.balancer.done(this.#pick, { result, nowMs, latencyMs });
-      if (result === 'failure' && latencyMs === undefined)
-        this.#balancing.servers.failed(this.#pick.endpoint, nowMs);
+      this.#balancing.balancer.done(this.#pick, {
+        result: this.#excuseBadUrl(result, nowMs),
+        nowMs,
+        latencyMs,
+      });
+      if (result === 'failure') this.#balancing.servers.failed(this.#pick.endpoint, nowMs);
     } catch {
       // The caller's clock, strategy or health policy threw. Ignore the exception, so that it does not affect the
       // request.
     }
+  }
+
+  /** Returns the result for the balancer, in which the failure of a bad URL does not count. */
+  #excuseBadUrl(result: Outcome['result'], nowMs: number): Outcome['result'] {
+    const { badUrls } = this.#balancing;
+    const { id } = this.#pick.endpoint;
+    if (result === 'failure') return badUrls.failed(id, this.#request, nowMs) ? 'cancelled' : result;
+    if (this.latencyMs !== undefined) badUrls.answered(id, this.#request, nowMs);
+    return result;
   }
 
   /** Decides what the end of the request says about the server. */

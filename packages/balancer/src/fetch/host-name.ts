@@ -9,7 +9,7 @@ import { deferred } from '@synod/core/toolkit';
 
 /** Age from which the next request renews the addresses. The system's resolver does not report a TTL. */
 export const refreshMs = 5000;
-/** Minimum time between lookups that failed connections cause. */
+/** Minimum time between lookups that failed requests cause. */
 const recheckMs = 1000;
 /** Time for which a lookup can delay requests. */
 const waitMsMost = 500;
@@ -24,17 +24,19 @@ interface SentHeaders {
 export class HostName {
   /** Value of the header `Host`. */
   readonly host: string;
-  /** The origin with each address instead of the name. Empty while the name has only ever had one address. */
+  /** The origin with each address instead of the name. Empty while the name has only ever had one address, and DNS has not failed. */
   origins: readonly string[] = [];
   /** While a lookup is running: resolves when it has ended or is late. */
   waiting: Promise<void> | undefined;
   readonly #url: URL;
+  readonly #bypassesProxy: boolean;
   readonly #onChange: () => void;
   /** The dispatchers that connect to the addresses of the name. */
   readonly #direct = new WeakSet<object>();
   /** The address to which the first of them has connected. */
   #peer: string | undefined;
   #addresses: readonly string[] = [];
+  #isDnsFailing = false;
   #lookup: Promise<void> | undefined;
   #lookedUpAtMs = Number.NEGATIVE_INFINITY;
   #recheckedAtMs = Number.NEGATIVE_INFINITY;
@@ -43,7 +45,15 @@ export class HostName {
   constructor(origin: string, onChange: () => void) {
     this.#url = new URL(origin);
     this.host = this.#url.host;
+    this.#bypassesProxy = bypassesProxy(this.#url.hostname);
     this.#onChange = onChange;
+  }
+
+  /** Returns whether a dispatcher that connects to the name directly might send its addresses to a proxy. */
+  mayProxyAddresses(dispatcher: object): boolean {
+    // Interceptors and wrappers hide the class.
+    const type = dispatcher.constructor?.name;
+    return type === 'EnvHttpProxyAgent' || (type !== 'Agent' && this.#bypassesProxy);
   }
 
   /** Returns whether a dispatcher may be given an address instead of the name. */
@@ -99,7 +109,7 @@ export class HostName {
     const { promise, end } = limitedWait();
     this.waiting = promise;
     this.#lookup = this.#readAddresses()
-      // After an error the last addresses stay in use.
+      // The strategy can refuse a set, which then stays as it is.
       .catch(() => {})
       .finally(() => {
         this.#lookup = undefined;
@@ -110,9 +120,9 @@ export class HostName {
 
   async #readAddresses(): Promise<void> {
     const dns = globalThis.process.getBuiltinModule('node:dns');
-    const records = await dns.promises.lookup(this.#url.hostname, { all: true });
-    if (records.length === 0) return;
-    this.#addresses = [...new Set(records.map(({ address }) => address))].sort();
+    const records = await dns.promises.lookup(this.#url.hostname, { all: true }).catch(() => []);
+    this.#isDnsFailing = records.length === 0;
+    if (!this.#isDnsFailing) this.#addresses = [...new Set(records.map(({ address }) => address))].sort();
     this.#publish();
   }
 
@@ -122,7 +132,7 @@ export class HostName {
     // Only the family that is known to work. Otherwise a server with both would also count twice.
     const ofFamily = this.#addresses.filter((address) => address.includes(':') === peer.includes(':'));
     const addresses = ofFamily.length > 0 ? ofFamily : this.#addresses;
-    if (this.origins.length === 0 && addresses.join() === peer) return;
+    if (this.origins.length === 0 && addresses.join() === peer && !this.#isDnsFailing) return;
     const { protocol, port } = this.#url;
     const hosts = addresses.map((address) => (address.includes(':') ? `[${address}]` : address));
     const origins = hosts.map((host) => `${protocol}//${host}${port && `:${port}`}`);
@@ -130,6 +140,16 @@ export class HostName {
     this.origins = origins;
     this.#onChange();
   }
+}
+
+/** Returns whether the environment sets a proxy, and `NO_PROXY` exempts a name from it. */
+function bypassesProxy(hostname: string): boolean {
+  const env = globalThis.process?.env ?? {};
+  const read = (name: string) => env[name] ?? env[name.toUpperCase()] ?? '';
+  if (read('http_proxy') === '' && read('https_proxy') === '') return false;
+  const entries = read('no_proxy').toLowerCase().split(/[,\s]/);
+  const domains = entries.map((entry) => entry.replace(/^\*?\.?|:\d+$/g, ''));
+  return domains.some((domain) => `.${hostname}`.endsWith(`.${domain}`));
 }
 
 /** Returns a promise that resolves when `end` is called, or when requests have waited long enough for addresses. */

@@ -77,7 +77,7 @@ export class ServerSet {
    */
   route(request: Destination, { origin, connectTo }: ServerEndpoint, dispatcher: object): Probe | undefined {
     const name = this.#names.get(origin);
-    if (name === undefined) return undefined;
+    if (name === undefined || name.mayProxyAddresses(dispatcher)) return undefined;
     if (!name.isDirect(dispatcher)) return this.#probe(name, dispatcher);
     if (connectTo !== undefined) {
       request.origin = connectTo;
@@ -87,9 +87,9 @@ export class ServerSet {
     return undefined;
   }
 
-  /** Reports that a server has not answered. */
-  failed({ origin, connectTo }: ServerEndpoint, nowMs: number): void {
-    if (connectTo !== undefined) this.#names.get(origin)?.recheck(nowMs);
+  /** Reports that a server has failed. */
+  failed({ origin }: ServerEndpoint, nowMs: number): void {
+    this.#names.get(origin)?.recheck(nowMs);
   }
 
   #followNames(): void {
@@ -133,8 +133,9 @@ export class ServerSet {
   }
 
   #lookups(): Promise<unknown> | undefined {
+    // A name without addresses is worth waiting for only if there is no other server.
     const running = [...this.#names.values()].flatMap(({ origins, waiting }) =>
-      origins.length > 0 && waiting ? [waiting] : [],
+      (origins.length > 0 || this.#given.length === 1) && waiting ? [waiting] : [],
     );
     return running.length === 0 ? undefined : Promise.all(running);
   }

@@ -15,6 +15,7 @@ import type { Pick } from '../pick.js';
 import type { Hedging, RetryBudget } from '../retries.js';
 import type { Strategy } from '../strategies/strategy.js';
 import { checkDelay } from '../value-checks.js';
+import { BadUrls, type RequestLine } from './bad-urls.js';
 import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
 import { ServerSet } from './server-set.js';
 import { SilentServers } from './silent-servers.js';
@@ -71,6 +72,7 @@ export interface BalancedFetchOptions extends BalancingOptions {
 export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> {
   readonly balancer: Balancer<ServerEndpoint>;
   readonly servers: ServerSet;
+  readonly badUrls: BadUrls;
   /** For requests that were given up before their status line, and for those that timed out in their body. */
   readonly silentServers: Readonly<Record<'beforeStatus' | 'inBody', SilentServers>>;
 }
@@ -98,15 +100,17 @@ export function resolveBalancing(
   const endpoints = endpointsOf(servers);
   const balancer = new Balancer({ endpoints, strategy, health });
   const silentServers = { beforeStatus: new SilentServers(), inBody: new SilentServers() };
+  const badUrls = new BadUrls();
   const apply = (changed: readonly ServerEndpoint[]): void => {
     balancer.update(changed, nowMs());
     const ids = new Set(changed.map(({ id }) => id));
-    for (const each of Object.values(silentServers)) each.keepOnly(ids);
+    for (const each of [badUrls, ...Object.values(silentServers)]) each.keepOnly(ids);
   };
   return {
     balancer,
     servers: new ServerSet(endpoints, apply, nowMs),
     health,
+    badUrls,
     silentServers,
     nowMs,
     // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
@@ -119,7 +123,7 @@ export function resolveBalancing(
 /** Picks a server that a request has not tried, and adds it to `tried`. */
 export function pickServer(
   { balancer, nowMs, keyOf }: Balancing,
-  request: { readonly method: string; readonly path: string },
+  request: RequestLine,
   tried: string[],
 ): Pick<ServerEndpoint> | NoServerError {
   const key = keyOf(request);

@@ -53,7 +53,7 @@ export function balance(
       try {
         const tried = triedBy.get(handler) ?? [];
         const pick = pickInRounds(balancing, request, tried);
-        exchange = new Exchange(pick, balancing);
+        exchange = new Exchange(request, pick, balancing);
         const { origin, prefix } = pick.endpoint;
         const routed = { ...request };
         routed.origin = origin;

@@ -1,0 +1,55 @@
+/**
+ * Recognizes a URL that fails on servers that work, such as a report that always times out. Its failures would otherwise
+ * eject those servers, above all one with a low weight, which gets more retries of that URL than other requests.
+ */
+
+/** Method and path of a request. The path may have a query. */
+export interface RequestLine {
+  readonly method: string;
+  readonly path: string;
+}
+
+/** Number of failing URLs that are remembered. */
+const urlsMost = 100;
+/** Time for which an answer shows that a server works. */
+const worksMs = 30_000;
+
+/** Decides whether a failure is put down to the URL instead of the server. */
+export class BadUrls {
+  /** For each URL that has not been answered since it failed: the time of its first failure on each server. */
+  readonly #failures = new Map<string, Map<string, number>>();
+  /** Time of each server's latest answer. */
+  readonly #answeredAtMs = new Map<string, number>();
+
+  /** Records an answer that is not a failure. */
+  answered(id: string, request: RequestLine, nowMs: number): void {
+    if (this.#failures.size === 0) return;
+    this.#failures.delete(urlOf(request));
+    this.#answeredAtMs.set(id, nowMs);
+  }
+
+  /** Records a failure. Returns whether the URL has also failed on another server, which has since answered other URLs. */
+  failed(id: string, request: RequestLine, nowMs: number): boolean {
+    const url = urlOf(request);
+    const failures = this.#failures.get(url) ?? new Map<string, number>();
+    if (!failures.has(id)) failures.set(id, nowMs);
+    this.#failures.delete(url);
+    this.#failures.set(url, failures);
+    const [oldest = url] = this.#failures.keys();
+    if (this.#failures.size > urlsMost) this.#failures.delete(oldest);
+    return [...failures].some(([other, failedAtMs]) => {
+      const answeredAtMs = this.#answeredAtMs.get(other) ?? failedAtMs;
+      return other !== id && answeredAtMs > failedAtMs && Math.abs(nowMs - answeredAtMs) < worksMs;
+    });
+  }
+
+  /** Forgets the servers that have left the set. */
+  keepOnly(ids: ReadonlySet<string>): void {
+    for (const byId of [this.#answeredAtMs, ...this.#failures.values()])
+      for (const id of byId.keys()) if (!ids.has(id)) byId.delete(id);
+  }
+}
+
+function urlOf({ method, path }: RequestLine): string {
+  return `${method} ${path}`.replace(/\?.*/, '');
+}
