@@ -55,6 +55,14 @@ const countedTasks = new Set();
 
 if (options.long) process.env.SYNOD_LONG = '1';
 await setup();
+
+/** Turbo exits with 0 after a signal, which would look like a success. */
+let interruptedCode;
+for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM: 143 }))
+  process.once(signal, () => {
+    interruptedCode = code;
+  });
+
 if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build']))) {
   // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
   await Promise.all([runChecks(quickChecks, { lowPriority: true }), runTests('tests')]);
@@ -174,6 +182,7 @@ function skipReasons({ name, assertionResults: tests }) {
 }
 
 function stopIfInterrupted(code) {
+  if (interruptedCode !== undefined) process.exit(interruptedCode);
   if (code === 130 || code === 143) process.exit(code);
 }
 
