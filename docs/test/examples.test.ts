@@ -95,7 +95,7 @@ it.each([
   ['raft', 0, /^. leads\n(. applies hello\n){3}$/],
   ['paxos', 0, /^. leads\n(. applies hello\n){3}$/],
   ['paxos', 1, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
-  ['integrity', 1, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
+  ['integrity', 3, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
 ])('the README of %s has a short example number %i that works', async (name, position, expected) => {
   const code =
     [...read(`../../packages/${name}/README.md`).matchAll(/^```js\n(.*?)^```/gms)][position]?.[1] ?? '';

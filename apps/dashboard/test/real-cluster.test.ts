@@ -50,11 +50,11 @@ describe('the dashboard of a real cluster', () => {
     const id = await leader();
     expect(await page.locator('[data-node]').count()).toBe(3);
     expect(await page.locator('[data-state="leader"]').count()).toBe(1);
-    await page.getByText(`Leader ${id}, ${term}`).waitFor();
+    await page.getByText(`Leader ${id}, ${term}`).first().waitFor();
     const peers = page.locator('[data-state="leader"] .peer').filter({ hasText: 'up to date · replicate' });
     await peers.nth(1).waitFor();
     expect(await peers.count()).toBe(2);
-    await page.getByText(`becomes leader of ${term}`).waitFor();
+    await page.getByText(`becomes leader of ${term}`).first().waitFor();
   });
 
   it('puts and gets a key, and shows its entry in the committed log', async () => {
