@@ -92,13 +92,19 @@ describe('a transfer', () => {
     expect(outcomes).toEqual([undefined, true, 'short']);
   });
 
-  it.each(['before', 'after'])('is answered much later if the client reads %s writing', async (when) => {
+  it('can be answered much later with allowHalfOpen', async () => {
+    const link = new Link();
+    link.server = link.streamTo('client', { allowHalfOpen: true });
+    link.client.end('question');
+    expect(await after(100_000, text(link.server))).toEqual(['question']);
+    link.server.end('answer');
+    expect(await after(100, text(link.client))).toEqual(['answer']);
+  });
+
+  it('ends for a writer that also reads, if its peer only reads', async () => {
     const { client, server } = new Link();
-    const written = write(client, Buffer.from('question'));
-    const answer = when === 'before' ? text(client) : written.then(() => text(client));
-    expect(await after(100_000, text(server), answer)).toEqual(['question', 'pending']);
-    server.end('answer');
-    expect(await after(100, answer)).toEqual(['answer']);
+    client.end('file');
+    expect(await after(1000, text(server), text(client))).toEqual(['file', '']);
     expect([client.closed, server.closed]).toEqual([true, true]);
   });
 
@@ -111,20 +117,18 @@ describe('a transfer', () => {
     expect([link.server.closed, link.server.errored]).toEqual([true, null]);
   });
 
-  it.each(['client', 'server'] as const)(
-    'waits for a late reader with allowHalfOpen on the %s',
-    async (side) => {
-      const link = new Link();
-      link[side].destroy();
-      link[side] = link.streamTo(side === 'client' ? 'server' : 'client', { allowHalfOpen: true });
-      link.client.end('question');
-      expect(await after(100_000, text(link.server))).toEqual(['question']);
-      link.server.end('answer');
-      expect(await after(100, text(link.client))).toEqual(['answer']);
-    },
-  );
+  it('delivers an empty answer through an outage', async () => {
+    const link = new Link();
+    link.server = link.streamTo('client', { allowHalfOpen: true });
+    link.client.end('question');
+    await after(1000, text(link.server));
+    const endMs = performance.now() + 5000;
+    link.carry = (datagram) => (performance.now() < endMs ? [] : [datagram]);
+    link.server.end();
+    expect(await after(10_000, text(link.client))).toEqual(['']);
+  });
 
-  it.each(['write', 'end'] as const)('warns of a late %s that nobody was waiting for', async (method) => {
+  it.each(['write', 'end'] as const)('warns of a late %s without allowHalfOpen', async (method) => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
     const { client, server } = new Link();

@@ -47,6 +47,18 @@ it('an unread answer does not keep the socket open, and can be read later', asyn
   expect(await text(client)).toBe('answer');
 });
 
+it('a client does not accept another client as its peer', async () => {
+  const server = await bind();
+  const own = await bind();
+  udpStream(own.socket, { port: server.port }).end('file');
+  const stranger = udpStream(createSocket('udp4'), { port: own.port });
+  await once(own.socket, 'message');
+  await once(own.socket, 'message');
+  expect(stranger.connecting).toBe(true);
+  stranger.destroy();
+  expect(await text(udpStream(server.socket))).toBe('file');
+});
+
 it('a port that is in use fails the stream', async () => {
   const { socket, port } = await bind();
   await expect(text(udpStream(createSocket('udp4').bind(port, '127.0.0.1')))).rejects.toThrow('EADDRINUSE');

@@ -12,7 +12,7 @@ import type { Segment } from '../ack-retry/segments.js';
 import { DeliverySender } from '../ack-retry/sender.js';
 import type { SenderStatus } from '../ack-retry/sender-values.js';
 import { openFrame } from '../frame.js';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase, type Reading } from './heartbeat.js';
+import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase } from './heartbeat.js';
 
 /** Status of a {@link DeliveryStream}. Counters start when the stream is created. */
 export interface StreamStatus {
@@ -40,7 +40,7 @@ const bufferBytes = 16 * 2 ** 20;
 const unsentBlocksMax = 512;
 const heartbeatMs = 1000;
 /** Interval of heartbeats that wait for an answer. */
-const retryMs = 200;
+const retryMs = 100;
 /** How long a side repeats that it has closed, unless its peer may still wait for the last acknowledgement. */
 const closingMs = 1000;
 /** Datagrams are written into shared buffers of this size, because an allocation costs more than the encoding. */
@@ -69,8 +69,6 @@ export class Connection {
   /** Total number of bytes that the peer may send. */
   #limit = bufferBytes;
   #isEnded = false;
-  #reading: Reading = 'undecided';
-  #peerReading: Reading = 'undecided';
   #heartbeatAtMs: number | undefined;
   /** Sum of the heartbeat intervals without an answer. Unlike elapsed time, it excludes pauses of this process. */
   #silentMs = 0;
@@ -123,7 +121,7 @@ export class Connection {
       if (phase !== 'open') return;
       // The sender is the peer of an earlier process at this address. Tell it that its stream no longer exists.
       const reset = { from: to, to: from, limit: 0, hasSentAll: false, hasReceivedAll: false };
-      this.outgoing.push(encodeHeartbeat({ phase: 'closed', reading: 'ignores', ...reset }));
+      this.outgoing.push(encodeHeartbeat({ phase: 'closed', ...reset }));
     }
   }
 
@@ -136,10 +134,9 @@ export class Connection {
     this.#takeEffects();
   }
 
-  #onPeerState({ phase, reading, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
+  #onPeerState({ phase, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
     if (this.phase === 'open') this.#silentMs = 0;
     this.#peer.limit = Math.max(this.#peer.limit, limit);
-    if (reading !== 'undecided' && this.#peerReading !== 'reads') this.#peerReading = reading;
     this.#peer.hasSentAll ||= hasSentAll;
     this.hasReceivedAll ||= hasSentAll;
     this.hasSentAll ||= hasReceivedAll && this.#isEnded;
@@ -175,13 +172,14 @@ export class Connection {
   /** Ends the direction to the peer. */
   end(nowMs: number): void {
     this.#isEnded = true;
-    if (this.hasReceivedAll && this.sentBytes === 0) {
-      // A side that has only received is done, even if its peer is gone. Its heartbeats carry the end.
-      this.hasSentAll = true;
-    } else if (this.phase !== 'closed') {
-      this.#sender.step({ type: 'finish', nowMs });
-      this.#takeEffects();
-    }
+    if (this.phase === 'closed') return;
+    this.#sender.step({ type: 'finish', nowMs });
+    this.#takeEffects();
+  }
+
+  /** Ends a direction that was never used. This succeeds even if the peer is gone. The heartbeats carry the end. */
+  endUnused(): void {
+    this.hasSentAll = true;
   }
 
   /** Lets the peer send more, given the total number of bytes that the application has read. */
@@ -190,21 +188,6 @@ export class Connection {
     if (this.phase !== 'open' || limit < this.#limit + bufferBytes / 16) return;
     this.#limit = limit;
     this.#sendHeartbeat();
-  }
-
-  /** Tells the peer whether the application reads. Once it has read, that does not change. */
-  setReading(reading: Reading): void {
-    if (this.#reading === reading || this.#reading === 'reads') return;
-    this.#reading = reading;
-    if (this.phase === 'open') this.#sendHeartbeat();
-  }
-
-  /** Whether the peer reads what this side sends, or may still begin to. */
-  get mayPeerRead(): boolean {
-    if (this.phase === 'closed') return false;
-    if (this.#peerReading !== 'undecided') return this.#peerReading === 'reads';
-    // A peer decides as soon as it has sent all, unless its process exits at that moment.
-    return !this.#peer.hasSentAll || this.#silentMs <= 3 * heartbeatMs;
   }
 
   /** Begins to close. The phase becomes `closed` when the peer has answered, or after a time. */
@@ -307,17 +290,7 @@ export class Connection {
   #sendHeartbeat(to = this.#peer.id): void {
     const { phase, hasSentAll, hasReceivedAll } = this;
     const from = this.#settings.id;
-    this.outgoing.push(
-      encodeHeartbeat({
-        from,
-        to,
-        limit: this.#limit,
-        phase,
-        reading: this.#reading,
-        hasSentAll,
-        hasReceivedAll,
-      }),
-    );
+    this.outgoing.push(encodeHeartbeat({ from, to, limit: this.#limit, phase, hasSentAll, hasReceivedAll }));
   }
 
   #abort(code: string, message: string): void {

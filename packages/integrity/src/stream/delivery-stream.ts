@@ -24,8 +24,8 @@ export interface StreamOptions {
   /** Maximum size of a datagram in bytes, from 1200 to 65,000. Default 1200, which fits every IPv6 path. */
   readonly datagramBytesMax?: number;
   /**
-   * After a one-way transfer, the other direction ends by itself if it has neither a writer nor a reader. Set this to
-   * `true` on either side to keep it open until `end()` is called. Default `false`.
+   * By default, a side that has read to the end, and has neither written nor been piped into, ends its own direction
+   * too. Set this to `true` to begin an answer later, as with `node:net`. You must then call `end()`.
    */
   readonly allowHalfOpen?: boolean;
 }
@@ -99,7 +99,6 @@ export class DeliveryStream extends Duplex {
       datagramBytesMax: parseInteger(options.datagramBytesMax ?? 1200, 'datagramBytesMax', 1200, 65_000),
     });
     this.#isUsedForWriting = parseChoice(options.allowHalfOpen ?? false, 'allowHalfOpen', [true, false]);
-    if (options.allowHalfOpen) this.#connection.setReading('reads');
     this.once('pipe', () => {
       this.#isUsedForWriting = true;
     });
@@ -152,7 +151,7 @@ export class DeliveryStream extends Duplex {
     if (!this.#warnsOfLateWrite || !(typeof chunk === 'string' || ArrayBuffer.isView(chunk))) return;
     this.#warnsOfLateWrite = false;
     emitWarning(
-      'data was not sent, because the peer had ended and was not reading: let the peer read earlier, or set allowHalfOpen: true',
+      'data was not sent, because the stream ended when its peer did: set allowHalfOpen: true to answer later',
       { code: 'LATE_WRITE' },
     );
   }
@@ -169,7 +168,8 @@ export class DeliveryStream extends Duplex {
   /** @hidden */
   override _final(done: Callback): void {
     this.#onFinished = done;
-    this.#connection.end(performance.now());
+    if (this.#isUsedForWriting || !this.#connection.hasReceivedAll) this.#connection.end(performance.now());
+    else this.#connection.endUnused();
     this.#scheduleTurn();
   }
 
@@ -249,16 +249,14 @@ export class DeliveryStream extends Duplex {
       if (this.push(chunk)) this.#wantsData = true;
     }
     connection.setRead(this.#readBytes);
-    if (this.listenerCount('data') + this.listenerCount('readable') > 0) connection.setReading('reads');
-    else if (this.writableFinished) connection.setReading('ignores');
     if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);
   }
 
   #closeIfDone(): void {
-    const { closeReason, hasSentAll, hasReceivedAll, receivedBytes, mayPeerRead } = this.#connection;
-    if (this.readableEnded && !this.#isUsedForWriting && !mayPeerRead && !this.writableEnded) {
+    const { closeReason, hasSentAll, hasReceivedAll, receivedBytes } = this.#connection;
+    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) {
       this.end();
       this.#warnsOfLateWrite = true;
     }

@@ -3,7 +3,7 @@
  * side, so that a later one replaces a lost one. It is a sealed frame with its own salt:
  *
  * ```text
- * from varint, to varint, limit varint, phase u8, reading u8, sent all u8, received all u8
+ * from varint, to varint, limit varint, phase u8, sent all u8, received all u8
  * ```
  */
 import { ByteReader, type Bytes, ByteWriter, isSynodError } from '@synod/core';
@@ -14,11 +14,6 @@ const phases = ['connecting', 'open', 'closing', 'closed'] as const;
 /** Phase of one side. A side that is `connecting` or `closing` waits for an answer. */
 export type Phase = (typeof phases)[number];
 
-const readings = ['undecided', 'reads', 'ignores'] as const;
-
-/** Whether the application of one side reads. It `ignores` its input if it has finished writing and has no reader. */
-export type Reading = (typeof readings)[number];
-
 /** The state of one side of a stream. */
 export interface Heartbeat {
   /** Random id of this side, which is also the epoch of its sender and its receiver. */
@@ -28,7 +23,6 @@ export interface Heartbeat {
   /** Total number of bytes that the other side may send (flow control, as in RFC 9000 4.1). */
   readonly limit: number;
   readonly phase: Phase;
-  readonly reading: Reading;
   /** Whether this side has ended, and all its bytes are acknowledged. */
   readonly hasSentAll: boolean;
   /** Whether this side has received the end of the other side's data. */
@@ -46,7 +40,6 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Bytes {
   writer.varint(heartbeat.to);
   writer.varint(heartbeat.limit);
   writer.u8(phases.indexOf(heartbeat.phase));
-  writer.u8(readings.indexOf(heartbeat.reading));
   writer.boolean(heartbeat.hasSentAll);
   writer.boolean(heartbeat.hasReceivedAll);
   endFrame(writer, start, salt);
@@ -63,17 +56,8 @@ export function decodeHeartbeat(datagram: Uint8Array): Heartbeat | undefined {
     const to = reader.varint();
     const limit = reader.varint();
     const phase = phases[reader.u8()];
-    const reading = readings[reader.u8()];
-    if (from === 0 || phase === undefined || reading === undefined) return undefined;
-    return {
-      from,
-      to,
-      limit,
-      phase,
-      reading,
-      hasSentAll: reader.boolean(),
-      hasReceivedAll: reader.boolean(),
-    };
+    if (from === 0 || phase === undefined) return undefined;
+    return { from, to, limit, phase, hasSentAll: reader.boolean(), hasReceivedAll: reader.boolean() };
   } catch (thrown) {
     if (!isSynodError(thrown)) throw thrown;
     return undefined;

@@ -53,9 +53,11 @@ export function udpStream(socket: Socket, options: UdpStreamOptions = {}): Deliv
   socket.on('message', (datagram, source) => {
     // Nothing can be sent to port 0.
     if (source.port === 0) return;
+    // Only the port is compared, because a host with several addresses may answer from any of them.
+    const mayBePeer = port === undefined || source.port === port;
     // During the handshake, answers go to the source of the datagram. The source that completes it is the peer.
     const named = peer;
-    if (stream.connecting) peer = source;
+    if (stream.connecting && mayBePeer) peer = source;
     stream.receive(datagram);
     if (stream.connecting) peer = named;
   });
