@@ -23,6 +23,7 @@ const fast = { mbit: 100, roundTripMs: 100, queuePackets: 1000, seconds: 6 };
 const grid: readonly (readonly [string, Conditions, Partial<typeof usualBounds>?])[] = [
   ['no loss', {}],
   ['the first two seconds', { seconds: 2, from: 0 }, { goodput: 75, overflow: 10 }],
+  ['0.128 Mbit/s, queue of 1,000', { mbit: 0.128, queuePackets: 1000, seconds: 300 }, { queuedMs: 600 }],
   ['0.25 Mbit/s, 100 ms', { mbit: 0.25, roundTripMs: 100, seconds: 60 }, { queuedMs: 500 }],
   ['100 Mbit/s, 1 ms', { mbit: 100, roundTripMs: 1, seconds: 2 }],
   ['100 Mbit/s, 100 ms, queue of 1,000', fast],

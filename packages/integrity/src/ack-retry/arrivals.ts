@@ -11,7 +11,7 @@ interface Range {
 }
 
 /** Acknowledgements can be lost, so each repeats at least this many ranges, and each range is reported this often. */
-const rangesRepeated = 32;
+const rangesRepeated = 8;
 const reportsLeast = 4;
 
 /** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
