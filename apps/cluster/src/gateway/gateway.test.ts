@@ -117,6 +117,7 @@ class FakeNode {
 const running: { close(): Promise<void> }[] = [];
 
 afterEach(async () => {
+  vi.useRealTimers();
   for (const each of running.splice(0)) await each.close();
 });
 
@@ -263,15 +264,18 @@ describe('reads through the gateway', () => {
   });
 
   it('avoid a busy node with least-request until its requests are complete', async () => {
+    // On a busy machine, the held request would time out. `expect.poll` advances this clock, so it must not wait for that request.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     const nodes = await startNodes();
     const gateway = await startGatewayOver(nodes, { strategy: 'least-request' });
     let open = (): void => {};
     const responseGate = new Promise<void>((resolve) => (open = resolve));
     for (const node of nodes) node.responseGate = responseGate;
     const slow = send(gateway, '/v1/kv/slow');
-    await expect.poll(() => nodes.flatMap((node) => node.requests)).toHaveLength(1);
+    while (nodes.every((node) => node.requests.length === 0)) await new Promise(setImmediate);
+    expect(nodes.flatMap((node) => node.requests)).toHaveLength(1);
     const busy = nodes.find((node) => node.requests.length === 1);
-    for (const node of nodes) if (node !== busy) node.responseGate = Promise.resolve();
+    for (const node of nodes) node.responseGate = Promise.resolve();
     for (let count = 0; count < 20; count++) await send(gateway, '/v1/kv/fast');
     expect(busy?.requests).toHaveLength(1);
     open();
