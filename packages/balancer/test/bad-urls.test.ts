@@ -17,14 +17,15 @@ function setUp(weights: readonly number[], fail: () => Response | Promise<Respon
       }),
       nowMs: () => state.nowMs,
       fetch: async (url) => {
-        const { host, pathname } = new URL(String(url));
+        const { host, pathname, search } = new URL(String(url));
         state.nowMs += 20;
-        return pathname === '/bad' || host === state.dead ? fail() : new Response();
+        return pathname === '/bad' || search === '?bad' || host === state.dead ? fail() : new Response();
       },
     },
   );
-  async function send(badEvery: number): Promise<void> {
-    for (let at = 0; at < 300; at++) await client(at % badEvery ? '/good' : `/bad?at=${at}`).catch(() => {});
+  async function send(badEvery: number, badUrl?: string): Promise<void> {
+    for (let at = 0; at < 300; at++)
+      await client(at % badEvery ? '/good' : (badUrl ?? `/bad?at=${at}`)).catch(() => {});
   }
   return { state, send };
 }
@@ -39,6 +40,12 @@ it.each([
     await send(badEvery);
     expect([...state.ejected]).toEqual([]);
   }
+});
+
+it('ejects no server if only one query of a path is bad', async () => {
+  const { state, send } = setUp([1, 30], unavailable);
+  await send(5, '/good?bad');
+  expect([...state.ejected]).toEqual([]);
 });
 
 it('still ejects a server that fails other URLs too', async () => {

@@ -411,3 +411,7 @@ it.each([
 ])('invalid servers are refused: %j', (given, message) => {
   expect(() => balancedFetch(untyped(given))).toThrow(message);
 });
+
+it('a server that JSON cannot represent is named in the error', () => {
+  expect(() => balancedFetch(untyped([5n]))).toThrow('server address is the bigint 5');
+});

@@ -95,6 +95,7 @@ const grid: readonly (readonly [string, Situation, Figure, least: number, most: 
   ['one of three answers 500 to half', { servers: among(3, { fails: 0.5 }) }, 'errors', 0, 5],
   // Near the limit of what is detected. The bar is round robin.
   ['one of three answers 500 to a fifth', { servers: among(3, { fails: 0.2 }) }, 'errors', 0, 7],
+  ['two of three answer 500 to half', { servers: among(3, { fails: 0.5 }, { fails: 0.5 }) }, 'errors', 0, 34],
   ['one of three answers 429', { servers: among(3, { fails: 1, status: 429 }) }, 'errors', 0, 3],
   ['one of three answers 503', { servers: among(3, { fails: 1, status: 503 }) }, 'errors', 0, 3],
   ['one of three answers 404', { servers: among(3, { fails: 1, status: 404 }) }, 'share', 30, 34],

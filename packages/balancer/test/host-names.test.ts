@@ -174,6 +174,40 @@ onLinux("Node's fetch", () => {
   });
 });
 
+onLinux.each(undicis)('the interceptor with undici %i', (_, undici) => {
+  it.each([[{ host: undefined }], [{ Host: undefined }], [['host', undefined]]])(
+    'keeps the name as Host with the headers %o',
+    async (headers) => {
+      const dispatcher = new undici.Agent().compose(balance([url], clock));
+      const send = async () => (await undici.request(url, { dispatcher, headers: headers as never })).body;
+      expect(await answersOf(send)).toEqual([a, b, c]);
+      expect([...hosts]).toEqual([`api.test:${port}`]);
+    },
+  );
+
+  it.each(['object', 'Map'])(
+    'sends what was given if options and a header %s change during a lookup',
+    async (form) => {
+      records = [a];
+      const echo = http.createServer((request, response) =>
+        response.end(`${request.url} ${request.headers.user}`),
+      );
+      await listen(echo, a, port + 1);
+      const dispatcher = new undici.Agent().compose(balance([`http://api.test:${port + 1}`], clock));
+      const headers = form === 'Map' ? new Map<string, string>() : { user: '' };
+      const options = { origin: url, method: 'GET', path: '', query: { q: '' }, headers };
+      const answers = ['x', 'y', 'z'].map(async (user) => {
+        options.path = `/${user}`;
+        options.query.q = user;
+        if (headers instanceof Map) headers.set('user', user);
+        else headers.user = user;
+        return (await dispatcher.request(options)).body.text();
+      });
+      expect(await Promise.all(answers)).toEqual(['/x?q=x x', '/y?q=y y', '/z?q=z z']);
+    },
+  );
+});
+
 const adapters = undicis.flatMap(
   ([version, undici]) =>
     [

@@ -10,7 +10,7 @@ export interface RequestLine {
 }
 
 /** Number of failing URLs that are remembered. */
-const urlsMost = 100;
+const urlsMost = 200;
 /** Time for which an answer shows that a server works. */
 const worksMs = 30_000;
 
@@ -24,13 +24,17 @@ export class BadUrls {
   /** Records an answer that is not a failure. */
   answered(id: string, request: RequestLine, nowMs: number): void {
     if (this.#failures.size === 0) return;
-    this.#failures.delete(urlOf(request));
+    for (const url of urlsOf(request)) this.#failures.delete(url);
     this.#answeredAtMs.set(id, nowMs);
   }
 
   /** Records a failure. Returns whether the URL has also failed on another server, which has since answered other URLs. */
   failed(id: string, request: RequestLine, nowMs: number): boolean {
-    const url = urlOf(request);
+    const verdicts = urlsOf(request).map((url) => this.#failedAt(url, id, nowMs));
+    return verdicts.includes(true);
+  }
+
+  #failedAt(url: string, id: string, nowMs: number): boolean {
     const failures = this.#failures.get(url) ?? new Map<string, number>();
     if (!failures.has(id)) failures.set(id, nowMs);
     this.#failures.delete(url);
@@ -50,6 +54,8 @@ export class BadUrls {
   }
 }
 
-function urlOf({ method, path }: RequestLine): string {
-  return `${method} ${path}`.replace(/\?.*/, '');
+/** Returns the URL with its query and with any query, because a path can fail with one query or with all. */
+function urlsOf({ method, path }: RequestLine): readonly string[] {
+  const url = `${method} ${path}`;
+  return [url, url.replace(/\?.*|$/, '?*')];
 }

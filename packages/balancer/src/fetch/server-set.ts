@@ -1,5 +1,6 @@
 /** The servers that the caller gave, with each host name replaced by its addresses once they are known. */
 import { checkEndpoints, weightLeast } from '../endpoint.js';
+import { withHost } from './headers.js';
 import { HostName, limitedWait, refreshMs } from './host-name.js';
 import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
 
@@ -145,13 +146,4 @@ export class ServerSet {
       this.#waiting = undefined;
     });
   }
-}
-
-/** Adds `Host` to headers in any form that undici accepts, unless the caller has set it. */
-function withHost(headers: unknown, host: string): unknown {
-  const given = Object(headers);
-  const isHost = (name: unknown) => String(name).toLowerCase() === 'host';
-  if (!(Symbol.iterator in given)) return Object.keys(given).some(isHost) ? given : { host, ...given };
-  const flat: unknown[] = Array.isArray(given) && !Array.isArray(given[0]) ? given : [...given].flat();
-  return flat.some((name, at) => at % 2 === 0 && isHost(name)) ? flat : ['host', host, ...flat];
 }

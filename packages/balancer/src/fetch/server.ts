@@ -1,7 +1,7 @@
 /** Servers as endpoints of a balancer, and the error for a request that no server can take. */
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { parseKnown } from '@synod/core/toolkit';
+import { describeContent, parseKnown } from '@synod/core/toolkit';
 import type { Endpoint } from '../endpoint.js';
 
 /** A server: its address, and the settings of its endpoint. */
@@ -37,7 +37,7 @@ export interface ServerEndpoint extends Endpoint {
 export function endpointsOf(servers: readonly (string | URL | Server)[]): readonly ServerEndpoint[] {
   if (!Array.isArray(servers)) {
     throw new InvalidArgumentError(
-      `servers is ${show(servers)}: it must be an array of addresses such as ["http://10.0.0.1:8080"]`,
+      `servers is ${describeContent(servers)}: it must be an array of addresses such as ["http://10.0.0.1:8080"]`,
     );
   }
   return servers.map((server: string | URL | Server) => {
@@ -61,7 +61,7 @@ function parse(address: unknown): URL {
   const url = URL.canParse(String(address)) ? new URL(String(address)) : undefined;
   if (url === undefined || !['http:', 'https:'].includes(url.protocol)) {
     throw new InvalidArgumentError(
-      `server address is ${show(address)}: it must be a URL such as http://10.0.0.1:8080`,
+      `server address is ${describeContent(address)}: it must be a URL such as http://10.0.0.1:8080`,
     );
   }
   if (url.username !== '' || url.password !== '' || url.search !== '' || url.hash !== '') {
@@ -71,10 +71,6 @@ function parse(address: unknown): URL {
     );
   }
   return url;
-}
-
-function show(value: unknown): string {
-  return value instanceof URL ? `"${value.href}"` : (JSON.stringify(value) ?? typeof value);
 }
 
 /** No server can take the request: the set is empty, or no server is available. Nothing was sent. */

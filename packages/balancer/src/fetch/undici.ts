@@ -9,6 +9,7 @@ import type { Dispatcher } from 'undici';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { Exchange } from './exchange.js';
+import { copyHeaders } from './headers.js';
 import { type Observer, observeHandler } from './observed-handler.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
 import { type Balancing, type BalancingOptions, pickServer, resolveBalancing } from './settings.js';
@@ -71,8 +72,9 @@ export function balance(
     return (request, handler) => {
       const lookup = balancing.servers.prepare(triedBy.has(handler));
       if (lookup === undefined) return send(request, handler);
+      const waiting = copyRequest(request);
       // `send` throws only if the handler cannot take errors, and then nobody is left to tell.
-      lookup.then(() => send(request, handler)).catch(() => {});
+      lookup.then(() => send(waiting, handler)).catch(() => {});
       return true;
     };
   };
@@ -80,6 +82,14 @@ export function balance(
     balancer: balancing.balancer,
     update: (set: readonly (string | URL | Server)[]) => balancing.servers.update(set),
   });
+}
+
+/** Undici reads the options at once, so a caller may change them for its next request while this one waits. */
+function copyRequest(request: Dispatcher.DispatchOptions): Dispatcher.DispatchOptions {
+  const copy = { ...request };
+  if (typeof request.headers === 'object') copy.headers = copyHeaders(request.headers);
+  if (request.query) copy.query = { ...request.query };
+  return copy;
 }
 
 /** Picks a server. When all have been tried, a new round begins, because undici decides how often to retry. */

@@ -185,6 +185,7 @@ export class AdaptiveRoundRobin implements Strategy {
 function takesTurn(view: EndpointView, other: Entry, due: Entry): boolean {
   // An endpoint that rejects requests at once is never busy, and must not attract more of them.
   if (other.misses > due.misses) return false;
+  if (due.errors.isWorking && !other.errors.isWorking) return false;
   const load = view.inFlight(due.slot) / due.weight;
   const inFlight = view.inFlight(other.slot);
   // Without the repayment, a light endpoint would lose turns whenever it has a single request in flight.
