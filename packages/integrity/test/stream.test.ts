@@ -128,6 +128,46 @@ describe('a transfer', () => {
     expect(await after(10_000, text(link.client))).toEqual(['']);
   });
 
+  it('fails for a writer that is destroyed while its last bytes are in flight', async () => {
+    const { client, server } = new Link();
+    const outcomes = [write(client, randomBytes(500_000)), buffer(server)];
+    await after(80, ...outcomes);
+    expect(client.writableEnded).toBe(true);
+    client.destroy();
+    expect(await after(1000, ...outcomes)).toEqual(['CLOSED', 'PEER_CLOSED']);
+  });
+
+  describe('with a server that answers and then destroys its stream', () => {
+    async function answeredClient(): Promise<DeliveryStream> {
+      const { client, server } = new Link();
+      client.write('name');
+      server.once('data', () => server.end('file', () => server.destroy()));
+      await wait(1000);
+      return client;
+    }
+
+    it.each([true, false])('delivers the answer (the client ends: %s)', async (ends) => {
+      const client = await answeredClient();
+      if (ends) client.end();
+      expect(await after(100, text(client))).toEqual(['file']);
+      expect([client.closed, client.errored]).toEqual([true, null]);
+    });
+
+    it('fails a further write', async () => {
+      expect(await after(100, write(await answeredClient(), randomBytes(1)))).toEqual(['PEER_CLOSED']);
+    });
+  });
+
+  it('does not end while a write is corked', async () => {
+    const { client, server } = new Link();
+    client.end('question');
+    server.cork();
+    server.write('head ');
+    await after(1000, text(server));
+    server.end('body');
+    expect(await after(1000, text(client))).toEqual(['head body']);
+  });
+
   it.each(['write', 'end'] as const)('warns of a late %s without allowHalfOpen', async (method) => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     onTestFinished(() => warn.mockRestore());

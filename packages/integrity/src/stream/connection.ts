@@ -43,6 +43,8 @@ const heartbeatMs = 1000;
 const retryMs = 100;
 /** How long a side repeats that it has closed, unless its peer may still wait for the last acknowledgement. */
 const closingMs = 1000;
+/** The answer to a closing peer cannot be repeated later, and its loss can make the peer wait for `deadAfterMs`. */
+const lastAnswerCopies = 3;
 /** Datagrams are written into shared buffers of this size, because an allocation costs more than the encoding. */
 const slabBytes = 2 ** 16;
 
@@ -64,7 +66,7 @@ export class Connection {
   readonly #settings: ConnectionSettings;
   readonly #sender: DeliverySender;
   readonly #receiver: DeliveryReceiver;
-  readonly #peer = { id: 0, limit: 0, hasSentAll: false };
+  readonly #peer = { id: 0, limit: 0, receivedBytes: 0, hasSentAll: false };
   readonly #counts = { damaged: 0, foreign: 0 };
   /** Total number of bytes that the peer may send. */
   #limit = bufferBytes;
@@ -120,7 +122,14 @@ export class Connection {
       this.#counts.foreign++;
       if (phase !== 'open') return;
       // The sender is the peer of an earlier process at this address. Tell it that its stream no longer exists.
-      const reset = { from: to, to: from, limit: 0, hasSentAll: false, hasReceivedAll: false };
+      const reset = {
+        from: to,
+        to: from,
+        limit: 0,
+        receivedBytes: 0,
+        hasSentAll: false,
+        hasReceivedAll: false,
+      };
       this.outgoing.push(encodeHeartbeat({ phase: 'closed', ...reset }));
     }
   }
@@ -134,9 +143,10 @@ export class Connection {
     this.#takeEffects();
   }
 
-  #onPeerState({ phase, limit, hasSentAll, hasReceivedAll }: Heartbeat): void {
+  #onPeerState({ phase, limit, receivedBytes, hasSentAll, hasReceivedAll }: Heartbeat): void {
     if (this.phase === 'open') this.#silentMs = 0;
     this.#peer.limit = Math.max(this.#peer.limit, limit);
+    this.#peer.receivedBytes = Math.max(this.#peer.receivedBytes, receivedBytes);
     this.#peer.hasSentAll ||= hasSentAll;
     this.hasReceivedAll ||= hasSentAll;
     this.hasSentAll ||= hasReceivedAll && this.#isEnded;
@@ -145,7 +155,8 @@ export class Connection {
         'PEER_CLOSED',
         'the peer closed the stream or was restarted before the transfer was complete',
       );
-    if (phase === 'connecting' || phase === 'closing') this.#sendHeartbeat();
+    if (phase === 'connecting') this.#sendHeartbeat();
+    if (phase === 'closing') for (let copy = 0; copy < lastAnswerCopies; copy++) this.#sendHeartbeat();
   }
 
   /** Takes as many of the bytes as flow control allows, and returns their number. They are copied. */
@@ -177,8 +188,16 @@ export class Connection {
     this.#takeEffects();
   }
 
-  /** Ends a direction that was never used. This succeeds even if the peer is gone. The heartbeats carry the end. */
-  endUnused(): void {
+  /** Whether the peer has received every byte, sent a complete answer, and then closed. */
+  get isClosedAfterAnswer(): boolean {
+    const hasAnswered = this.hasReceivedAll && this.receivedBytes > 0;
+    return (
+      hasAnswered && this.#peer.receivedBytes === this.sentBytes && this.closeReason?.code === 'PEER_CLOSED'
+    );
+  }
+
+  /** Ends the direction to a peer that needs nothing more from it, and may be gone. The heartbeats carry the end. */
+  endUnconfirmed(): void {
     this.hasSentAll = true;
   }
 
@@ -288,9 +307,11 @@ export class Connection {
   }
 
   #sendHeartbeat(to = this.#peer.id): void {
-    const { phase, hasSentAll, hasReceivedAll } = this;
+    const { phase, receivedBytes, hasSentAll, hasReceivedAll } = this;
     const from = this.#settings.id;
-    this.outgoing.push(encodeHeartbeat({ from, to, limit: this.#limit, phase, hasSentAll, hasReceivedAll }));
+    this.outgoing.push(
+      encodeHeartbeat({ from, to, limit: this.#limit, receivedBytes, phase, hasSentAll, hasReceivedAll }),
+    );
   }
 
   #abort(code: string, message: string): void {

@@ -150,6 +150,7 @@ export class DeliveryStream extends Duplex {
   #warnIfLate(chunk: unknown): void {
     if (!this.#warnsOfLateWrite || !(typeof chunk === 'string' || ArrayBuffer.isView(chunk))) return;
     this.#warnsOfLateWrite = false;
+    this.once('error', () => {});
     emitWarning(
       'data was not sent, because the stream ended when its peer did: set allowHalfOpen: true to answer later',
       { code: 'LATE_WRITE' },
@@ -168,9 +169,14 @@ export class DeliveryStream extends Duplex {
   /** @hidden */
   override _final(done: Callback): void {
     this.#onFinished = done;
-    if (this.#isUsedForWriting || !this.#connection.hasReceivedAll) this.#connection.end(performance.now());
-    else this.#connection.endUnused();
+    if (!this.#isEndOptional) this.#connection.end(performance.now());
     this.#scheduleTurn();
+  }
+
+  /** Whether the exchange is complete even if the peer never learns that this side has ended. */
+  get #isEndOptional(): boolean {
+    if (this.writableLength > 0) return false;
+    return this.#isUsedForWriting ? this.#connection.isClosedAfterAnswer : this.#connection.hasReceivedAll;
   }
 
   /** @hidden */
@@ -188,7 +194,11 @@ export class DeliveryStream extends Duplex {
     const reason =
       error ?? new SynodError({ code: 'CLOSED', message: 'the stream was destroyed', effect: 'unknown' });
     this.#onClosed = () => {
-      done(error);
+      // Without an error, `pipeline` would take a stream that has ended, but not finished, for a success.
+      const isCancelled =
+        error === null && this.#isUsedForWriting && this.writableEnded && !this.#connection.hasSentAll;
+      if (isCancelled) this.once('error', () => {});
+      done(isCancelled ? reason : error);
       this.#write?.done(reason);
       this.#onFinished?.(reason);
     };
@@ -229,8 +239,10 @@ export class DeliveryStream extends Duplex {
       this.#write = undefined;
       write.done();
     }
+    if (this.#onFinished === undefined) return;
+    if (this.#isEndOptional) this.#connection.endUnconfirmed();
     if (!this.#connection.hasSentAll) return;
-    this.#onFinished?.();
+    this.#onFinished();
     this.#onFinished = undefined;
   }
 
@@ -256,7 +268,8 @@ export class DeliveryStream extends Duplex {
 
   #closeIfDone(): void {
     const { closeReason, hasSentAll, hasReceivedAll, receivedBytes } = this.#connection;
-    if (this.readableEnded && !this.#isUsedForWriting && !this.writableEnded) {
+    const isOver = this.readableEnded && this.#isEndOptional && !this.writableEnded;
+    if (isOver && !this.#isUsedForWriting) {
       this.end();
       this.#warnsOfLateWrite = true;
     }
@@ -265,8 +278,10 @@ export class DeliveryStream extends Duplex {
     if (onlyWrites && this.writableFinished && this.#isEndPushed) this.read(0);
     if (this.errored !== null) this.destroy(this.errored);
     else if (this.readableEnded && this.writableFinished) this.destroy();
+    // Not `end`, because a source that is piped in must learn that it was cut off.
+    else if (isOver && this.#isUsedForWriting) this.destroy();
     else if (closeReason === undefined) return;
-    else if (!hasSentAll && (this.#isUsedForWriting || !hasReceivedAll)) this.destroy(closeReason);
+    else if (!hasSentAll && !this.#isEndOptional) this.destroy(closeReason);
     else if (!hasReceivedAll && !onlyWrites) this.destroy(closeReason);
     // A side that only writes has succeeded, whatever happens to its peer afterwards.
     else if (!hasReceivedAll && this.writableFinished) this.destroy();

@@ -3,7 +3,7 @@
  * side, so that a later one replaces a lost one. It is a sealed frame with its own salt:
  *
  * ```text
- * from varint, to varint, limit varint, phase u8, sent all u8, received all u8
+ * from varint, to varint, limit varint, received bytes varint, phase u8, sent all u8, received all u8
  * ```
  */
 import { ByteReader, type Bytes, ByteWriter, isSynodError } from '@synod/core';
@@ -22,6 +22,8 @@ export interface Heartbeat {
   readonly to: number;
   /** Total number of bytes that the other side may send (flow control, as in RFC 9000 4.1). */
   readonly limit: number;
+  /** Total number of bytes that this side has received in order. */
+  readonly receivedBytes: number;
   readonly phase: Phase;
   /** Whether this side has ended, and all its bytes are acknowledged. */
   readonly hasSentAll: boolean;
@@ -39,6 +41,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Bytes {
   writer.varint(heartbeat.from);
   writer.varint(heartbeat.to);
   writer.varint(heartbeat.limit);
+  writer.varint(heartbeat.receivedBytes);
   writer.u8(phases.indexOf(heartbeat.phase));
   writer.boolean(heartbeat.hasSentAll);
   writer.boolean(heartbeat.hasReceivedAll);
@@ -55,9 +58,18 @@ export function decodeHeartbeat(datagram: Uint8Array): Heartbeat | undefined {
     const from = reader.varint();
     const to = reader.varint();
     const limit = reader.varint();
+    const receivedBytes = reader.varint();
     const phase = phases[reader.u8()];
     if (from === 0 || phase === undefined) return undefined;
-    return { from, to, limit, phase, hasSentAll: reader.boolean(), hasReceivedAll: reader.boolean() };
+    return {
+      from,
+      to,
+      limit,
+      receivedBytes,
+      phase,
+      hasSentAll: reader.boolean(),
+      hasReceivedAll: reader.boolean(),
+    };
   } catch (thrown) {
     if (!isSynodError(thrown)) throw thrown;
     return undefined;
