@@ -197,9 +197,11 @@ describe.runIf(process.env.SYNOD_LONG)('alerts of synod etcd (needs --long)', ()
     ));
 
   it('invalid requests', () =>
-    expectAlerts(['Finding'], async () => {
-      for (let count = 0; count < 3; count++) await call('put', {});
-    }));
+    expectAlerts(
+      ['Finding'],
+      () => setInterval(() => void call('put', {}).catch(() => {}), 500),
+      (timer) => clearInterval(timer),
+    ));
 
   it('slow link', () =>
     expectAlerts(

@@ -209,7 +209,7 @@ test(
 
     await site.operate(`rm ${data}/log-end ${log}`);
     const missing = await refusalOf(first?.setting ?? expect.fail());
-    const restored = await site.operate(printed('restore', missing));
+    const restored = await site.operate(printed('restore', missing).replace('NEW_DIR', 'DIR'));
     const [, cluster = ''] = /restored: (\S+)/.exec(restored) ?? [];
     await site.operate('for n in 0 1 2; do rm -r volume-$n/data; cp -R DIR/n$((n + 1)) volume-$n/data; done');
     await site.admit(await site.startAll(founders.map((founder) => ({ ...founder, cluster }))));
