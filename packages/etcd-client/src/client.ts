@@ -1,4 +1,6 @@
 /** The client: the one object from which keys, locks, elections, jobs and the registry are reached. */
+
+import type { Schema } from '@synod/core/toolkit';
 import { parseKnown } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions, type StreamOptions } from './cancellation.js';
 import { Connection } from './connection/connection.js';
@@ -8,7 +10,7 @@ import type { JobOptions, Ownership } from './jobs/job.js';
 import { Scheduler } from './jobs/schedule.js';
 import type { Schedule, ScheduledRun, ScheduleOptions } from './jobs/schedule-types.js';
 import { type Share, share } from './jobs/share.js';
-import { parseFormat, type Schema } from './keys/formats.js';
+import { parseFormat } from './keys/formats.js';
 import { type Keys, PrefixKeys } from './keys/keys.js';
 import { Prefix } from './keys/ranges.js';
 import { type Transaction, type TransactionResult, transact } from './keys/transaction.js';

@@ -12,6 +12,7 @@
  * @packageDocumentation
  */
 export { InvalidArgumentError } from '@synod/core';
+export type { Schema, SchemaResult } from '@synod/core/toolkit';
 export type { CallOptions, StreamOptions } from './cancellation.js';
 export { type Client, connect } from './client.js';
 export type { ClientOptions, ConnectOptions, TlsOptions } from './connection/settings.js';
@@ -20,7 +21,6 @@ export { EtcdError, type EtcdErrorCode } from './errors.js';
 export type { JobOptions, Ownership } from './jobs/job.js';
 export type * from './jobs/schedule-types.js';
 export type { Share } from './jobs/share.js';
-export type { Schema, SchemaResult } from './keys/formats.js';
 export type {
   Change,
   Changes,

@@ -1,29 +1,8 @@
 /** How values are converted to the bytes in the store and back. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue, parseBytes } from '@synod/core/toolkit';
+import { describeIssues, describeThrown, describeValue, parseBytes, type Schema } from '@synod/core/toolkit';
 import { EtcdError } from '../errors.js';
 import { parseText } from './ranges.js';
-
-/** A validator of Zod, Valibot, ArkType or another library that implements [Standard Schema](https://standardschema.dev). */
-export interface Schema<Output, Input = Output> {
-  /** The properties of the standard that the client uses. */
-  readonly '~standard': {
-    /** Validates a value. */
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    /** The types of the schema; not present at run time. */
-    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
-  };
-}
-
-/** The result of a validation: the value, or what is wrong with it. */
-export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string;
-        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-      }[];
-    };
 
 /** A conversion of values. */
 export interface Format<Value> {
@@ -91,11 +70,7 @@ export function parseFormat(format: Schema<unknown> | 'json' | 'text' | 'bytes' 
     async decode(stored) {
       const result = await format['~standard'].validate(json.decode(stored));
       if (result.issues === undefined) return result.value;
-      const issues = result.issues.map(({ message, path = [] }) => {
-        const names = path.map((part) => String(typeof part === 'object' ? part.key : part));
-        return names.length === 0 ? message : `${names.join('.')}: ${message}`;
-      });
-      throw new Error(issues.join('; '));
+      throw new Error(describeIssues(result));
     },
   };
 }

@@ -1,6 +1,6 @@
 /** Validates a command's input against the machine's schema for that command. */
 import type { StandardSchemaV1 as Schema } from '@standard-schema/spec';
-import { describeThrown } from '@synod/core/toolkit';
+import { describeIssues, describeThrown } from '@synod/core/toolkit';
 import { InvalidInputError } from '../errors.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
@@ -22,9 +22,7 @@ export function validateInput(schemas: Schemas, command: string, input: unknown)
     throw new InvalidInputError(`${subject} is not valid: ${describeThrown(problem)}`);
   };
   const accept = (result: Schema.Result<unknown>) =>
-    result.issues === undefined
-      ? copyPlain(result.value, subject)
-      : refuse(result.issues.map(describeIssue).join('; '));
+    result.issues === undefined ? copyPlain(result.value, subject) : refuse(describeIssues(result));
   let result: Schema.Result<unknown> | Promise<Schema.Result<unknown>>;
   try {
     result = (schemas[command] as Schema)['~standard'].validate(copyIfPlain(input));
@@ -53,9 +51,4 @@ function copyIfPlain(input: unknown): unknown {
   } catch {
     return input;
   }
-}
-
-function describeIssue({ message, path = [] }: Schema.Issue): string {
-  const keys = path.map((part) => String(typeof part === 'object' ? part.key : part));
-  return keys.length === 0 ? message : `${keys.join('.')}: ${message}`;
 }
