@@ -394,8 +394,15 @@ function parseAddress(id: NodeId, address: string, requiresTls: boolean): string
  * Returns the settings of every WebSocket, at both ends. Compression is off: it costs more time than it saves on the
  * wire, and lets a peer control memory use. Pings are not answered, because a peer could make this side queue answers
  * without limit. A message may be at most `frameBytesMax` long and have only a few fragments. Nodes never fragment
- * their messages, and each fragment costs extra memory.
+ * their messages, and each fragment costs extra memory. So does each chunk in which a frame arrives; those of a slow
+ * link still fill a TCP segment.
  */
 export function socketOptions({ frameBytesMax }: TransportLimits) {
-  return { perMessageDeflate: false, autoPong: false, maxPayload: frameBytesMax, maxFragments: 16 };
+  return {
+    perMessageDeflate: false,
+    autoPong: false,
+    maxPayload: frameBytesMax,
+    maxFragments: 16,
+    maxBufferedChunks: Math.ceil(frameBytesMax / 256) + 256,
+  };
 }

@@ -228,6 +228,23 @@ describe('a peer that violates the protocol after its hello', () => {
     });
   }
 
+  it('and sends a frame byte by byte is disconnected before the pieces fill the heap', async () => {
+    const b = await startNode('b', { peers, limits: { frameBytesMax: 65_536 }, heartbeatMs: 3_600_000 });
+    const tcp = connect({ port: portOf(b), host: '127.0.0.1', noDelay: true });
+    const rawPeer = new RawPeer(new WebSocket(urlOf(b), { createConnection: () => tcp }));
+    await once(rawPeer.socket, 'open');
+    await rawPeer.completeHandshake();
+    await untilUp(b, 'a');
+    // The header of a binary frame of 65,535 bytes.
+    tcp.write(Uint8Array.of(0x82, 0xfe, 0xff, 0xff, 0, 0, 0, 0));
+    for (let sent = 0; sent < 20_000 && b.transport.connected().length > 0; sent++) {
+      tcp.write(Uint8Array.of(0));
+      await nextTurn();
+    }
+    expect(b.recorder.events('damaged')).toMatchObject([{ reason: expect.stringContaining('chunks') }]);
+    tcp.destroy();
+  });
+
   it('gets no answers to its pings, so they cannot accumulate', async () => {
     const b = await startNode('b', { peers });
     const rawPeer = await RawPeer.connect(urlOf(b));

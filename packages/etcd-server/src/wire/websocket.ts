@@ -2,12 +2,17 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
+import type { BufferBudget } from './buffer-budget.js';
 import type { CallHost } from './server-call.js';
 
 /** Pings get no answer while the client has left this many bytes unread. */
 const unreadBytesMax = 64 * 1024;
 /** Memory of a received chunk besides its content. */
 const chunkBytes = 256;
+/** Each fragment takes over 100 bytes of heap, however short it is. The budget for requests does not count them. */
+const fragmentsMax = 256;
+/** Length of a client's ping or pong without its data (RFC 6455 §5.2, §5.5). */
+const controlHeaderBytes = 6;
 
 /** Returns whether a request asks for a WebSocket. */
 export function isWebSocket({ method, headers }: IncomingMessage): boolean {
@@ -47,33 +52,47 @@ export function acceptWebSocket(
     noServer: true,
     autoPong: false,
     maxPayload: 2 * messageBytesMax,
-    maxFragments: messageBytesMax / 256,
+    maxFragments: fragmentsMax,
+    maxBufferedChunks: Math.ceil((2 * messageBytesMax) / chunkBytes),
   });
   server.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-    // An incomplete message counts against the memory for requests. So do the pings between its fragments, because a
-    // fragment keeps the whole buffer in which it arrived.
-    const holder = { reset: () => void socket.destroy() };
-    let bytes = 0;
-    socket.on('close', () => requests.release(holder));
-    socket.on('data', (chunk: Buffer) => {
-      bytes = isWithinMessage(webSocket) ? bytes + chunk.length + chunkBytes : 0;
-      if (!requests.hold(holder, bytes)) holder.reset();
-    });
-    webSocket.on('message', () => {
-      bytes = 0;
-    });
+    chargeUnfinishedMessages(webSocket, socket, requests);
     webSocket.on('ping', (data) => {
       if (webSocket.bufferedAmount < unreadBytesMax) webSocket.pong(data);
     });
-    const stream = createWebSocketStream(webSocket, { decodeStrings: false }).on('error', holder.reset);
+    const stream = createWebSocketStream(webSocket, { decodeStrings: false }).on('error', () =>
+      socket.destroy(),
+    );
     stream._write = (chunk: Buffer | string, _, onWritten) =>
       webSocket.send(chunk, { binary: false, fin: typeof chunk === 'string' }, onWritten);
     onOpen(stream);
   });
 }
 
-/** Returns whether a message has begun and not ended. `ws` has no event for fragments, so this reads its parser's state. */
-function isWithinMessage(webSocket: WebSocket): boolean {
-  const { _receiver } = webSocket as { readonly _receiver?: { readonly _totalPayloadLength?: number } };
-  return _receiver?._totalPayloadLength !== 0;
+/**
+ * Counts an unfinished message against the memory for requests, and closes the connection if there is none. The pings
+ * between its fragments count too, because a fragment keeps the whole chunk in which it arrived. `ws` has no event for
+ * fragments, so a message has begun if bytes have arrived that were not complete pings or pongs. The rest of the chunk
+ * in which a message ends is not counted.
+ */
+function chargeUnfinishedMessages(webSocket: WebSocket, socket: Duplex, requests: BufferBudget): void {
+  const holder = { reset: () => void socket.destroy() };
+  let messageBytes = 0;
+  let heldBytes = 0;
+  let hasMessageEnded = false;
+  const onControlFrame = (data: Buffer): void => {
+    messageBytes -= controlHeaderBytes + data.length;
+  };
+  webSocket.on('ping', onControlFrame).on('pong', onControlFrame);
+  webSocket.on('message', () => {
+    hasMessageEnded = true;
+  });
+  // This listener runs after that of `ws`, which has emitted the events of the chunk by then.
+  socket.on('data', (chunk: Buffer) => {
+    messageBytes = hasMessageEnded ? 0 : Math.max(0, messageBytes + chunk.length);
+    hasMessageEnded = false;
+    heldBytes = messageBytes > 0 ? heldBytes + chunk.length + chunkBytes : 0;
+    if (!requests.hold(holder, heldBytes)) holder.reset();
+  });
+  socket.on('close', () => requests.release(holder));
 }

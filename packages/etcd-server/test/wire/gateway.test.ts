@@ -199,26 +199,37 @@ test('a WebSocket is refused to pages of other origins, and closed when its mess
   await Promise.race(sockets.map((socket) => once(socket, 'close')));
 });
 
+test('a WebSocket is closed when a message has more than 256 fragments', async () => {
+  const { url } = await serve({ Watch: { Watch: (sink) => ({ onMessage: () => void sink.write({}) }) } });
+  const { socket } = await webSocket(`${url}/v3/watch`);
+  const sendSpaces = (fragments: number) => {
+    for (let count = 0; count < fragments; count++) socket.send(' ', { fin: false });
+  };
+  sendSpaces(255);
+  socket.send('{}');
+  await once(socket, 'message');
+  sendSpaces(257);
+  await once(socket, 'close');
+});
+
 test('pings count against the memory only between the fragments of a message, which keep them in memory', async () => {
   const Watch = () => ({ onMessage: () => undefined });
   const { url } = await serve({ Watch: { Watch } }, { requestsBytesMax: 20_000 });
   const sockets = await Promise.all([1, 2, 3].map(async () => (await webSocket(`${url}/v3/watch`)).socket));
-  const pingAll = () =>
-    sockets.map((socket) => {
-      for (let count = 0; count < 200; count++) socket.ping(Buffer.alloc(125));
-      socket.ping('last');
-      return new Promise((resolve) => {
-        socket.on('pong', (data) => String(data) === 'last' && resolve('open'));
-        socket.on('close', () => resolve('closed'));
-      });
-    });
+  const heartbeats = async (socket: WebSocket) => {
+    const closed = once(socket, 'close').then(() => 'closed');
+    for (let count = 0; count < 200; count++) {
+      // Clients may send pongs as heartbeats too (RFC 6455 §5.5.3).
+      socket.pong(Buffer.alloc(125));
+      socket.ping(Buffer.alloc(125));
+      if ((await Promise.race([closed, once(socket, 'pong')])) === 'closed') return 'closed';
+    }
+    return 'open';
+  };
   for (const socket of sockets) socket.send('{}');
-  expect(await Promise.all(pingAll())).not.toContain('closed');
-  // Clients may send pongs as heartbeats (RFC 6455 §5.5.3).
-  for (const socket of sockets) for (let count = 0; count < 200; count++) socket.pong(Buffer.alloc(125));
-  expect(await Promise.all(pingAll())).not.toContain('closed');
+  expect(await Promise.all(sockets.map(heartbeats))).not.toContain('closed');
   for (const socket of sockets) socket.send('{', { fin: false });
-  expect(await Promise.all(pingAll())).toContain('closed');
+  expect(await Promise.all(sockets.map(heartbeats))).toContain('closed');
 });
 
 test('a large request keeps its place in a stream while responses are encoded in steps', async () => {
