@@ -442,7 +442,7 @@ importers:
         specifier: 6.3.1
         version: 6.3.1
       ws:
-        specifier: 8.23.0
+        specifier: ^8.23.0
         version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@grpc/grpc-js':
@@ -649,7 +649,7 @@ importers:
         specifier: workspace:^
         version: link:../integrity
       ws:
-        specifier: 8.23.0
+        specifier: ^8.23.0
         version: 8.23.0(bufferutil@4.3.0)
     devDependencies:
       '@synod/testing':
@@ -658,6 +658,9 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
     optionalDependencies:
       bufferutil:
         specifier: 4.3.0

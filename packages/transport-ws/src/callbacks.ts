@@ -50,9 +50,9 @@ export interface IncomingCall {
 }
 
 /**
- * Handles calls of one method. If it returns nothing, the reply is empty. If it throws a `SynodError`, the caller
- * receives its code and effect. If it throws anything else, or returns a value that is not a `Uint8Array`, the caller
- * receives `HANDLER_FAILED` with effect `unknown`.
+ * Handles calls of one method. If it returns nothing, the reply is empty. If it throws an error with a `code` of at most
+ * 64 letters, digits and `_.:/-`, the caller receives that code. If it throws anything else, or returns a value that is
+ * not a `Uint8Array`, the caller receives `HANDLER_FAILED`. The effect is `unknown`, unless a `SynodError` says `none`.
  */
 // biome-ignore lint/suspicious/noConfusingVoidType: async functions without a return statement give Promise<void>.
 export type CallHandler = (call: IncomingCall) => Uint8Array | void | Promise<Uint8Array | void>;

@@ -6,18 +6,18 @@
  *
  * @example One of two nodes.
  * ```ts
- * import { createWebSocketTransport } from '@synod/transport-ws';
+ * import { createWebSocketTransport, typedCalls } from '@synod/transport-ws';
  *
  * const peers = [
  *   { id: 'n1', address: 'ws://127.0.0.1:7001' },
  *   { id: 'n2', address: 'ws://127.0.0.1:7002' },
  * ];
  * const transport = createWebSocketTransport({ id: 'n1', peers });
- * transport.handle('echo', ({ payload }) => payload);
+ * const call = typedCalls(transport, { greet: (name: string) => `Hello, ${name}` });
  * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
  * await transport.waitForPeer('n2');
  * transport.send('n2', Uint8Array.of(1, 2, 3)); // false when it was dropped
- * await transport.call('n2', 'echo', Uint8Array.of(4)); // Uint8Array [4]
+ * await call('n2', 'greet', 'Ada'); // 'Hello, Ada'
  * await transport.close({ drainMs: 1000 });
  * ```
  *
@@ -25,10 +25,18 @@
  * @packageDocumentation
  */
 
+export type { Schema, SchemaResult } from '@synod/core/toolkit';
 export type { CallHandler, IncomingCall, TransportCallbacks } from './callbacks.js';
 export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js';
 export type { Failure } from './calls/exchange-items.js';
 export type { CallOptions } from './calls/outgoing-calls.js';
+export {
+  type CallArguments,
+  type Method,
+  type TypedCall,
+  typedCalls,
+  withSchema,
+} from './calls/typed-calls.js';
 export { type DropReason, type RejectReason, rejectReasons, type TransportEvent } from './events.js';
 export type { Pem, TransportTls } from './handshake/transport-tls.js';
 export { TransportListenError } from './listener/listener.js';

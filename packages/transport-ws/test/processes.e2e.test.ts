@@ -12,15 +12,18 @@ afterEach(cleanUp);
 
 const built = new URL('../dist/index.js', import.meta.url).href;
 
-it('the example of the README exchanges a message and a call in at most 15 lines', async () => {
+it.each([
+  { at: 0, linesMax: 10, output: '5' },
+  { at: 1, linesMax: 15, output: 'a says hello\nb greets a' },
+])('example $at of the README runs, in at most $linesMax lines', async ({ at, linesMax, output }) => {
   const readme = readFileSync(new URL('../README.md', import.meta.url), 'utf8');
-  const example = /^```js\n(.*?)\n```/ms.exec(readme)?.[1] ?? '';
-  expect(example.split('\n').length).toBeLessThanOrEqual(15);
+  const example = [...readme.matchAll(/^```js\n(.*?)\n```/gms)][at]?.[1] ?? '';
+  expect(example.split('\n').length).toBeLessThanOrEqual(linesMax);
   const port = await reservePorts(2);
   const file = join(await temporaryDirectory('transport'), 'example.mjs');
   const onFreePorts = example.replace(':7401', `:${port}`).replace(':7402', `:${port + 1}`);
   writeFileSync(file, onFreePorts.replace('@synod/transport-ws', built));
-  expect((await runCommand(process.execPath, file)).trim()).toBe('a says hello\nb greets a');
+  expect((await runCommand(process.execPath, file)).trim()).toBe(output);
 });
 
 it.each([

@@ -14,6 +14,7 @@ import { balancer } from './packages/balancer.js';
 import { type Comparison, compare } from './packages/comparison.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
+import { calls } from './packages/typed-calls.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {
@@ -57,6 +58,7 @@ const parts: Readonly<Record<string, Part>> = {
     title: 'Transport: messages in one direction between two processes, over loopback',
     measure: async (options) => [await measureTransport(options)],
   },
+  calls: withPeers('transport-ws', calls),
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
   'etcd-client': {

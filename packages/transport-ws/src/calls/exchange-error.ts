@@ -4,7 +4,7 @@ import { describeThrown } from '@synod/core/toolkit';
 import type { Failure } from './exchange-items.js';
 
 /**
- * Error codes of the transport. If a handler throws a `SynodError`, the caller receives the code of that error.
+ * Error codes of the transport. If a handler throws an error with a `code`, the caller receives that code.
  *
  * - `NOT_CONNECTED`: no connection to the peer is up. Nothing was sent.
  * - `LANE_FULL`: the peer receives more slowly than this node sends. Nothing was sent; see `ready`.
@@ -16,8 +16,8 @@ import type { Failure } from './exchange-items.js';
  * - `CANCELLED`: the caller's signal was aborted.
  * - `PEER_LOST`: the connection ended before the answer.
  * - `CLOSED`: this transport was closed before the answer.
- * - `HANDLER_FAILED`: the handler threw something other than a `SynodError`, or returned something other than bytes. It
- *   may have had an effect.
+ * - `HANDLER_FAILED`: the handler threw something without a `code`, or its result cannot be sent. It may have had an
+ *   effect.
  */
 export type ExchangeErrorCode =
   | 'NOT_CONNECTED'
@@ -36,7 +36,7 @@ export type ExchangeErrorCode =
  * Error of a failed call.
  *
  * @remarks `effect` is `none` when the handler certainly did not run, and `unknown` when it may have run. `code` is an
- * {@link ExchangeErrorCode}, or the code of the `SynodError` that the peer's handler threw.
+ * {@link ExchangeErrorCode}, or the code of the error that the peer's handler threw.
  */
 export class ExchangeError extends SynodError {
   /** The peer. */
@@ -98,6 +98,8 @@ export function failureOf(thrown: unknown): Failure {
         effect: thrown.effect === 'none' ? 'none' : 'unknown',
         retryable: thrown.retryable === true,
       };
+    if (typeof thrown === 'object' && thrown !== null && 'code' in thrown && typeof thrown.code === 'string')
+      return { code: thrown.code, message, effect: 'unknown', retryable: false };
   } catch {
     // The value is a proxy or has a getter, and reading its properties threw an exception.
   }

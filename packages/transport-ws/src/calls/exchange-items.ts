@@ -25,7 +25,7 @@ import { printable } from '../handshake/handshake-frames.js';
 /** Maximum length of the name of a method in UTF-8, in bytes. */
 export const methodNameBytesMax = 128;
 
-const codePattern = /^[A-Z][A-Z0-9_]{0,63}$/;
+const codePattern = /^[\w.:/-]{1,64}$/;
 
 /** Why a call failed, as it is sent on the wire. */
 export interface Failure {

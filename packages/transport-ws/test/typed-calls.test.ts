@@ -1,0 +1,139 @@
+import { SynodError } from '@synod/core';
+import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { z } from 'zod';
+import { type IncomingCall, type Schema, typedCalls, withSchema } from '../src/index.js';
+import { bytesOf, closeNodes, startPair } from './test-node.js';
+
+afterEach(closeNodes);
+
+const invalid = { code: 'INVALID_ARGUMENT', effect: 'none' };
+const cyclic: unknown[] = [];
+cyclic.push(cyclic);
+const notJson = [new Date(), new Map(), Buffer.of(1), Number.NaN, 1n, () => 1, [undefined], cyclic];
+
+describe('a typed call', () => {
+  it('has the types of its method, also on a node that only calls', async () => {
+    const { a, b } = await startPair();
+    const methods = {
+      add: ({ x, y }: { x: number; y: number }) => x + y,
+      caller: async (_: undefined, { from }: IncomingCall) => ({ from }),
+      nothing() {},
+    };
+    typedCalls(b.transport, methods);
+    const call = typedCalls<typeof methods>(a.transport);
+    const results = [
+      await call('b', 'add', { x: 2, y: 3 }),
+      await call('b', 'caller'),
+      await call('b', 'nothing'),
+    ] as const;
+    expect(results).toEqual([5, { from: 'a' }, undefined]);
+    expectTypeOf(results[0]).toEqualTypeOf<number>();
+    expectTypeOf(results[1]).toEqualTypeOf<{ from: string }>();
+    // @ts-expect-error The input is missing.
+    await expect(call('b', 'add')).rejects.toMatchObject({ code: 'HANDLER_FAILED' });
+    // @ts-expect-error Without a schema, only the compiler checks the input.
+    expect(await call('b', 'add', { x: '2', y: 3 })).toBe('23');
+    // @ts-expect-error The method is only inherited.
+    await expect(call('b', 'toString')).rejects.toMatchObject({ code: 'NO_SUCH_METHOD' });
+  });
+
+  it('carries JSON data unchanged, and refuses all other values in both directions', async () => {
+    const { a, b } = await startPair();
+    const methods = { echo: (value: unknown) => value, odd: (at: number) => ({ field: notJson[at] }) };
+    typedCalls(b.transport, methods);
+    const call = typedCalls(a.transport, methods);
+    for (const value of [undefined, null, '', 'ü\ud800', 0, false, [{ a: [1.5], b: undefined }]])
+      expect(await call('b', 'echo', value)).toEqual(value);
+    for (const [at, value] of notJson.entries()) {
+      await expect(call('b', 'echo', value)).rejects.toMatchObject(invalid);
+      await expect(call('b', 'odd', at)).rejects.toMatchObject({ code: 'HANDLER_FAILED', effect: 'unknown' });
+    }
+    await expect(call('b', 'echo', { at: [Number.NaN] })).rejects.toThrow('NaN in "at"');
+  });
+
+  it.each([
+    [Object.assign(new Error('no such user'), { code: 'not-found' }), 'not-found', 'unknown'],
+    [new SynodError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'none'],
+    [Object.assign(new Error('no such user'), { code: 'no\ncode' }), 'HANDLER_FAILED', 'unknown'],
+    [new Error('no such user'), 'HANDLER_FAILED', 'unknown'],
+  ])("rejects with the code of the handler's error (%#)", async (error, code, effect) => {
+    const { a, b } = await startPair();
+    const methods = { find: () => Promise.reject(error) };
+    typedCalls(b.transport, methods);
+    const message = expect.stringContaining('no such user');
+    await expect(typedCalls(a.transport, methods)('b', 'find')).rejects.toMatchObject({
+      code,
+      effect,
+      message,
+    });
+  });
+
+  it("passes its options on, so that cancelling it aborts the handler's signal", async () => {
+    const { a, b } = await startPair();
+    const controller = new AbortController();
+    const onAbort = vi.fn();
+    const wait = (_: undefined, { signal }: IncomingCall) =>
+      new Promise(() => {
+        signal.addEventListener('abort', onAbort);
+        controller.abort();
+      });
+    typedCalls(b.transport, { wait });
+    const waiting = typedCalls(a.transport, { wait })('b', 'wait', undefined, { signal: controller.signal });
+    await expect(waiting).rejects.toMatchObject({ code: 'CANCELLED' });
+    await vi.waitFor(() => expect(onAbort).toHaveBeenCalled(), 10_000);
+  });
+
+  it('fails alone if the other end uses bytes that are not JSON', async () => {
+    const { a, b } = await startPair();
+    typedCalls(b.transport, { echo: (value: unknown) => value });
+    for (const bytes of [bytesOf('{'), Uint8Array.of(0xff)])
+      await expect(a.transport.call('b', 'echo', bytes)).rejects.toMatchObject(invalid);
+    b.transport.handle('bytes', () => bytesOf('{'));
+    const call = typedCalls<{ bytes(): unknown }>(a.transport);
+    await expect(call('b', 'bytes')).rejects.toMatchObject({ code: 'HANDLER_FAILED', effect: 'unknown' });
+    expect(a.recorder.all('peerDown')).toEqual([]);
+  });
+});
+
+describe('a schema', () => {
+  it('converts valid input, and refuses other input for its caller only', async () => {
+    const { a, b } = await startPair();
+    const seen: Date[] = [];
+    const schema = z.object({ at: z.iso.date().transform((text) => new Date(text)) });
+    const methods = { note: withSchema(schema, ({ at }) => seen.push(at)) };
+    typedCalls(b.transport, methods);
+    const call = typedCalls(a.transport, methods);
+    // @ts-expect-error The caller passes the input type of the schema.
+    const refused = call('b', 'note', { at: 7 });
+    const accepted = call('b', 'note', { at: '2030-01-02' });
+    const message = expect.stringContaining('the input of note is not valid: at: ');
+    await expect(refused).rejects.toMatchObject({ ...invalid, message });
+    expectTypeOf(accepted).toEqualTypeOf<Promise<number>>();
+    expect(await accepted).toBe(1);
+    expect(seen).toEqual([new Date('2030-01-02')]);
+  });
+
+  it('may be asynchronous, and refuses the input if it throws', async () => {
+    const { a, b } = await startPair();
+    const schema: Schema<number, string> = {
+      '~standard': { validate: async (text) => ({ value: Number(BigInt(String(text))) }) },
+    };
+    const methods = { double: withSchema(schema, (value) => 2 * value) };
+    typedCalls(b.transport, methods);
+    const call = typedCalls(a.transport, methods);
+    await expect(call('b', 'double', 'x')).rejects.toMatchObject(invalid);
+    expect(await call('b', 'double', '4')).toBe(8);
+  });
+});
+
+it('mistakes in the declaration are refused at once', async () => {
+  const { a } = await startPair();
+  class Service {
+    run(): void {}
+  }
+  expect(() => typedCalls(a.transport, new Service())).toThrow('plain object of functions');
+  // @ts-expect-error A method must be a function.
+  expect(() => typedCalls(a.transport, { run: 7 })).toThrow('methods.run');
+  // @ts-expect-error This is no schema.
+  expect(() => withSchema({}, () => 1)).toThrow('Standard Schema');
+});
