@@ -43,6 +43,7 @@ const countingTimers = [
   'apps/dashboard/src/cluster/clients-panel.test.ts',
   'packages/etcd-client/test/progress.test.ts',
   'packages/etcd-server/test/jobs.test.ts',
+  'packages/etcd-server/test/runs.test.ts',
 ];
 
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */

@@ -17,7 +17,7 @@ const ignore = (): void => undefined;
 /** Emits a process warning, by default of the type `SynodWarning`. A closed standard error does not end the process. */
 export function emitWarning(
   message: string,
-  options?: { type?: string; code?: string; detail?: string },
+  options?: { type?: string; code?: string; detail?: string | undefined },
 ): void {
   try {
     if (typeof process !== 'object' || process.emitWarning === undefined) console.warn(message);

@@ -109,13 +109,13 @@ export interface Client extends AsyncDisposable {
   leader(name: string, options?: StreamOptions): AsyncIterable<Leader | undefined>;
   /**
    * Runs a cron job. Call it in every process: each occurrence starts in one of them, whatever their clocks say. Occurrences
-   * that fall into a failover or a deploy start late. Runs that throw, are lost or are missed are recorded, and reported to
+   * that fall into a failover or a deploy start late. Runs that fail, are lost or are missed are recorded, and reported to
    * `onWarning`. A second call with the same name and client replaces the first.
    *
    * @param expression - Minute, hour, day, month and weekday, or six fields that begin with the second. If processes give
    * different ones, all follow the process that has changed it last, while that lives.
-   * @param work - Should stop when its signal is aborted. The run lasts until the promise that it returns settles.
-   * @returns Resolves when the store has the schedule, or after `options.timeoutMs` without an answer: it then starts when the store
+   * @param work - Should stop when its signal is aborted, and must then throw. The run lasts until the promise that it returns settles.
+   * @returns Resolves when the store has the schedule, or after two seconds without an answer: it then starts when the store
    * is back. Rejects at once if the expression is wrong.
    * @example
    * ```ts
@@ -158,9 +158,10 @@ export interface Client extends AsyncDisposable {
    */
   discover(service: string, options?: StreamOptions): AsyncIterable<readonly DiscoveredInstance[]>;
   /**
-   * Ends all watches, mirrors and registrations, and aborts the signals of all locks, jobs and sessions. It then keeps renewing
-   * them and waits for their holders, whose calls still work. Last, it revokes the sessions and disconnects, which takes at
-   * most three more seconds, or half a second after the limit in `options`. `await using` calls it.
+   * Removes all registrations, tells leaders and the owners of parts to stop, and lets the runs of schedules finish. When they
+   * have, or the limit in `options` is near, it ends all watches and mirrors, and aborts the signals of all runs, locks and
+   * sessions. It keeps renewing them and waits for their holders, whose calls still work. Last, it revokes the sessions and
+   * disconnects, which takes at most three more seconds, or one second after the limit. `await using` calls it.
    *
    * @example
    * ```ts

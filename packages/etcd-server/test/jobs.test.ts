@@ -3,70 +3,26 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Client, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
-import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { directChannel } from '../src/host/direct-channel.js';
+import type { ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
+import { Connection, createClient } from '@synod/etcd-client/wire';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { openSharedStore } from '../src/host/embedded-store.js';
-import { deferInTests } from '../src/host/fake-timers.js';
 import { VersionedKeys } from '../src/kv/versions/versioned-keys.js';
-import { type Etcd, type EtcdNode, startEtcd, storeOf } from '../src/start-etcd.js';
-
-const startMs = Date.parse('2027-01-01T00:00:00Z');
-const pass = (seconds: number) => vi.advanceTimersByTimeAsync(1000 * seconds);
-const sleep = (seconds: number) => new Promise((resolve) => setTimeout(resolve, 1000 * seconds));
-const everySecond = '* * * * * *';
-let etcd: Etcd;
-let clients: Client[];
-let warnings: string[];
-/** The occurrences that have started, in seconds from the start. */
-let starts: number[];
-const note = ({ scheduledAt }: ScheduledRun) => starts.push((scheduledAt.getTime() - startMs) / 1000);
-
-beforeEach(async () => {
-  vi.useFakeTimers({ now: startMs });
-  etcd = await startEtcd();
-  clients = [];
-  warnings = [];
-  starts = [];
-});
-
-afterEach(async () => {
-  await Promise.all([...clients.map((client) => client.close({ timeoutMs: 0 })), pass(5)]);
-  await etcd.close();
-  const timers = vi.getTimerCount();
-  vi.useRealTimers();
-  expect(timers, 'timers that are left').toBe(0);
-});
-
-/** The faults of one client. `onWritten` is called when a transaction was applied, and returns whether its answer is lost. */
-interface Link {
-  isCut?: boolean;
-  onWritten?: (() => boolean) | undefined;
-}
-
-function channelOf(link: Link): Channel {
-  const channel = directChannel(
-    'n1',
-    () => (link.isCut ? undefined : storeOf(etcd.nodes[0] as EtcdNode)),
-    {},
-    deferInTests,
-  );
-  const start: Channel['start'] = (request, receiver) => {
-    const { onWritten } = link;
-    if (request.method.method !== 'Txn' || onWritten === undefined) return channel.start(request, receiver);
-    link.onWritten = undefined;
-    const onEnd = () => receiver.onEnd(new RpcError(status.unavailable, 'lost'));
-    return channel.start(request, { onFrame: (frame) => onWritten() || receiver.onFrame(frame), onEnd });
-  };
-  return { ...channel, start };
-}
-
-function open(link: Link = {}): Client {
-  const client = createClient([channelOf(link)], { onWarning: ({ message }) => warnings.push(message) });
-  clients.push(client);
-  return client;
-}
+import { startEtcd } from '../src/start-etcd.js';
+import {
+  channelOf,
+  clients,
+  etcd,
+  everySecond,
+  type Link,
+  note,
+  open,
+  pass,
+  sleep,
+  startMs,
+  starts,
+  warnings,
+} from './fake-time.js';
 
 async function expireLeases(): Promise<void> {
   const admin = new Connection([channelOf({})]);
@@ -437,6 +393,9 @@ it('wrong arguments are refused', async () => {
     { overlap: 'Forbid' },
     { timezone: 'UTC' },
     { backoffLimit: -1 },
+    { runTimeoutMs: 0 },
+    { timeoutMs: 1000 },
+    { signal: AbortSignal.abort() },
   ])
     await expect(client.schedule('job', '@daily', note, options as never)).rejects.toThrow(
       Object.keys(options)[0],
@@ -505,7 +464,6 @@ it('releases, jobs and close stop waiting at their limits, and a release continu
   const calls = [
     lock.release({ signal: AbortSignal.abort() }),
     ...closables.map((each) => each.close(limits)),
-    client.schedule('late', '@daily', note, limits),
     client.share('late', [], () => {}, limits),
   ];
   for (const call of calls) void call.then(ended);

@@ -2,6 +2,8 @@
 
 /** Maximum length of a quoted string, in UTF-16 code units. */
 const quotedUnitsMax = 100;
+/** Maximum number of errors in the description of a stack. Causes can be cyclic. */
+const errorsMax = 8;
 
 /**
  * Describes a value in a few words for an error message. Never throws, whatever the value is.
@@ -57,6 +59,29 @@ export function describeThrown(thrown: unknown): string {
     // A proxy or getter of the caller threw: describe the type of the value instead.
   }
   return describeValue(thrown);
+}
+
+/**
+ * Returns the stack of a caught error, followed by those of its causes and of the errors that it aggregates. Other fields are
+ * left out, because they often hold the credentials of a request. Never throws, whatever the value is.
+ *
+ * @returns `undefined` if the value has no stack.
+ */
+export function describeStack(thrown: unknown): string | undefined {
+  const stacks: string[] = [];
+  try {
+    if (typeof Object(thrown).stack !== 'string') return undefined;
+    const chain = new Set([thrown]);
+    for (const error of chain) {
+      const { stack, cause, errors } = Object(error);
+      if (stacks.push(typeof stack === 'string' ? stack : describeThrown(error)) === errorsMax) break;
+      if (cause !== undefined) chain.add(cause);
+      if (Array.isArray(errors)) for (const each of errors.slice(0, errorsMax)) chain.add(each);
+    }
+  } catch {
+    // A proxy or getter of the caller threw: keep what has been read.
+  }
+  return stacks.join('\nCaused by: ') || undefined;
 }
 
 function kindOf(value: object): string {

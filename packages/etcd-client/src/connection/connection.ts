@@ -123,7 +123,7 @@ export class Connection {
     });
   }
 
-  /** Aborted when `close` is called. Calls remain possible while the holders of locks finish. */
+  /** Aborted when `close` was called and no longer waits for the runs of schedules. Calls remain possible while the holders of locks finish. */
   get closing(): AbortSignal {
     return this.shutdown.begun;
   }

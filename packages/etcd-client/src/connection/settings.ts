@@ -2,6 +2,7 @@
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
 import {
+  describeStack,
   describeThrown,
   describeValue,
   emitWarning,
@@ -24,7 +25,8 @@ export interface ClientOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * Receives the problems that no caller sees, because the client handles them in the background: a store that stays
-   * unreachable, an invalid value in a mirror, a lost lock, a restored store, a job that throws (the `cause`). Default: `process.emitWarning`.
+   * unreachable, an invalid value in a mirror, a lost lock, a restored store, a job that throws (the `cause`). Default:
+   * `process.emitWarning`, with the stack and the causes of what a job has thrown.
    */
   readonly onWarning?: ((problem: Error) => void) | undefined;
 }
@@ -56,6 +58,8 @@ export interface ClientSettings {
   warn(subject: string, cause: unknown): void;
   /** Like `warn`, if work of the application was not done. The diagnosis of an embedded node counts that. */
   jobFailed(subject: string, cause: unknown): void;
+  /** Like `jobFailed`, for what a function of the application has thrown. The default warning shows its stack and causes. */
+  workThrew(subject: string, thrown: unknown): void;
 }
 
 /** Names of the options of `connect`. */
@@ -63,8 +67,8 @@ export const optionNames = ['user', 'token', 'timeoutMs', 'onWarning', 'tls'];
 
 /** Checks the options and fills in the defaults. `tls` is checked by {@link openChannels}. */
 export function resolveSettings(options: ClientOptions, monitor?: Channel['monitor']): ClientSettings {
-  const { user, token, timeoutMs = 10_000, onWarning = warnOf } = parseOptions(options, optionNames);
-  parseFunction(onWarning, 'onWarning');
+  const { user, token, timeoutMs = 10_000, onWarning } = parseOptions(options, optionNames);
+  if (onWarning !== undefined) parseFunction(onWarning, 'onWarning');
   if (user !== undefined) {
     // The messages omit the values, which can contain the password.
     if (typeof user?.name !== 'string' || user.name === '' || typeof user.password !== 'string')
@@ -77,22 +81,22 @@ export function resolveSettings(options: ClientOptions, monitor?: Channel['monit
       'token is not valid: it must be a string of printable ASCII characters, without a line break',
     );
   let previous = { message: '', atMs: 0 };
-  const warn = (subject: string, cause: unknown) => {
+  const warn = (subject: string, cause: unknown, detail?: string) => {
     const message = `${subject}: ${describeThrown(cause)}`;
     if (message === previous.message && performance.now() < previous.atMs + 60_000) return;
     previous = { message, atMs: performance.now() };
     // An exception of the listener must not stop a renewal or a watch.
-    Promise.resolve(new Error(message, { cause })).then(onWarning).catch(warnOf);
+    Promise.resolve(new Error(message, { cause }))
+      .then(onWarning ?? (() => emitWarning(message, { detail })))
+      .catch((problem: unknown) => emitWarning(describeThrown(problem)));
   };
-  const jobFailed = (subject: string, cause: unknown) => {
+  const jobFailed = (subject: string, cause: unknown, detail?: string) => {
     monitor?.failed('JOB_FAILED', `${subject}: ${describeThrown(cause)}`);
-    warn(subject, cause);
+    warn(subject, cause, detail);
   };
-  return { user: user && { name: user.name, password: user.password }, token, timeoutMs, warn, jobFailed };
-}
-
-function warnOf(problem: unknown): void {
-  emitWarning(describeThrown(problem));
+  const workThrew = (subject: string, thrown: unknown) => jobFailed(subject, thrown, describeStack(thrown));
+  const login = user && { name: user.name, password: user.password };
+  return { user: login, token, timeoutMs, warn, jobFailed, workThrew };
 }
 
 /** Checks endpoints and certificates, and returns a channel for each endpoint. Nothing is connected yet. */

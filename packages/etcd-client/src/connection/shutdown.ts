@@ -1,9 +1,10 @@
 /**
  * The order in which a client closes, so that no lock is given away while its work runs:
  *
- * 1. All signals are aborted. Watches end, and registrations are removed. Leases are still renewed.
- * 2. The work ends, and releases its locks.
- * 3. Sessions are revoked. The work may have used them.
+ * 1. No more runs of schedules start. Registrations are removed, and leaders and the owners of parts are told to stop.
+ *    The runs that have started finish, and can use all of the client.
+ * 2. All other signals are aborted, including those of runs if the limit is near. Watches end. Leases are still renewed.
+ * 3. The work ends, and releases its locks. Then sessions are revoked. The work may have used them.
  * 4. All calls are cancelled, and the renewals end. A lock that is still held expires.
  */
 import { type Deferred, deferred, onAbort } from '@synod/core/toolkit';
@@ -14,11 +15,12 @@ import type { ClientSettings } from './settings.js';
 /** Options of `close`. A lock whose work has not ended by the limit is not released, but expires after its `ttlMs`. */
 export interface CloseOptions {
   /**
-   * Maximum time to wait for the holders of locks, in milliseconds. Default: no limit for the work of `lead` and
-   * `withLock`, and the client's `timeoutMs` for the `release` of other locks. After it, the store has half a second to confirm releases.
+   * Maximum time to wait for the runs of schedules and the holders of locks, in milliseconds. Runs are told to stop when a fifth
+   * of it is left, but between 0.5 and 5 seconds. Default: no limit for runs and for the work of `lead` and `withLock`, and
+   * the client's `timeoutMs` for the `release` of other locks. After it, the store has half a second to confirm releases.
    */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait as `timeoutMs` does. */
+  /** Ends the wait as `timeoutMs` does. Runs are told to stop only then, and get half a second for it. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -33,19 +35,33 @@ interface Holder {
 
 /** How long `close` waits for the store: at most, and once the caller's limit has passed. */
 const cleanUpMs = { most: 3000, afterLimit: 500 };
+/** The part of the limit of `close` in which runs are told to stop, and its bounds. */
+const notice = { share: 0.2, leastMs: 500, mostMs: 5000 };
+/** What to do if `close` waits for a long time. */
+export const closeAdvice =
+  'to limit this, pass timeoutMs. If the work itself waits for close(), neither will end';
 
 /** Closes one client. */
 export class Shutdown {
-  readonly #steps = { begun: new Scope(), workEnded: new Scope(), ended: new Scope() };
-  /** Aborted at step 1, 3 and 4. */
+  readonly #steps = {
+    requested: new Scope(),
+    begun: new Scope(),
+    workEnded: new Scope(),
+    ended: new Scope(),
+  };
+  /** Aborted at step 1, at step 2, after the work in step 3, and at step 4. */
+  readonly requested = this.#steps.requested.signal;
   readonly begun = this.#steps.begun.signal;
   readonly workEnded = this.#steps.workEnded.signal;
   readonly ended = this.#steps.ended.signal;
   readonly #settings: ClientSettings;
   readonly #holders = new Set<Holder>();
+  readonly #runs = new Set<Holder>();
   readonly #cleanUps = new Set<Promise<unknown>>();
   /** Ends when the caller no longer wants to wait. */
   readonly #patience = new Scope();
+  /** Ends shortly before that. */
+  readonly #patienceWithRuns = new Scope(this.#patience.signal);
   #hasLimit = false;
   #closed: Promise<void> | undefined;
 
@@ -63,22 +79,24 @@ export class Shutdown {
     const { signal, timeoutMs } = parseCloseOptions(options);
     this.#hasLimit ||= timeoutMs !== undefined || signal !== undefined;
     this.#patience.limit(timeoutMs, 'the work has not ended');
+    this.#patienceWithRuns.limit(timeoutMs && noticeAfterMs(timeoutMs), 'the runs have not ended');
     if (signal?.aborted) this.#patience.end();
     const stopListening = onAbort(signal, () => this.#patience.end());
     // Deferred, so that the listeners of the signal have run, one of which may be the caller.
     this.#closed ??= Promise.resolve().then(() => this.#run());
-    this.#steps.begun.end(new EtcdError('CLOSED', 'close() was called on this client'));
+    this.#steps.requested.end(new EtcdError('CLOSED', 'close() was called on this client'));
+    if (this.#runs.size === 0) this.#steps.begun.end(this.requested.reason);
     await this.#closed.finally(stopListening);
   }
 
-  /** Makes step 2 wait until the returned function is called. */
+  /** Makes step 1 wait until the returned function is called. */
+  waitForRun(subject: string): () => void {
+    return addHolder(this.#runs, subject, true);
+  }
+
+  /** Makes step 3 wait until the returned function is called. */
   waitFor(subject: string, { isRunning }: Pick<Holder, 'isRunning'>): () => void {
-    const holder = { subject, isRunning, ended: deferred() };
-    this.#holders.add(holder);
-    return () => {
-      this.#holders.delete(holder);
-      holder.ended.resolve();
-    };
+    return addHolder(this.#holders, subject, isRunning);
   }
 
   /** Makes step 4 wait a short time for calls that release something in the store. Returns the same promise. */
@@ -89,15 +107,13 @@ export class Shutdown {
   }
 
   async #run(): Promise<void> {
+    if (!this.begun.aborted) await this.#finishRuns();
     const { timeoutMs, warn } = this.#settings;
     const { signal } = this.#patience;
     const remaining = () => [...this.#holders].filter(({ isRunning }) => isRunning || this.#hasLimit);
     await waitAtMost(timeoutMs, signal, endOf(this.#holders));
     if (!this.#hasLimit && remaining().length > 0)
-      warn(
-        `close() still waits for the work under ${describeAll(remaining())}`,
-        'to limit this, pass timeoutMs. If the work itself waits for close(), neither will end',
-      );
+      warn(`close() still waits for the work under ${describeAll(remaining())}`, closeAdvice);
     while (!signal.aborted && remaining().length > 0)
       await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(remaining()));
     if (this.hasHolders)
@@ -117,6 +133,23 @@ export class Shutdown {
       );
     this.#steps.ended.end(this.begun.reason);
   }
+
+  async #finishRuns(): Promise<void> {
+    const { timeoutMs, warn } = this.#settings;
+    const { signal } = this.#patienceWithRuns;
+    await waitAtMost(timeoutMs, signal, endOf(this.#runs));
+    if (!this.#hasLimit && this.#runs.size > 0)
+      warn(`close() still waits for a run of ${describeAll([...this.#runs])}`, closeAdvice);
+    await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(this.#runs));
+    this.#steps.begun.end(this.requested.reason);
+    // Even after the limit, so that a run that stops at once is recorded as failed, and need not be found to be lost.
+    await waitAtMost(notice.leastMs, undefined, endOf(this.#holders));
+  }
+}
+
+/** Returns after how many milliseconds of the limit of `close` the runs of schedules are told to stop. */
+export function noticeAfterMs(limitMs: number): number {
+  return Math.max(0, limitMs - Math.min(Math.max(notice.share * limitMs, notice.leastMs), notice.mostMs));
 }
 
 /** Checks the options of `close`. The name of a signal is ignored, so that `close` can be a listener of `SIGTERM`. */
@@ -126,18 +159,29 @@ export function parseCloseOptions(options: CloseOptions = {}): CloseOptions {
   return parseOptions(options?.timeoutMs === 0 ? { ...options, timeoutMs: 1 } : options);
 }
 
-/**
- * Waits for a release, but only within the caller's limits. Anything else than limits is ignored, because a release must never
- * reject, and as a listener it receives the arguments of an event.
- */
+/** Waits for a release, but only within the caller's limits. */
 export function waitForRelease(released: Promise<void>, limits: CallOptions | undefined): Promise<void> {
   if (limits === undefined) return released;
+  const { timeoutMs = Infinity, signal } = limitsOfRelease(limits);
+  return waitAtMost(timeoutMs, signal, released);
+}
+
+/** Ignores anything else than limits, because a release must never reject, and as a listener it receives the arguments of an event. */
+export function limitsOfRelease(limits: CallOptions | undefined): CallOptions {
   try {
-    const { timeoutMs = Infinity, signal } = parseCloseOptions(limits);
-    return waitAtMost(timeoutMs, signal, released);
+    return parseCloseOptions(limits);
   } catch {
-    return released;
+    return {};
   }
+}
+
+function addHolder(holders: Set<Holder>, subject: string, isRunning: boolean): () => void {
+  const holder = { subject, isRunning, ended: deferred() };
+  holders.add(holder);
+  return () => {
+    holders.delete(holder);
+    holder.ended.resolve();
+  };
 }
 
 function endOf(holders: Iterable<Holder>): Promise<unknown> {

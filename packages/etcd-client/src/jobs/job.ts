@@ -1,15 +1,16 @@
 /** What `schedule` and `share` have in common: options, what the work receives, and a loop that outlasts outages. */
 import { hostname } from 'node:os';
 import { deferred, describeValue, onAbort, parseString } from '@synod/core/toolkit';
-import { backoffMs, parseOptions, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
+import { backoffMs, type CallOptions, Scope, startPatienceMs, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { closeAdvice, limitsOfRelease, noticeAfterMs, waitForRelease } from '../connection/shutdown.js';
 import { abortError, EtcdError, isOutage } from '../errors.js';
 import { Prefix } from '../keys/ranges.js';
 import type { Condition } from '../keys/transaction.js';
 import { lockOf, type Ticket } from '../recipes/lock.js';
 import { parseTtl } from '../recipes/session.js';
 
-/** Options of both `client.schedule` and `client.share`. */
+/** Options of `client.share`. */
 export interface JobOptions {
   /** Has the effect of `close`. */
   readonly signal?: AbortSignal | undefined;
@@ -25,7 +26,7 @@ export interface JobOptions {
 export interface Ownership {
   /** The fencing token. Each run of a schedule, and each owner of a part, has a larger one than all before. */
   readonly token: number;
-  /** Aborted when the work must stop: the process closes or cannot reach the store, or the part moves. */
+  /** Aborted when the work must stop: the process cannot reach the store, the part moves, or the run has reached a time limit. */
   readonly signal: AbortSignal;
   /** Whether `signal` is not aborted. It reads the clock, so it is right even just after the event loop was blocked. */
   readonly isHeld: boolean;
@@ -52,25 +53,15 @@ export class Job {
   readonly #scope = new Scope();
   /** Aborted when the job is closed. */
   readonly signal = this.#scope.signal;
+  readonly #stopping = new Scope();
+  /** Aborted when the limit of `close` is near. */
+  readonly stopping = this.#stopping.signal;
   readonly #registered = deferred();
   #isStarting = true;
   #loop: Promise<void> | undefined;
 
-  /** @param names - The options beyond {@link JobOptions}. */
-  constructor(
-    connection: Connection,
-    kind: string,
-    name: string,
-    options: JobOptions,
-    names: readonly string[] = [],
-  ) {
-    const { signal, timeoutMs, ttlMs, processName } = parseOptions(options, [
-      'signal',
-      'timeoutMs',
-      'ttlMs',
-      'processName',
-      ...names,
-    ]);
+  constructor(connection: Connection, kind: string, name: string, options: JobOptions) {
+    const { signal, timeoutMs, ttlMs, processName } = options;
     this.#id = `${kind} ${Prefix.ofName(name, `the name of the ${kind}`).text}`;
     this.#given = signal;
     this.#patienceMs = timeoutMs ?? startPatienceMs;
@@ -85,7 +76,7 @@ export class Job {
    * store may start only after this process has. Rejects if the store refuses the job in that time.
    */
   async start(step: () => Promise<void>): Promise<void> {
-    this.#scope.follow(this.connection.closing);
+    this.#scope.follow(this.connection.shutdown.requested);
     if (this.#given !== undefined) this.#scope.follow(this.#given);
     if (this.signal.aborted) throw abortError(this.signal);
     this.#replaceEarlier();
@@ -106,23 +97,31 @@ export class Job {
     this.#registered.resolve();
   }
 
-  async close(): Promise<void> {
+  /** Ends the steps, and waits for them and for the runs, but only within the limits. */
+  async close(given?: CallOptions): Promise<void> {
+    const limits = limitsOfRelease(given);
+    const { settings, shutdown } = this.connection;
     this.#scope.end(new EtcdError('CLOSED', `${this.subject} has been closed`));
-    const { timeoutMs, warn } = this.connection.settings;
-    const ended = Promise.resolve(this.#loop).then(() => Promise.all(this.runs));
-    if (await waitAtMost(timeoutMs, this.connection.closing, ended)) return;
-    if (!this.connection.closing.aborted)
-      warn(
-        `close() still waits for the work of ${this.subject}`,
-        'the work must end when its signal is aborted. It may call close(), but must not await it',
-      );
+    const ended = Promise.resolve(this.#loop).then(async () => void (await Promise.all(this.runs)));
+    if (limits.timeoutMs !== undefined || limits.signal !== undefined) {
+      const noticed = waitAtMost(noticeAfterMs(limits.timeoutMs ?? Infinity), limits.signal, ended);
+      void noticed.then(() => this.#stopping.end(this.signal.reason));
+      return await waitForRelease(ended, limits);
+    }
+    const hasEnded = await waitAtMost(
+      settings.timeoutMs,
+      shutdown.requested,
+      ended.then(() => true),
+    );
+    if (!hasEnded && !shutdown.requested.aborted)
+      settings.warn(`close() still waits for the work of ${this.subject}`, closeAdvice);
     await ended;
   }
 
-  /** Waits for calls to the store, but only briefly once the job is closed. */
-  async linger<Value>(calls: Promise<Value>): Promise<Value | undefined> {
+  /** Waits for calls to the store, but only for `limitMs` once the job is closed. */
+  async linger<Value>(calls: Promise<Value>, limitMs = lingerMs): Promise<Value | undefined> {
     await waitAtMost(Number.POSITIVE_INFINITY, this.signal, calls);
-    return await waitAtMost(lingerMs, undefined, calls);
+    return await waitAtMost(limitMs, undefined, calls);
   }
 
   /** A hot reload runs the application's code again, with the same client. */

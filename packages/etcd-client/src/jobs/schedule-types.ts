@@ -3,7 +3,7 @@ import type { CallOptions } from '../cancellation.js';
 import type { JobOptions, Ownership } from './job.js';
 
 /** Options of `client.schedule`. Give the same in all processes. */
-export interface ScheduleOptions extends JobOptions {
+export interface ScheduleOptions extends Pick<JobOptions, 'processName'> {
   /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default `UTC`, whatever the zone of the machine. */
   readonly timeZone?: string | undefined;
   /**
@@ -23,6 +23,17 @@ export interface ScheduleOptions extends JobOptions {
    * occurrence starts twice.
    */
   readonly backoffLimit?: number | undefined;
+  /**
+   * Time limit of a run in milliseconds. Its signal is then aborted, and it has failed. If it has not ended 10 seconds later,
+   * the schedule continues without it. Default: no limit.
+   */
+  readonly runTimeoutMs?: number | undefined;
+  /**
+   * How long the others wait for a silent process before they record its run as lost, in milliseconds. It does not limit a
+   * run, but a run must not block its thread for more than 65% of it. Default: the time between two occurrences, but at
+   * least 10 seconds and at most 5 minutes.
+   */
+  readonly ttlMs?: number | undefined;
 }
 
 /** What the work of a schedule receives. */
@@ -45,16 +56,17 @@ export interface Schedule extends AsyncDisposable {
    */
   trigger(options?: CallOptions): Promise<void>;
   /**
-   * Starts no more runs in this process, aborts the signals of its runs, and waits for them. `await using` calls it.
+   * Starts no more runs in this process, and lets those finish that have started. `await using` calls it.
    *
-   * @param limits - At these limits the call resolves, and the rest continues in the background.
+   * @param limits - Runs are told to stop as these limits near, as in `Client.close`. At the limits the call resolves, and the
+   * rest continues in the background.
    */
   close(limits?: CallOptions): Promise<void>;
 }
 
 /**
- * How a run has ended. `failed`: the work has thrown. `lost`: its process died or was cut off, so any part of the work may have
- * been done. `missed`: it was not started.
+ * How a run has ended. `failed`: the work has thrown, or was told to stop by `close` or by its time limit. `lost`: its process
+ * died or was cut off, so any part of the work may have been done. `missed`: it was not started.
  */
 export type RunOutcome = 'succeeded' | 'failed' | 'lost' | 'missed';
 
@@ -78,7 +90,7 @@ export interface RunStatus<Time = Date> {
   readonly endedAt?: Time | undefined;
   /** `undefined` while it runs. */
   readonly outcome?: RunOutcome | undefined;
-  /** The first 200 characters of the message that the work has thrown. */
+  /** The first 200 characters of the message that the work has thrown, or of why it was told to stop. */
   readonly error?: string | undefined;
   /** The last occurrence of a series that was missed. */
   readonly missedThrough?: Time | undefined;

@@ -2,10 +2,18 @@
  * Cron jobs that run in one of many processes. There is no leader: when an occurrence is due, each process tries to write it
  * into the schedule's record as its own run, and one succeeds. So an idle process that dies delays nothing.
  */
-import { describeThrown, onAbort, parseChoice, parseFunction, parseInteger } from '@synod/core/toolkit';
-import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
+import { InvalidArgumentError } from '@synod/core';
+import {
+  onAbort,
+  parseChoice,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseObject,
+  timerDelayMsMax,
+} from '@synod/core/toolkit';
+import { backoffMs, type CallOptions, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { waitForRelease } from '../connection/shutdown.js';
 import { hasCode, isOutage } from '../errors.js';
 import { decodeValue } from '../keys/formats.js';
 import { PrefixKeys } from '../keys/keys.js';
@@ -13,7 +21,7 @@ import { Prefix, revisionOf } from '../keys/ranges.js';
 import { revisionIs } from '../keys/transaction.js';
 import { LocalQueues } from '../recipes/local-queues.js';
 import { type Lease, openLease } from '../recipes/session.js';
-import { Job, ownershipOf } from './job.js';
+import { Job } from './job.js';
 import { ScheduleMonitor } from './schedule-monitor.js';
 import {
   created,
@@ -31,10 +39,9 @@ import {
   triggered,
   withoutExpired,
 } from './schedule-record.js';
-import type { Schedule, ScheduledRun, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
+import { callWork, type Work } from './schedule-run.js';
+import type { Schedule, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
 import { Timetable } from './timetable.js';
-
-type Work = (run: ScheduledRun) => unknown;
 
 /** A record, and the revision in which it was written; 0 if it was not. */
 interface Version {
@@ -48,7 +55,23 @@ interface Marker {
   readonly lease: Lease;
 }
 
-const optionNames = ['timeZone', 'overlap', 'catchupWindowMs', 'startingDeadlineMs', 'backoffLimit'];
+const optionNames = [
+  'timeZone',
+  'overlap',
+  'catchupWindowMs',
+  'startingDeadlineMs',
+  'backoffLimit',
+  'runTimeoutMs',
+  'ttlMs',
+  'processName',
+];
+/** Options of other calls, of which it would not be clear whether they apply to this call, to a run or to the schedule. */
+const ambiguousOptions = {
+  timeoutMs: 'to limit the time of each run, use runTimeoutMs',
+  signal: 'to limit the time of each run, use runTimeoutMs. To stop the schedule, call its close()',
+};
+/** Bounds of the default lease of a run, in milliseconds. */
+const leaseMs = { least: 10_000, most: 300_000 };
 /** Longest wait for the watch to report a write, in milliseconds. */
 const echoMsMax = 1000;
 /** Difference of clocks that is reported, in milliseconds. */
@@ -60,6 +83,7 @@ export class Scheduler implements Schedule {
   readonly #name: string;
   readonly #work: Work;
   readonly #own: Policy;
+  readonly #ttlMs: number | undefined;
   readonly #records: PrefixKeys<ScheduleRecord>;
   #monitor: ScheduleMonitor | undefined;
   /** The time of the call, until the store has had the expression of this process. */
@@ -72,13 +96,14 @@ export class Scheduler implements Schedule {
     connection: Connection,
     name: string,
     expression: string,
-    work: Work,
+    work: Work['call'],
     options: ScheduleOptions,
   ) {
-    this.#job = new Job(connection, 'schedule', name, options, optionNames);
+    this.#job = new Job(connection, 'schedule', name, checkNames(options));
     this.#name = name;
     this.#own = parsePolicy(expression, options);
-    this.#work = parseFunction(work, 'work');
+    this.#work = parseWork(work, options);
+    this.#ttlMs = options.ttlMs;
     this.#records = new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
   }
 
@@ -100,7 +125,7 @@ export class Scheduler implements Schedule {
   }
 
   close(limits?: CallOptions): Promise<void> {
-    return waitForRelease(this.#job.close(), limits);
+    return this.#job.close(limits);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -192,8 +217,11 @@ export class Scheduler implements Schedule {
 
   /** Tries to take the run that is due. Resolves when that is decided, and the run continues in the background. */
   async #claim(version: Version): Promise<void> {
-    const { connection, subject, signal, ttlMs, processName } = this.#job;
+    const { connection, subject, signal, processName } = this.#job;
     const policy = this.#policyOf(version.value);
+    // A rare job may block its thread for long, and little is delayed if the death of its process is noticed late.
+    const intervalMs = policy.timetable.intervalAt(version.value.nextAt);
+    const ttlMs = this.#ttlMs ?? Math.min(Math.max(intervalMs, leaseMs.least), leaseMs.most);
     const lease = await openLease(connection, `a run of ${subject}`, { ttlMs, signal });
     const start = { id: lease.id.toString(16), process: processName, startedAt: Date.now() };
     const record = started(withoutExpired(version.value, policy, start.startedAt), policy, start);
@@ -217,28 +245,20 @@ export class Scheduler implements Schedule {
   /** Calls the work if the run was taken in time, and records how it has ended. Never rejects. */
   async #run(run: Run, { key, lease }: Marker, token: number | undefined): Promise<void> {
     const { connection, subject, signal } = this.#job;
-    const { id, attempt, isManual } = run;
-    const scheduledAt = new Date(run.scheduledAt);
-    let result: Omit<Ending, 'endedAt'> = { outcome: 'returned' };
-    if (token !== undefined && lease.isAlive && !signal.aborted) {
-      const scope = new Scope(signal, lease.signal);
-      const ownership = ownershipOf({ lease, key, token }, scope.signal);
-      lease.outlivesLoss = true;
-      void lease.followKey(key, token);
-      try {
-        await this.#work.call(undefined, Object.assign(ownership, { scheduledAt, attempt, isManual }));
-        result = { outcome: 'succeeded' };
-      } catch (error) {
-        connection.settings.jobFailed(
-          `the run of ${subject} for ${timeOf(run.scheduledAt)} has failed`,
-          error,
-        );
-        result = { outcome: 'failed', error: describeThrown(error).slice(0, 200) };
-      }
-      scope.end();
+    if (token === undefined || !lease.isAlive || signal.aborted) {
+      const returned = { outcome: 'returned', endedAt: Date.now() } as const;
+      return await this.#job.linger(this.#persist(() => this.#end(run.id, returned)));
     }
-    const ending = { endedAt: Date.now(), ...result };
-    await this.#job.linger(this.#persist(() => this.#end(id, ending)));
+    lease.outlivesLoss = true;
+    void lease.followKey(key, token);
+    const done = connection.shutdown.waitForRun(subject);
+    const ending = await callWork(this.#job, this.#work, run, { lease, key, token });
+    done();
+    // Long enough for a failover, which is usual during a deploy. Without its outcome, the run would count as lost.
+    await this.#job.linger(
+      this.#persist(() => this.#end(run.id, ending)),
+      connection.settings.timeoutMs,
+    );
   }
 
   async #end(id: Run['id'], ending: Ending): Promise<void> {
@@ -316,6 +336,18 @@ export class Scheduler implements Schedule {
       ? this.#own
       : { ...this.#own, timetable: new Timetable(record) };
   }
+}
+
+function checkNames(options: ScheduleOptions): ScheduleOptions {
+  for (const [name, advice] of Object.entries(ambiguousOptions))
+    if (name in parseObject(options, 'options'))
+      throw new InvalidArgumentError(`${name} is not an option of a schedule: ${advice}`);
+  return parseKnown(options, 'options', optionNames);
+}
+
+function parseWork(call: Work['call'], { runTimeoutMs: timeoutMs }: ScheduleOptions): Work {
+  if (timeoutMs !== undefined) parseInteger(timeoutMs, 'runTimeoutMs', 1, timerDelayMsMax);
+  return { call: parseFunction(call, 'work'), timeoutMs };
 }
 
 function parsePolicy(expression: string, options: ScheduleOptions): Policy {

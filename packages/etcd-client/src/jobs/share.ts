@@ -12,9 +12,8 @@ import {
   parseObject,
   parseString,
 } from '@synod/core/toolkit';
-import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
+import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { waitForRelease } from '../connection/shutdown.js';
 import { EtcdError } from '../errors.js';
 import { json } from '../keys/formats.js';
 import { type Mirror, openMirror } from '../keys/mirror.js';
@@ -56,6 +55,7 @@ interface Worker {
 
 /** The keys of a share begin with this, its name as in a URL, and a slash. */
 export const sharePrefix = 'synod/shares/';
+const optionNames = ['signal', 'timeoutMs', 'ttlMs', 'processName'];
 const partsMax = { count: 10_000, bytes: 1_000_000 };
 /** Pause in which changes are collected before the next assignment, in milliseconds. */
 const roundMs = 50;
@@ -70,7 +70,7 @@ export async function share(
   work: Work,
   options: JobOptions,
 ): Promise<Share> {
-  const job = new Job(connection, 'share', name, options);
+  const job = new Job(connection, 'share', name, parseOptions(options, optionNames));
   const prefix = new Prefix(`${sharePrefix}${encodeURIComponent(name)}/`);
   let listing = encodeListing(job, parts);
   let membership: Membership | undefined;
@@ -88,7 +88,7 @@ export async function share(
       listing = encodeListing(job, changed);
       membership?.list(listing);
     },
-    close: (limits) => waitForRelease(job.close(), limits),
+    close: (limits) => job.close(limits),
     [Symbol.asyncDispose]: () => job.close(),
   };
 }
@@ -234,7 +234,7 @@ class Membership {
         while (!signal.aborted) await waitAtMost(Infinity, signal);
       } catch (error) {
         if (!(signal.aborted && isInterruption(error, signal)))
-          this.#job.connection.settings.jobFailed(`the work on ${this.#describe(part)} has failed`, error);
+          this.#job.connection.settings.workThrew(`the work on ${this.#describe(part)} has failed`, error);
       }
       call.end();
       if (performance.now() - startMs > failurePauseMs.longest) failures = 0;

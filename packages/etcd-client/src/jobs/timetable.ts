@@ -41,6 +41,11 @@ export class Timetable implements Timing {
     return this.#cron.nextRun(new Date(timeMs))?.getTime();
   }
 
+  /** Returns the time from an occurrence to the next, which is infinite if either does not exist. */
+  intervalAt(timeMs: number | undefined): number {
+    return timeMs === undefined ? Infinity : (this.after(timeMs) ?? Infinity) - timeMs;
+  }
+
   /** Returns the last occurrence from a known one through a time. It bisects, because there can be millions. */
   lastThrough(firstMs: number, endMs: number): number {
     let lastMs = firstMs;

@@ -51,7 +51,7 @@ export async function lead(
 ): Promise<void> {
   const claim = parseClaim('leadership', name, options);
   parseFunction(work, 'work');
-  const candidacy = new Scope(options.signal, connection.closing);
+  const candidacy = new Scope(options.signal, connection.shutdown.requested);
   const { signal } = candidacy;
   try {
     for (let pauseMs = 0; !signal.aborted; ) {
@@ -121,7 +121,7 @@ async function serve(
       return 'interrupted';
     }
     if (!lock.isHeld && isInterruption(error, lock.signal)) return 'interrupted';
-    connection.settings.jobFailed(`the work under ${subject} has failed`, error);
+    connection.settings.workThrew(`the work under ${subject} has failed`, error);
     return 'failed';
   }
 }

@@ -120,7 +120,7 @@ class Listing implements Registration {
     this.#isReady = parseFunction(isReady, 'isReady');
     this.#ttlMs = parseTtl(ttlMs);
     this.#intervalMs = parseNumber(checkIntervalMs, 'checkIntervalMs', 1, timerDelayMsMax);
-    this.#scope = new Scope(connection.closing);
+    this.#scope = new Scope(connection.shutdown.requested);
     // At once, so that no more requests arrive while the client waits for the holders of locks.
     onAbort(this.#scope.signal, () => void this.#lease?.close());
   }
@@ -198,7 +198,7 @@ class Listing implements Registration {
     try {
       return Boolean(await waitAtMost(this.#ttlMs, signal, Promise.resolve(this.#isReady())));
     } catch (error) {
-      this.#connection.settings.jobFailed(`isReady has failed for ${this.#subject}`, error);
+      this.#connection.settings.workThrew(`isReady has failed for ${this.#subject}`, error);
       return false;
     }
   }

@@ -162,6 +162,8 @@ export class Holders {
     const { process, lock, ttlMs } = hold;
     const { code, message } = Object(lock.signal.reason);
     world.log(process.host.id, () => `is told to stop under ${name}: ${message}`);
+    // A schedule does not wait for a run that ignores its time limit.
+    if (code === 'TIMED_OUT') hold.isLost = true;
     if (code !== 'SESSION_LOST') return;
     hold.isLost = true;
     world.reach('lock lost');

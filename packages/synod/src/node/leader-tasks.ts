@@ -19,7 +19,7 @@ export interface LeaderParts extends Omit<ProposerParts, 'stamp' | 'evaluated'> 
   /** Returns milliseconds since 1970. */
   readonly timeOfDay: () => number;
   /** Reports a task that has thrown. */
-  jobFailed(message: string): void;
+  jobFailed(message: string, thrown: unknown): void;
 }
 
 /**
@@ -102,6 +102,7 @@ export class LeaderTasks {
         if (leading.aborted) return;
         this.#parts.jobFailed(
           `a task of whileLeading failed, and will be started again: ${describeThrown(error)}`,
+          error,
         );
       }
       ignoreLeading();

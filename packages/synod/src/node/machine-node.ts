@@ -1,7 +1,7 @@
 /** A node that runs one state machine. It submits command calls to the consensus engine and serves reads. */
 import { AsyncResource } from 'node:async_hooks';
 import type { LogIndex, NodeId, SynodError } from '@synod/core';
-import { deferred, onAbort, parseFunction } from '@synod/core/toolkit';
+import { deferred, describeStack, emitWarning, onAbort, parseFunction } from '@synod/core/toolkit';
 import { parseCloseOptions } from '@synod/etcd-client/wire';
 import type { ApplicationNode, Members, MonitoringOptions } from '@synod/etcd-server/http';
 import {
@@ -265,9 +265,9 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
     if (this.#ending.signal.aborted) return;
     const { versions, committed } = this.#state;
-    const jobFailed = (message: string) => {
+    const jobFailed = (message: string, thrown?: unknown) => {
       this.#monitoring.count('JOB_FAILED', message);
-      warn(message);
+      emitWarning(message, { detail: describeStack(thrown) });
     };
     const timerFailed = ({ message }: Error) =>
       jobFailed(`${message}. It has changed nothing, and runs again later`);

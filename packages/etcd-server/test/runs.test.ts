@@ -1,0 +1,163 @@
+/** The life of a run: how closing, its time limit and its lease end it, and how a failure is reported. */
+import { once } from 'node:events';
+import type { CloseOptions, ScheduledRun } from '@synod/etcd-client';
+import { Connection, createClient } from '@synod/etcd-client/wire';
+import { expect, it, vi } from 'vitest';
+import {
+  channelOf,
+  clients,
+  everySecond,
+  type Link,
+  note,
+  open,
+  pass,
+  sleep,
+  starts,
+  warnings,
+} from './fake-time.js';
+
+const untilAborted = ({ signal }: Pick<ScheduledRun, 'signal'>) => once(signal, 'abort');
+
+/** Starts one run of a rare job. */
+async function startRun(work: (run: ScheduledRun) => unknown, options = {}, client = open()) {
+  const schedule = await client.schedule('job', '@yearly', work, options);
+  await schedule.trigger();
+  await pass(0.1);
+  return { client, schedule };
+}
+
+/** Reads the status as a process that starts later. */
+async function laterStatus() {
+  return await (await open().schedule('job', '@yearly', note)).status();
+}
+
+function abortedAfter(seconds: number): AbortSignal {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), 1000 * seconds);
+  return controller.signal;
+}
+
+for (const closed of ['client', 'schedule'] as const) {
+  it.each([undefined, { timeoutMs: 25_000 }])(
+    `close(%o) of the ${closed} lets a run finish`,
+    async (limits) => {
+      const held: boolean[] = [];
+      const started = await startRun((run) => sleep(8).then(() => held.push(run.isHeld)));
+      await Promise.all([started[closed].close(limits), pass(9)]);
+      expect([held, (await laterStatus()).lastRun?.outcome, warnings]).toEqual([[true], 'succeeded', []]);
+    },
+  );
+
+  it.each<[string, () => CloseOptions, number]>([
+    ['60 s', () => ({ timeoutMs: 60_000 }), 55_000],
+    ['10 s', () => ({ timeoutMs: 10_000 }), 8000],
+    ['1 s', () => ({ timeoutMs: 1000 }), 500],
+    ['a signal', () => ({ signal: abortedAfter(3) }), 3000],
+  ])(
+    `a run that the ${closed} stops for a limit of %s has failed, and is retried`,
+    async (_, limits, expectedMs) => {
+      let toldAtMs = 0;
+      const work = async (run: ScheduledRun) => {
+        await untilAborted(run);
+        toldAtMs = Date.now();
+      };
+      const started = await startRun(work, { backoffLimit: 1 });
+      const closedAtMs = Date.now();
+      await Promise.all([started[closed].close(limits()), pass(70)]);
+      expect(toldAtMs - closedAtMs).toBe(expectedMs);
+      expect(warnings).toEqual([
+        expect.stringMatching(/"job" .* has failed: it was told to stop, because .*close/),
+      ]);
+      const later = await open().schedule('job', '@yearly', note);
+      await pass(1);
+      expect((await later.status()).recent).toMatchObject([
+        { outcome: 'succeeded', attempt: 2 },
+        { outcome: 'failed' },
+      ]);
+    },
+  );
+}
+
+it('a run can take and keep locks while its client closes, but nothing else waits for it', async () => {
+  const client = open();
+  const held: boolean[] = [];
+  const step = () => client.withLock('step', (lock) => sleep(2).then(() => held.push(lock.isHeld)));
+  const leading = vi.fn();
+  void client.lead('chief', untilAborted).then(leading);
+  const registration = await client.register('api', { address: 'a:1' });
+  const share = await client.share('parts', ['a'], () => {});
+  const session = await client.session();
+  await startRun(() => step().then(step), {}, client);
+  const closed = client.close();
+  await pass(1);
+  expect([leading.mock.calls.length, registration.isListed, share.owned]).toEqual([1, false, []]);
+  await Promise.all([closed, pass(4)]);
+  expect([held, session.isAlive]).toEqual([[true, true], false]);
+  expect((await laterStatus()).lastRun?.outcome).toBe('succeeded');
+});
+
+it('a run that finishes during an outage succeeds, also if its lease is lost and its client closes', async () => {
+  const link: Link = {};
+  const { client } = await startRun(() => sleep(12), { ttlMs: 10_000 }, open(link));
+  link.isCut = true;
+  const closed = client.close({ timeoutMs: 25_000 });
+  await pass(17);
+  link.isCut = false;
+  await Promise.all([closed, pass(3)]);
+  expect(warnings).toContainEqual(expect.stringContaining('is lost'));
+  expect((await laterStatus()).lastRun?.outcome).toBe('succeeded');
+});
+
+it.each<[string, (run: ScheduledRun) => unknown, number, RegExp]>([
+  ['returns', untilAborted, 3, /within 3000 ms$/],
+  ['throws', (run) => untilAborted(run).then(() => run.signal.throwIfAborted()), 3, /within 3000 ms$/],
+  ['hangs', () => new Promise(() => {}), 13, /within 3000 ms. It ignores its signal/],
+])('a run that %s at its time limit has failed, and later ones start', async (_, first, seconds, error) => {
+  const work = (run: ScheduledRun) => note(run) === 1 && first(run);
+  const job = await open().schedule('job', everySecond, work, { runTimeoutMs: 3000, overlap: 'skip' });
+  await pass(seconds + 0.9);
+  expect(starts).toEqual([1]);
+  await pass(1.2);
+  expect(starts).toEqual([1, seconds + 2]);
+  expect((await job.status()).recent.at(-1)).toMatchObject({
+    outcome: 'failed',
+    error: expect.stringMatching(error),
+  });
+  expect(warnings).toContainEqual(expect.stringMatching(error));
+});
+
+it.each([
+  [everySecond, undefined, 10],
+  ['* * * * *', undefined, 60],
+  ['0 3 * * *', undefined, 300],
+  ['0 3 * * *', 4000, 4],
+])('a run of "%s" with ttlMs %s has a lease of %i s', async (expression, ttlMs, seconds) => {
+  const job = await open().schedule('job', expression, () => sleep(0.5), { ttlMs });
+  await job.trigger();
+  await pass(0.1);
+  const admin = new Connection([channelOf({})]);
+  const [lease] = (await admin.call('LeaseLeases', {})).leases;
+  expect((await admin.call('LeaseTimeToLive', { ID: lease?.ID ?? 0n })).grantedTTL).toBe(seconds);
+});
+
+it('the default warning of a failed run, leader or part has the stack and the causes, but no other fields', async () => {
+  using printed = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  function loadCustomers(): never {
+    const cause = new AggregateError([new Error('certificate has expired')]);
+    const error = Object.assign(new Error('fetch failed', { cause }), { authorization: 'secret' });
+    cause.cause = error;
+    throw error;
+  }
+  const client = createClient([channelOf({})]);
+  clients.push(client);
+  void client.lead('chief', loadCustomers);
+  await client.share('parts', ['a'], loadCustomers);
+  await startRun(loadCustomers, {}, client);
+  const detail = expect.stringMatching(
+    /^Error: fetch failed.*loadCustomers.*Caused by: Error: certificate has/s,
+  );
+  expect(printed.mock.calls).toMatchObject(
+    Array(3).fill([expect.stringContaining('has failed'), { detail }]),
+  );
+  expect(JSON.stringify(printed.mock.calls)).not.toContain('secret');
+});
