@@ -59,7 +59,7 @@ it('a node logs JSON at the level info, which can be changed', async () => {
 it('the last node explains why there is no leader, without a gateway', async () => {
   await Promise.all([cluster.kill('gateway'), cluster.kill('n2')]);
   cluster.programs.get('n3')?.signal('SIGSTOP');
-  await expect.poll(criticalFindings, patience).toEqual(['NODE_DOWN n2', 'PROCESS_PAUSED n3', 'NO_LEADER']);
+  await expect.poll(criticalFindings, patience).toEqual(['NODE_DOWN n2', 'PROCESS_PAUSED n3', 'NO_QUORUM']);
   await expect
     .poll(() => onN1('explain'), patience)
     .toMatch(/n2 is not running.*SIGCONT.*needs 2 of 3 voters.*n1: INVALID_ARGUMENT/s);

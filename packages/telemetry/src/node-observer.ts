@@ -387,7 +387,9 @@ export class NodeObserver {
    * @internal
    */
   publish(event: EventDocument['event']): void {
-    if (isNoteworthy(event.type)) this.#repeated.add(event);
+    if (!isNoteworthy(event.type)) return;
+    this.#signals?.countWarning(event);
+    this.#repeated.add(event);
   }
 
   /**

@@ -133,7 +133,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       () => undefined,
     );
     if (this.#parts.machine.previous !== undefined) {
-      this.#migrations = new Migrations(node, this.#state, this.#token);
+      this.#migrations = new Migrations(node, this.#state, this.#token, this.#monitoring);
       void this.#migrations.run(() => this.#tasks);
     }
     return node;

@@ -13,6 +13,7 @@ import type { MachineState } from '../machine/machine-state.js';
 import type { Request } from '../machine/requests.js';
 import { operations } from '../state/changes.js';
 import type { LeaderTasks } from './leader-tasks.js';
+import type { Monitoring } from './monitoring.js';
 
 /** Interval of the checks, and the time after which a migration that threw is tried again. In milliseconds. */
 const checkMs = 200;
@@ -29,6 +30,7 @@ export class Migrations {
   readonly #node: ClusterNode<unknown>;
   readonly #state: MachineState;
   readonly #token: string;
+  readonly #monitoring: Monitoring;
   /** The result of the last run. It is valid until a handler runs. */
   #upgrade: Extract<Request, { type: 'upgrade' }> | undefined;
   #durationMs = 0;
@@ -36,7 +38,8 @@ export class Migrations {
   #problem: string | undefined;
 
   /** @param token - Identifies this process. */
-  constructor(node: ClusterNode<unknown>, state: MachineState, token: string) {
+  constructor(node: ClusterNode<unknown>, state: MachineState, token: string, monitoring: Monitoring) {
+    this.#monitoring = monitoring;
     this.#node = node;
     this.#state = state;
     this.#token = token;
@@ -141,10 +144,9 @@ export class Migrations {
 
   #warn(problem: string): void {
     const { version, versions } = this.#state;
-    if (problem !== this.#problem)
-      warn(
-        `the state cannot be migrated to version ${versions.newest.version}, so version ${version} stays active: ${problem}`,
-      );
+    const message = `the state cannot be migrated to version ${versions.newest.version}, so version ${version} stays active: ${problem}`;
+    this.#monitoring.publish({ type: 'migrationFailed', message });
+    if (problem !== this.#problem) warn(message);
     this.#problem = problem;
   }
 }

@@ -15,9 +15,11 @@ export interface SignalsDocument {
   readonly waits: { readonly [Name in Part]?: Wait | undefined };
   /** What happened in the last five minutes, such as `leaderChanged`, and the codes of findings that have ended. */
   readonly history: readonly Occurrence[];
+  /** The warnings and errors in the log of the last five minutes that no other signal covers. The kind is the event's type. */
+  readonly warnings?: readonly Occurrence[] | undefined;
   /** Number of times that the process was paused or blocked for more than half a second. */
   readonly stalls: number;
-  /** How long each current condition has lasted: `measuring`, `started` (from the first leader on), `noLeader`, `commit`, and the node's own findings by code. */
+  /** How long each current condition has lasted: `measuring`, `started` (from the first leader on), `members` (from their last change on), `noLeader`, `waiting`, `commit`, and the node's own findings by code. */
   readonly lastedMs: Readonly<Partial<Record<string, number>>>;
 }
 

@@ -33,6 +33,7 @@ const repeating: ReadonlySet<string> = new Set([
   'connectionRejected',
   'dropped',
   'messageIgnored',
+  'migrationFailed',
   'payloadDropped',
   'peerCertificateRefused',
   'peerRefused',

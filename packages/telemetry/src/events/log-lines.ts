@@ -73,6 +73,8 @@ const sentences: Sentences = {
   refusedByPeer: ['warn', 'refused by {peer} ({refusal.code}): {refusal.reason}'],
   connectionRejected: ['warn', 'rejected a connection from {remote} to the peer port: {reason}'],
   damaged: ['warn', 'received damaged data from {peer}: {reason}'],
+  callbackFailed: ['warn', '{callback} of the transport failed: {reason}'],
+  migrationFailed: ['warn', '{message}'],
   listenerFailed: ['error', 'the peer port failed: {reason}'],
   certificateRenewed: ['info', 'the certificate of the {use} was renewed'],
   backupSaved: ['info', 'wrote the backup {file}'],
@@ -100,6 +102,12 @@ export function logLineOf(event: Event): LogLine {
     level,
     message: typeof event.repeats === 'number' ? `${message} (${event.repeats} times)` : message,
   };
+}
+
+/** Returns whether an event is logged as a warning or an error. */
+export function isWarning(event: Event): boolean {
+  const [level = 'debug'] = sentenceOf(event) ?? [];
+  return level === 'warn' || level === 'error';
 }
 
 /** Returns the console line for an event that is always printed; `undefined` for all other events. */

@@ -42,6 +42,12 @@ export function adviceFor({ program = 'node' }: { readonly program?: Program | u
         etcd: `replace ${id}: etcdctl member list, then member remove and member add`,
         library: `open a node NEW with the option join, and call node.members.replace('${id}', 'NEW')`,
       })[program],
+    promote: (id: NodeId) =>
+      ({
+        node: `synod member promote ${id}`,
+        etcd: 'etcdctl member list, then member promote',
+        library: `call node.members.promote('${id}')`,
+      })[program],
     renewCertificate: (id: NodeId) =>
       ({
         node: `Replace the certificate and key files of ${id}; no restart is needed. To create them where ca.key is, run: synod certificates --renew --dir DIR`,

@@ -63,6 +63,8 @@ export interface ClusterView extends Observation {
   /** The histories of the nodes and the refusals on all ports, each newest first. */
   readonly history: readonly Observed[];
   readonly refusals: readonly Observed[];
+  /** Voters and learners. */
+  readonly members: readonly NodeId[];
   readonly voters: readonly NodeId[];
   /** Size of a majority of the voters. */
   readonly quorum: number;
@@ -111,6 +113,7 @@ export function viewOf(observation: Observation): ClusterView {
     ports,
     history: newestFirst(reports.map(({ id, signals }) => [id, signals.history])),
     refusals: newestFirst(ports.map(({ id, traffic }) => [id, traffic.refusals])),
+    members: members.length === 0 ? ids : members.map(({ id }) => id),
     voters,
     quorum: Math.floor(voters.length / 2) + 1,
     leader: leading?.id ?? following?.leader,

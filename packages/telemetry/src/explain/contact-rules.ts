@@ -6,7 +6,6 @@ import { adviceFor, lostDiskExitCode } from './advice.js';
 import {
   type ClusterView,
   carries,
-  isCurrent,
   type Link,
   type Note,
   type ObservedNode,
@@ -14,6 +13,7 @@ import {
   silenceOf,
 } from './cluster-view.js';
 import { factsOf } from './history.js';
+import { nodesOfOtherEpochs, otherEpoch, unknownNodes } from './member-rules.js';
 import { describeLoad, describeWait, isNetworkSlow } from './time-rules.js';
 
 type Cause = Pick<Symptom, 'code' | 'cause' | 'next'> & Partial<Symptom>;
@@ -35,16 +35,16 @@ const probeResults: Readonly<Record<PortProbe['result'], string>> = {
 };
 /** Silence after which two probes have ended and a connection has been tried again, in milliseconds. */
 const probedMs = 7_000;
-/** Time that a new member has for its first connection, in milliseconds. */
-const firstContactMs = 20_000;
 
 /** Returns the findings about nodes that are away, and about the links between the others. */
 export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
+  const foreign = nodesOfOtherEpochs(view);
   const away = view.nodes.flatMap((node) => {
-    const found = restarts(node, view) ?? absence(node, view);
+    const found = foreign.includes(node.id) ? undefined : (restarts(node, view) ?? absence(node, view));
     return found === undefined ? [] : { id: node.id, found };
   });
-  const links = view.links.filter(({ from, peer }) => !away.some(({ id }) => id === from || id === peer));
+  const explained = [...foreign, ...away.map(({ id }) => id)];
+  const links = view.links.filter(({ from, peer }) => !explained.includes(from) && !explained.includes(peer));
   // A node whose event loop is usually stalled loses its connections on any network.
   const isStalled = ({ from }: Link) =>
     view.reports.some(
@@ -62,6 +62,7 @@ export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
     isLossy(ends) || (ends.every(carries) && isNetworkSlow(ends, view));
   const isUnstable = (ends: readonly Link[]) => !isBroken(ends) && lossesOf(ends, view).length > 0;
   return [
+    ...[otherEpoch(view) ?? []].flat(),
     ...away.map(({ id, found }) => {
       const own = view.links.filter(({ peer }) => peer === id);
       return typeof found === 'string' ? found : complete(found, [id], own);
@@ -69,7 +70,7 @@ export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
     ...locate(links, isBroken).map((place) => complete(broken(place, view), place.nodes, place.links)),
     ...locate(links, isUnstable).map((place) => complete(unstable(place, view), place.nodes, place.links)),
     ...locate(links, isSlow).map((place) => slow(place, view)),
-    ...refusedNodes(view),
+    ...unknownNodes(view),
   ];
 }
 
@@ -124,10 +125,14 @@ function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefine
     view.leader !== undefined &&
     wasShutDown &&
     silentMs < limits.restartMs &&
-    (status?.uptimeMs ?? 0) < firstContactMs
+    (status?.uptimeMs ?? 0) < limits.firstContactMs
   )
     return has('unresolved') ? `${shutdown} Its name does not resolve.` : shutdown;
-  if (links.every((link) => link.absence === 'new') && silentMs < firstContactMs && view.leader !== undefined)
+  if (
+    links.every((link) => link.absence === 'new') &&
+    silentMs < limits.firstContactMs &&
+    view.leader !== undefined
+  )
     return `${id} has not connected yet.`;
   const failure =
     status?.state === 'failed' ? status.reason : links.find(({ hasFailed }) => hasFailed)?.lastReport;
@@ -278,28 +283,6 @@ function slow({ nodes, between, links }: Place, view: ClusterView): Symptom {
     })),
     next: 'Measure the latency, packet loss and bandwidth between these machines.',
   };
-}
-
-/** Reports nodes of another cluster or epoch that keep connecting. Neither side can tell which one is wanted. */
-function refusedNodes({ history }: ClusterView): readonly Symptom[] {
-  return history.flatMap((each) => {
-    const isEpoch = each.kind === 'otherEpoch';
-    // A member that was just added or removed is refused for a while too.
-    const hasLasted =
-      each.kind === 'refusedNode' && each.recurs && each.firstAgeMs - each.ageMs > firstContactMs;
-    if (!(isEpoch ? isCurrent(each) : hasLasted)) return [];
-    return {
-      code: isEpoch ? 'OTHER_EPOCH' : 'PEER_REFUSED',
-      severity: 'warning',
-      nodes: [each.id],
-      ageMs: each.firstAgeMs,
-      cause: `${each.id} keeps meeting a node ${isEpoch ? 'of another epoch' : 'that is not a member of its cluster'}: ${each.detail}.`,
-      effect:
-        'If they are two clusters, clients that reach both see different data, and can get the same lock twice.',
-      evidence: factsOf([each]),
-      next: 'Stop the nodes that were removed, or that are from before a restore or recovery. If both clusters are wanted, correct the addresses.',
-    };
-  });
 }
 
 /** Returns whether handshakes have been refused for longer than it takes all nodes to learn of a new member. */

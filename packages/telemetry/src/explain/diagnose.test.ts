@@ -154,6 +154,21 @@ const starved = { ...late, process: { occupied: 0.5, delay: 'starved' } } as con
 const waiting = { traffic: { ...idle, duration: grown(400) } };
 const deployed = { configuration: { version: '2' }, uptimeMs: 20_000 };
 const problem = (code: string) => ({ problems: [{ code, message: 'a message' }] });
+const elections = [often('campaigned'), often('leaderChanged')];
+const warning = (kind: string): Situation => ({ signals: { n2: { warnings: [often(kind)] } } });
+const waitingFor = (ms: number): Situation => ({
+  status: { n2: { reason: 'a reason' } },
+  signals: { n2: { lastedMs: { waiting: ms } } },
+});
+const membership = (voters: readonly string[], all = ids): EngineStatus['membership'] => ({
+  outgoingVoters: [],
+  members: all.map((id, ordinal) => ({ id, ordinal, role: voters.includes(id) ? 'voter' : 'learner' })),
+});
+const withVoters = (voters: readonly string[], sinceMs = 60_000): Situation => ({
+  engine: { n1: { membership: membership(voters) } },
+  signals: { n1: { lastedMs: { members: sinceMs } } },
+});
+const metEpochOf = (...peers: string[]) => ({ history: peers.map((peer) => often('otherEpoch', peer)) });
 
 describe('findings', () => {
   it.each<[string, Situation]>([
@@ -161,6 +176,13 @@ describe('findings', () => {
     ['a link that only one end finds slow', { links: { 'n1>n2': slowLink } }],
     ['a step that corrected a clock', { signals: { n2: { history: [once('clockStepped', 5)] } } }],
     ['short waits for a CPU', { signals: { n1: starved } }],
+    ['the pre-votes of a node that was cut off', { signals: { n2: { history: [often('campaigned')] } } }],
+    [
+      'elections after connections were lost',
+      { signals: { n2: { history: [...elections, once('disconnected', 14_000, { peer: 'n1' })] } } },
+    ],
+    ['transfers of the leadership', { signals: { n2: { history: [often('leaderChanged')] } } }],
+    ['a single warning', { signals: { n2: { warnings: [once('backupFailed', 0)] } } }],
     ['an old stall', { signals: { n1: { history: [once('stalled', 60_000)] } } }],
     [
       'a wait for the first leader',
@@ -200,6 +222,8 @@ describe('findings', () => {
         signals: { n1: starved, n2: { traffic: { ...idle, duration: { ...spike(0), ...grown(400) } } } },
       },
     ],
+    ['learners that have just joined', withVoters(['n1'], 5_000)],
+    ['a node that has begun to wait', waitingFor(5_000)],
     ['a deploy', { status: { n2: deployed } }],
     ['an election', { engine: { n1: leaderless } }],
     ['catching up', { status: { n2: { uptimeMs: 9_000 } }, engine: { n2: { appliedIndex: 1 } } }],
@@ -220,11 +244,11 @@ describe('findings', () => {
     ['LINK_BROKEN n2 n3', { links: { 'n2>n3|n3>n2': lost } }],
     ['LINK_BROKEN n1 n2', { signals: { n1: { history: [often('disconnected', 'n2')] } } }],
     [
-      'LINK_BROKEN n3, NO_LEADER',
+      'LINK_BROKEN n3, NO_QUORUM',
       { observer: 'n3', missing: ['n1', 'n2'], links: { n3: lost }, engine: { n3: leaderless } },
     ],
     [
-      'EVENT_LOOP_SLOW n3, NO_LEADER',
+      'EVENT_LOOP_SLOW n3, NO_QUORUM',
       {
         observer: 'n3',
         missing: ['n1', 'n2'],
@@ -241,7 +265,7 @@ describe('findings', () => {
     ['PEER_REFUSED n3', n3Missing({ ...refused('WRONG_CLUSTER'), absence: 'shutDown' })],
     ['PEER_REFUSED n2 n3', { links: { 'n2>n3|n3>n2': refused('WRONG_NODE') } }],
     ['PEER_REFUSED n1', { signals: { n1: { history: [{ ...often('refusedNode'), firstAgeMs: 30_000 }] } } }],
-    ['OTHER_EPOCH n1', { signals: { n1: { history: [often('otherEpoch')] } } }],
+    ['OTHER_EPOCH n9', { signals: { n1: { history: [often('otherEpoch', 'n9')] } } }],
     ['NODE_REMOVED n1', { observer: 'n1', missing: ['n2', 'n3'], status: { n1: { removed: true } } }],
     ['LINK_SLOW n1 n2', { links: { 'n1>n2|n2>n1': slowLink } }],
     ['LINK_SLOW n3', { links: { n3: slowLink } }],
@@ -255,7 +279,7 @@ describe('findings', () => {
       { signals: { n1: { waits: { ...late.waits, ...slowDisk.waits } } }, links: { n1: slowLink } },
     ],
     ['EVENT_LOOP_SLOW n1', { signals: { n1: { process: { occupied: 1 } }, n2: waiting } }],
-    ['EVENT_LOOP_SLOW n1', { signals: { n1: late, n2: { history: [often('campaigned')] } } }],
+    ['EVENT_LOOP_SLOW n1', { signals: { n1: late, n2: { history: elections } } }],
     [
       'DISK_SLOW n1, EVENT_LOOP_SLOW n1',
       { signals: { n1: { waits: { ...late.waits, disk: grown(9_000) } } } },
@@ -286,7 +310,13 @@ describe('findings', () => {
     ['LOCK_HELD n1', refusing('LOCK_TIMED_OUT', 0)],
     ['JOBS_FAIL n1', refusing('JOB_FAILED', 0)],
     ['NODE_DOWN n3', { ...refusing('LOCK_TIMED_OUT', 0), ...n3Missing(closed) }],
-    ['NO_LEADER', { signals: { n2: { history: [often('campaigned')] } } }],
+    ['NO_LEADER', { signals: { n2: { history: elections } } }],
+    ['WARNING_REPEATS n2', warning('backupFailed')],
+    ['WARNING_REPEATS n2', warning('connectionRejected')],
+    ['LINK_BROKEN n3', { ...warning('connectionRejected'), ...n3Missing(lost) }],
+    ['NODE_WAITS n2', waitingFor(200_000)],
+    ['NO_FAULT_TOLERANCE n1', withVoters(['n1'])],
+    ['NO_FAULT_TOLERANCE n1 n2', withVoters(['n1', 'n2'])],
     ['NODES_DIFFER n2', { links: n2Ahead }],
     ['NODES_DIFFER n2', { status: { n2: { configuration: { version: '2' } } } }],
     ['NODES_DIFFER n2, CLIENTS_REFUSED n1', { status: { n2: deployed }, ...refusing('UNKNOWN_COMMAND', 0) }],
@@ -317,7 +347,7 @@ describe('findings', () => {
     ],
     ['NODE_NOT_READY n2', { engine: { n2: { appliedIndex: 1 } } }],
     ['NODE_NOT_READY n2', { status: { n2: { state: 'starting' } } }],
-    ['NO_LEADER', { missing: ids }],
+    ['NO_QUORUM', { missing: ids }],
   ])('%s (%#)', (expected, situation) => {
     expect(
       explain(situation)
@@ -336,7 +366,7 @@ describe('findings', () => {
     ],
     [
       'OTHER_EPOCH warning, REQUESTS_FAIL critical',
-      { signals: { ...timingOut, n2: { history: [often('otherEpoch')] } } },
+      { signals: { ...timingOut, n2: { history: [often('otherEpoch', 'n9')] } } },
     ],
     ['CLIENTS_REFUSED warning', refusing('UNAUTHORIZED', 0)],
     ['CLIENTS_REFUSED critical', refusing('UNAUTHORIZED', 0, 92, 92)],
@@ -400,6 +430,48 @@ describe('findings', () => {
   it('name a client only if it sends most requests', () => {
     expect(explain(refusing('OVERLOADED', 0)).summary).toContain('10.0.0.7 sends 92 %');
     expect(explain(refusing('OVERLOADED', 0, 20)).summary).not.toContain('10.0.0.7');
+  });
+});
+
+describe('a missing leader', () => {
+  const lastedMs = { measuring: 600_000, noLeader: 9_000 };
+  const engine = { n1: leaderless, n2: leaderless, n3: leaderless };
+
+  it.each<[string, Situation]>([
+    ['NO_LEADER', { signals: { n1: { lastedMs } } }],
+    ['NODE_DOWN, NO_LEADER', { ...n3Missing(closed), signals: { n1: { lastedMs } } }],
+    ['DISK_SLOW, DISK_SLOW', { signals: { n1: { lastedMs, ...slowDisk }, n2: slowDisk } }],
+    ['NODE_DOWN, NODE_DOWN, NO_QUORUM', { missing: ['n2', 'n3'], links: { '>': closed } }],
+    ['PEER_REFUSED', { observer: 'n1', missing: ['n2', 'n3'], links: { '>': refused('UNAUTHENTICATED') } }],
+  ])('is a finding only if no other one explains it: %s', (expected, situation) => {
+    const { verdict, findings } = explain({ ...situation, engine });
+    expect(findings.map(({ code }) => code).join(', ')).toBe(expected);
+    expect([verdict, findings[0]?.severity]).toEqual(['unavailable', 'critical']);
+    expect(findings.some(({ next }) => next.includes('election timeout'))).toBe(expected === 'NO_LEADER');
+  });
+});
+
+it('says that the loss of another voter would stop the cluster', () => {
+  expect(explain(n3Missing(closed)).summary).toContain('the cluster stops if n1 or n2 fails');
+});
+
+describe('after a restore on n3 alone', () => {
+  const links = { n3: refused('WRONG_EPOCH') };
+  const signals = { n1: metEpochOf('n3'), n2: metEpochOf('n3'), n3: metEpochOf('n1', 'n2') };
+  const onN3 = { observer: 'n3', missing: ['n1', 'n2'], links, signals };
+
+  it.each<[string, Situation]>([
+    ['the majority', { observer: 'n1', missing: ['n3'], links, signals }],
+    ['a gateway', { links, signals, engine: { n3: leaderless } }],
+    ['n3', { ...onN3, engine: { n3: leaderless } }],
+    [
+      'n3 as a cluster by itself',
+      { ...onN3, engine: { n3: { role: 'leader', membership: membership(['n3'], ['n3']) } } },
+    ],
+  ])('%s advises to stop only n3', (_, situation) => {
+    const { findings } = explain(situation);
+    expect(findings).toMatchObject([{ code: 'OTHER_EPOCH', nodes: ['n3'] }]);
+    expect(findings[0]?.next.match(/stop [^.]*/gi)).toEqual(['stop n3']);
   });
 });
 

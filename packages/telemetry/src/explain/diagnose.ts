@@ -26,12 +26,14 @@ import {
 import { contactFaults, isExpectedBack } from './contact-rules.js';
 import { differences } from './differences.js';
 import { historyOf } from './history.js';
-import { departureOf, leaderFault, quorumFault, unreadiness } from './progress-rules.js';
+import { faultTolerance } from './member-rules.js';
+import { departureOf, lacksLeader, leaderFault, quorumFault, unreadiness } from './progress-rules.js';
 import { nodeFaults, storeFaults } from './resource-rules.js';
 import { grownParts } from './time-rules.js';
+import { repeatedWarnings, waitingNodes } from './warning-rules.js';
 
 /** If a finding with one of these codes is critical, no write commits. */
-const outages = /^(ALARM_|FROZEN|NO_LEADER|QUORUM_SLOW|NODE_REMOVED|NODE_NOT_READY)/;
+const outages = /^(ALARM_|FROZEN|QUORUM_SLOW|NODE_REMOVED|NODE_NOT_READY)/;
 const failing = { severity: 'critical', effect: 'Requests keep failing or timing out.' } as const;
 
 /** Returns the diagnosis. A pure function: it reads no clock and contacts no node. */
@@ -42,7 +44,9 @@ export function diagnose(observation: Observation): ExplainDocument {
   const results = departure ? [departure] : examine(view);
   const symptoms = results.filter(isSymptom);
   const notes = results.filter((each) => !isSymptom(each));
-  const isUnavailable = symptoms.some(({ code, severity }) => severity === 'critical' && outages.test(code));
+  const isUnavailable =
+    (!departure && lacksLeader(view)) ||
+    symptoms.some(({ code, severity }) => severity === 'critical' && outages.test(code));
   const trouble = lastTrouble(view);
   const service = isUnavailable ? `Writes through ${observer} cannot commit.` : leader && `${leader} leads.`;
   const isUnsettled = notes.length > 0 || (trouble !== undefined && trouble.ageMs < limits.recentMs);
@@ -84,16 +88,17 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
   const evident = [...failed, ...silent.flatMap((node) => unreadiness(node, view) ?? []).filter(isSymptom)];
   const found = [...evident, ...grownParts(view, impact.length > 0 && evident.length === 0)];
   // While requests keep failing, a finding is critical: a failed part, or else the slow parts, or else the failures.
-  const isUnderrated = (all: readonly Symptom[]) => impact.some(isCritical) && !all.some(isCritical);
+  const doRequestsFail = impact.some(isCritical) || lacksLeader(view);
+  const isUnderrated = (all: readonly Symptom[]) => doRequestsFail && !all.some(isCritical);
   const causes = found.map((each) =>
     isUnderrated(found) && each.code.endsWith('_SLOW') ? { ...each, ...failing } : each,
   );
   const isCutOff = causes.some(
-    ({ code, nodes }) => /^(LINK|PEER|NAME)_/.test(code) && String(nodes) === view.observer,
+    ({ code, nodes }) => /^(LINK|PEER|NAME|OTHER)_/.test(code) && String(nodes) === view.observer,
   );
   const isExplained = ({ id }: ObservedNode) =>
     isCutOff || isAway(id) || causes.some(({ nodes }) => nodes.includes(id));
-  const progress = [leaderFault(view), quorumFault(view)].flatMap((each) => each ?? []);
+  const progress = [leaderFault(view, causes), quorumFault(view)].flatMap((each) => each ?? []);
   const others = [
     ...failedHandlers(view),
     ...refusedClients(view),
@@ -103,12 +108,16 @@ function examine(view: ClusterView): readonly (Symptom | Note)[] {
     ...view.nodes.flatMap((node) => (isExplained(node) ? [] : (unreadiness(node, view) ?? []))),
     ...(causes.length === 0 || isUnderrated(causes) ? impact : []),
   ];
+  const isUnexplained = causes.length === 0 && others.length === 0 && notes.length === 0;
   return [
     ...causes,
     ...differences(view, others.some(isSymptom) || impact.length > 0),
     ...others,
+    ...(isUnexplained ? waitingNodes(view) : []),
     ...states.filter(({ severity }) => severity === 'warning'),
+    ...repeatedWarnings(view),
     ...notes,
+    ...[faultTolerance(view) ?? []].flat(),
   ];
 }
 
@@ -140,7 +149,7 @@ export function ownFindings(status: NodeStatusDocument, timeMs: number): readonl
   ];
   const jobs = jobFaults(view, own.length > 0 || status.ready !== true);
   const ofCallers = [...refusedClients(view), ...jobs, ...failedHandlers(view), ...impact];
-  return [own, storeFaults(view), quorumFault(view) ?? [], ofCallers].flat();
+  return [own, storeFaults(view), quorumFault(view) ?? [], ofCallers, repeatedWarnings(view)].flat();
 }
 
 /** Returns for how long the nodes have had a finding of their own. */

@@ -11,7 +11,7 @@ const phrases: Readonly<Record<string, string>> = {
   disconnected: 'lost its connection to',
   restarted: 'noticed a restart of',
   refusedNode: 'refused an unknown node',
-  otherEpoch: 'met a node of another epoch',
+  otherEpoch: 'met another epoch on',
   resent: 'had a late ping to',
   stalled: 'stalled',
   crashed: 'noticed a restart without a shutdown of',

@@ -1,4 +1,5 @@
 /** Reports missing progress: there is no leader, writes wait for the quorum, or a node does not serve. */
+import type { NodeId } from '@synod/core';
 import { formatDuration, formatList, limits } from '../signals/quantities.js';
 import { adviceFor } from './advice.js';
 import {
@@ -6,6 +7,7 @@ import {
   carries,
   lagOf,
   type Note,
+  type Observed,
   type ObservedNode,
   type Symptom,
   silenceOf,
@@ -13,6 +15,9 @@ import {
 import { lastReportOf } from './contact-rules.js';
 import { factsOf } from './history.js';
 import { describeLoad, describeWait, timeFacts } from './time-rules.js';
+
+const withoutLeader = 'Without a leader, writes and linearizable reads wait until they time out.';
+const refusals = /^(PEER_REFUSED|OTHER_EPOCH|CERTIFICATE_EXPIRED)$/;
 
 /** Reports that the observer does not take part. Other rules would blame the members for not connecting to it. */
 export function departureOf({ nodes, observer, links }: ClusterView): Symptom | Note | undefined {
@@ -34,46 +39,93 @@ export function departureOf({ nodes, observer, links }: ClusterView): Symptom | 
   };
 }
 
-/** Reports a leader that is missing for longer than an election takes, or elections that keep happening. */
-export function leaderFault(view: ClusterView): Symptom | Note | undefined {
-  const { voters, quorum, reports, links, observer, leader, history } = view;
-  const elections = history.filter(({ kind }) => kind === 'campaigned');
-  const common = {
-    code: 'NO_LEADER',
-    nodes: [],
-    effect: 'Without a leader, writes and linearizable reads wait until they time out.',
-    next: `If pauses, disks or links take longer than the election timeout, raise ${adviceFor(view).electionFlag}.`,
-  };
-  if (leader !== undefined) {
-    const again =
-      elections.find(({ recurs }) => recurs) ??
-      history.find(({ kind, recurs }) => kind === 'leaderChanged' && recurs && elections.length > 1);
-    if (again === undefined || isAfterChange(view, again.ageMs)) return undefined;
-    const cause = `Elections keep starting, the last on ${elections[0]?.id}: ${elections[0]?.detail}.`;
-    return { ...common, severity: 'warning', ageMs: again.firstAgeMs, cause, evidence: factsOf(elections) };
-  }
-  const inContact = (id: string) =>
-    voters.filter(
-      (voter) =>
-        voter === id || links.some((link) => link.from === id && link.peer === voter && carries(link)),
-    );
-  const most = Math.max(0, ...reports.map(({ id }) => inContact(id).length));
-  const ageMs = Math.max(0, ...reports.map(({ signals }) => signals.lastedMs.noLeader ?? 0));
+/** Returns whether the leader has been missing for longer than an election takes, or cannot be elected. */
+export function lacksLeader(view: ClusterView): boolean {
+  const { leader, reports, quorum } = view;
+  if (leader !== undefined) return false;
   const isStarting = reports.some(({ signals }) => (signals.lastedMs.measuring ?? 0) < limits.blockedMs);
-  if ((most >= quorum || isStarting) && ageMs < limits.blockedMs) return 'An election is under way.';
-  return {
-    ...common,
+  return leaderlessMs(view) >= limits.blockedMs || (votersInContact(view) < quorum && !isStarting);
+}
+
+/**
+ * Reports a missing leader, or elections that keep happening, unless the given causes account for that. If they leave
+ * no majority, it reports the way back to one instead.
+ */
+export function leaderFault(view: ClusterView, causes: readonly Symptom[]): Symptom | Note | undefined {
+  const { voters, quorum, reports, observer, leader } = view;
+  if (leader !== undefined) return causes.length === 0 ? repeatedElections(view) : undefined;
+  if (!lacksLeader(view)) return 'An election is under way.';
+  const most = votersInContact(view);
+  const common = {
     severity: 'critical',
-    ageMs,
-    cause: `No leader is known to ${observer}: an election needs ${quorum} of ${voters.length} voters, ${most < quorum ? `and it finds only ${most}` : `and it has seen none succeed, although ${most} are`} in contact with each other.`,
+    nodes: [],
+    ageMs: leaderlessMs(view),
+    effect: withoutLeader,
     evidence: reports.map(({ id, replica, reason }) => ({
       node: id,
       fact: String(replica?.explanation ?? reason),
     })),
-    ...(most < quorum && {
+  } as const;
+  const needs = `an election needs ${quorum} of ${voters.length} voters`;
+  // Voters that refuse each other are running, so nothing has to be brought back or recovered.
+  if (most < quorum && causes.some(({ code }) => refusals.test(code))) return undefined;
+  if (most < quorum)
+    return {
+      ...common,
+      code: 'NO_QUORUM',
+      cause: `No majority is known to ${observer}: ${needs}, and it finds only ${most} in contact with each other.`,
       next: 'Bring the missing voters back, and ask them too: they may have a leader on the other side of a partition. If their disks are lost, see: synod recover-quorum --help',
-    }),
+    };
+  const faulty = causes.flatMap(({ nodes }) => nodes);
+  if (votersInContact(view, faulty) < quorum) return undefined;
+  return {
+    ...common,
+    code: 'NO_LEADER',
+    cause: `No leader is known to ${observer}: ${needs}, and it has seen none succeed, although ${most} are in contact with each other.`,
+    next: causes.length === 0 ? raiseTimeout(view) : 'Remove the causes that are listed before this finding.',
   };
+}
+
+/**
+ * Reports that leaders keep being deposed. Campaigns alone do not show that, because a node that is cut off keeps
+ * asking for pre-votes without any effect.
+ */
+function repeatedElections(view: ClusterView): Symptom | undefined {
+  const { history } = view;
+  const changes = history.find(({ kind, recurs }) => kind === 'leaderChanged' && recurs);
+  if (changes === undefined || isAfterChange(view, changes.ageMs)) return undefined;
+  const accompanies = (kind: string) => (each: Observed) =>
+    each.kind === kind && each.ageMs < changes.ageMs + limits.restartMs;
+  const elections = history.filter(accompanies('campaigned'));
+  // Without campaigns, the leadership was transferred. After a lost connection, the election was needed.
+  if (elections.reduce((sum, { count }) => sum + count, 0) < 2) return undefined;
+  if (history.some(accompanies('disconnected')) || history.some(accompanies('crashed'))) return undefined;
+  return {
+    code: 'NO_LEADER',
+    severity: 'warning',
+    nodes: [],
+    ageMs: changes.firstAgeMs,
+    cause: `Elections keep starting, the last on ${elections[0]?.id}: ${elections[0]?.detail}.`,
+    effect: withoutLeader,
+    evidence: factsOf([changes, ...elections]),
+    next: raiseTimeout(view),
+  };
+}
+
+/** Returns the greatest number of voters that one node is in contact with, itself included. */
+function votersInContact({ voters, reports, links }: ClusterView, without: readonly NodeId[] = []): number {
+  const reaches = (id: NodeId, voter: NodeId) =>
+    voter === id || links.some((link) => link.from === id && link.peer === voter && carries(link));
+  const counted = voters.filter((voter) => !without.includes(voter));
+  return Math.max(0, ...reports.map(({ id }) => counted.filter((voter) => reaches(id, voter)).length));
+}
+
+function leaderlessMs({ reports }: ClusterView): number {
+  return Math.max(0, ...reports.map(({ signals }) => signals.lastedMs.noLeader ?? 0));
+}
+
+function raiseTimeout(view: ClusterView): string {
+  return `If pauses, disks or links take longer than the election timeout, raise ${adviceFor(view).electionFlag}.`;
 }
 
 /** Returns whether something happened before or just after a recent orderly shutdown or start of a node. */

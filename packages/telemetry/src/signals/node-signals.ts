@@ -7,6 +7,7 @@ import { guarded } from '@synod/node/internal';
 import type { Finding, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { EventDocument } from '../documents/status-documents.js';
+import { isWarning, logLineOf } from '../events/log-lines.js';
 import { answerPings, LinkMonitor } from './link-monitor.js';
 import { Occurrences } from './occurrences.js';
 import { ProcessMonitor, tickMs } from './process-monitor.js';
@@ -35,6 +36,11 @@ const endedMs = 20_000;
 const isPrivate = /^([A-Z]|restarted|crashed|lock|schedule)/;
 /** Findings whose beginning has an event of its own, so that it is not logged again. */
 const hasOwnEvent = /^(CERTIFICATE_|DISK_FULL|SNAPSHOT_FAILED|STATE_DIVERGED)/;
+/** Warnings that other signals cover. Their rules tell a fault from a restart or an election, and see when it has ended. */
+const hasOwnRule =
+  /^(findingBegan|waiting|peerDown|connectionFailed|peerRefused|refusedByPeer|roleChanged|processStalled|storageFull|snapshotFailed|stateDiverged|certificateExpire[sd])$/;
+/** Number of nodes of other epochs that are told apart. They can claim any id. */
+const foreignIdsMax = 16;
 /** Findings that can end or silence a process, so that its peers should know them. */
 const concernsPeers = /^(EVENT_LOOP|MEMORY|DESCRIPTORS|DISK_F)/;
 
@@ -46,6 +52,9 @@ export class NodeSignals {
   readonly #observer: Observer;
   readonly #start = randomUUID().slice(0, 8);
   readonly #history = new Occurrences();
+  /** Some warnings come only once a minute, so three count at any distance. */
+  readonly #warnings = new Occurrences(Number.POSITIVE_INFINITY);
+  readonly #foreignIds = new Set<NodeId>();
   readonly #process = new ProcessMonitor();
   readonly #findings = new Map<string, { readonly cause: string; readonly seenAtMs: number }>();
   readonly #writes: WriteMonitor;
@@ -72,6 +81,7 @@ export class NodeSignals {
     this.#observer = observer;
     this.#writes = new WriteMonitor(node, this.#process);
     this.#set('measuring', true);
+    this.#set('members', true);
     this.#set('started', node.leader !== undefined);
     this.#updateLinks(isNew ? 'new' : 'lost');
     answerPings(node, this.#process, (peer) => this.#links.get(peer));
@@ -103,7 +113,7 @@ export class NodeSignals {
       (event.type === 'peerRefused' || event.type === 'refusedByPeer') &&
       event.refusal.code === 'WRONG_EPOCH'
     )
-      this.#history.add('otherEpoch', () => event.refusal.reason);
+      this.#metOtherEpoch(event.peer, event.refusal.reason);
     else if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
       this.#history.add('refusedNode', () => event.refusal.reason);
     else if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
@@ -113,11 +123,20 @@ export class NodeSignals {
       this.#history.add(event.transfer ? 'tookOver' : 'campaigned', () => event.reason);
     else if (event.type === 'roleChanged' && event.from === 'leader')
       this.#history.add('steppedDown', () => event.reason);
+    else if (event.type === 'membershipChanged') this.#beganAtMs.set('members', performance.now());
+    else if (event.type === 'waiting' || event.type === 'waitingEnded')
+      this.#set('waiting', event.type === 'waiting');
     else if (event.type === 'failed' && 'reason' in event) {
       this.#hasFailed = true;
       this.#report = `it failed: ${event.reason}`;
       for (const link of this.#links.values()) void this.#ping(link);
     }
+  }
+
+  /** Counts an event if it is logged as a warning. */
+  countWarning(event: EventDocument['event']): void {
+    if (isWarning(event) && !hasOwnRule.test(event.type))
+      this.#warnings.add(event.type, () => logLineOf(event).message);
   }
 
   /** Returns the URL for clients and operators that a peer has reported. */
@@ -141,6 +160,7 @@ export class NodeSignals {
       history: this.#history
         .document()
         .map((each) => (withClients || !isPrivate.test(each.kind) ? each : { ...each, detail: '' })),
+      warnings: this.#warnings.document().map((each) => (withClients ? each : { ...each, detail: '' })),
       stalls: this.#stalls,
       lastedMs: {
         commit: this.#writes.commitMs,
@@ -153,6 +173,11 @@ export class NodeSignals {
   close(): void {
     this.#leaveNodeTick?.();
     clearInterval(this.#timer);
+  }
+
+  #metOtherEpoch(peer: NodeId, reason: string): void {
+    if (this.#foreignIds.size < foreignIdsMax) this.#foreignIds.add(peer);
+    if (this.#foreignIds.has(peer)) this.#history.add('otherEpoch', () => reason, peer);
   }
 
   #leaderIs(leader: NodeId, term: number): void {

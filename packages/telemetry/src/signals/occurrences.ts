@@ -14,8 +14,6 @@ interface Run {
 }
 
 const episodeMs = 1_000;
-/** Something recurs after three episodes within this time, or after five at any distance. */
-const burstMs = 30_000;
 const episodesKept = 5;
 const recurringMsMax = 120_000;
 const detailLengthMax = 300;
@@ -23,6 +21,12 @@ const detailLengthMax = 300;
 /** Occurrences by kind and peer. Both must come from a bounded set. Times come from `performance.now()`. */
 export class Occurrences {
   readonly #runs = new Map<string, Run>();
+  readonly #burstMs: number;
+
+  /** @param burstMs - Something recurs after three episodes within this time, or after five at any distance. */
+  constructor(burstMs = 30_000) {
+    this.#burstMs = burstMs;
+  }
 
   /** @param describe - Returns the particulars. It is called at most once a second. */
   add(kind: string, describe: () => string, peer?: string, nowMs = performance.now()): void {
@@ -56,14 +60,14 @@ export class Occurrences {
       count: run.count,
       ageMs: Math.round(nowMs - run.lastAtMs),
       firstAgeMs: Math.round(nowMs - run.firstAtMs),
-      recurs: recurs(run, nowMs),
+      recurs: recurs(run, nowMs, this.#burstMs),
       detail: run.detail,
     }));
   }
 }
 
 /** Something recurs until its next episode is overdue by half of the usual distance. */
-function recurs({ episodes, lastAtMs }: Run, nowMs: number): boolean {
+function recurs({ episodes, lastAtMs }: Run, nowMs: number, burstMs: number): boolean {
   const [first, , third] = episodes.slice(-3);
   if (first === undefined || third === undefined) return false;
   if (third - first > burstMs && episodes.length < episodesKept) return false;

@@ -15,6 +15,8 @@ export const limits = {
   occupied: 0.7,
   /** Time for which a node may be away after an orderly shutdown. */
   restartMs: 30_000,
+  /** Time that a new member has for its first connection, and to become a voter. */
+  firstContactMs: 20_000,
   /** Time after the start of a node in which it may be behind, or differ from the others. */
   deployMs: 120_000,
   clockMs: 250,
