@@ -33,14 +33,13 @@ function start(id) {
 // #endregion start
 
 // #region effects
-function execute(node, { save, sendNow, sendAfterSave, snapshots, committed }) {
-  for (const message of sendNow) send(message);
+function execute(node, { save, send: messages, snapshots, committed }) {
+  for (const message of messages) send(message);
   if (save !== undefined) {
     node.log.apply(save);
     store(`${node.id}.log`, node.log.recover());
     node.engine.step({ type: 'saved', receipt: save.receipt });
   }
-  for (const message of sendAfterSave) send(message);
   for (const work of snapshots) {
     if (work.type === 'send') sendSnapshot(node, work);
     else {

@@ -40,7 +40,6 @@ export {
   encodeUtf8,
 } from './encoding/bytes.js';
 export { type Fingerprint, FingerprintBuilder } from './encoding/fingerprint.js';
-export { EffectExecutor, type EffectHandlers, type PendingSave } from './engine/effect-executor.js';
 export type {
   ConsensusEngine,
   Effects,

@@ -39,11 +39,10 @@ describe('a read with bounded staleness', () => {
     expect(await node.readBounded(() => 1, { maxStalenessMs: 1000 })).toMatchObject({ stalenessMs: 50 });
   });
 
-  it('uses a barrier only after the state machine has reached it', async () => {
+  it('uses a barrier only after the engine has returned it', async () => {
     const { node, engine } = await openSolo({ actsAlone: false });
     void node.read(() => 1).catch(() => undefined);
     await settled();
-    engine.emit({ reads: [{ context: 1, index: 5 }] });
     node.campaign();
     await settled();
     void node.readBounded(() => 1, { maxStalenessMs: 1000 }).catch(() => undefined);

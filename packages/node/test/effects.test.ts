@@ -23,9 +23,10 @@ async function openScripted(options: Parameters<typeof openSolo>[0] = {}) {
 }
 
 describe('order of effects', () => {
-  it('sends appends immediately, and promises only after the state they depend on is durable', async () => {
+  it('sends while it saves, and sends what a receipt releases in the next turn', async () => {
     const { engine, transport, saves, emit } = await openScripted({ holdsSaves: true });
-    await emit({ save: engine.write(command(1)), sendNow: [note('append')], sendAfterSave: [note('vote')] });
+    engine.onStep = ({ type }) => type === 'saved' && engine.emit({ send: [note('vote')] });
+    await emit({ save: engine.write(command(1)), send: [note('append')] });
     expect(transport.notes()).toEqual(['append']);
     expect(engine.inputsOf('saved')).toEqual([]);
     await saves.release();
@@ -35,31 +36,6 @@ describe('order of effects', () => {
     ]);
   });
 
-  it('sends a promise without a save only after all earlier saves', async () => {
-    const { engine, transport, saves, emit } = await openScripted({ holdsSaves: true });
-    await emit({ save: engine.write(command(1)) });
-    await emit({ sendAfterSave: [note('ack')], sendNow: [note('heartbeat')] });
-    expect(transport.notes()).toEqual(['heartbeat']);
-    await saves.release();
-    expect(transport.notes()).toEqual(['heartbeat', 'ack']);
-  });
-
-  it('steps receipts in the order of the writes, even if the storage completes them in another order', async () => {
-    const answers: (() => void)[] = [];
-    const { engine, storage, emit, transport } = await openScripted();
-    storage.save = () => new Promise((resolve) => answers.push(resolve));
-    for (const text of ['one', 'two', 'three'])
-      await emit({ save: engine.write(), sendAfterSave: [note(text)] });
-    answers[2]?.();
-    answers[1]?.();
-    await settled();
-    expect(transport.notes()).toEqual([]);
-    answers[0]?.();
-    await settled();
-    expect(engine.inputsOf('saved').map(({ receipt }) => receipt.sequence)).toEqual([1, 2, 3]);
-    expect(transport.notes()).toEqual(['one', 'two', 'three']);
-  });
-
   it('takes no effects while savesInFlightMax saves are pending, and continues when one is durable', async () => {
     const { engine, transport, saves, emit, node } = await openScripted({
       holdsSaves: true,
@@ -67,7 +43,7 @@ describe('order of effects', () => {
     });
     await emit({ save: engine.write() });
     await emit({ save: engine.write() });
-    await emit({ sendNow: [note('third')] });
+    await emit({ send: [note('third')] });
     expect(transport.notes()).toEqual([]);
     expect(node.status().savesInFlight).toBe(2);
     await saves.release();
@@ -77,10 +53,10 @@ describe('order of effects', () => {
   it('combines all messages to one peer of one turn in one payload, and splits large ones', async () => {
     const { transport, emit } = await openScripted({ limits: { payloadBytesGoal: 40 } });
     const notes = Array.from({ length: 4 }, (_, number) => note(`note ${number} of 4`));
-    await emit({ sendNow: [...notes.slice(0, 2), { from: 'n1', to: 'n3', text: 'other' }] });
+    await emit({ send: [...notes.slice(0, 2), { from: 'n1', to: 'n3', text: 'other' }] });
     expect(transport.sent.map(({ to, lane }) => `${to} ${lane}`)).toEqual(['n2 protocol', 'n3 protocol']);
     transport.sent.length = 0;
-    await emit({ sendNow: notes });
+    await emit({ send: notes });
     expect(transport.sent.length).toBe(2);
     expect(transport.notes()).toEqual(notes.map(({ text }) => text));
   });
@@ -88,11 +64,11 @@ describe('order of effects', () => {
   it('reports an unreachable peer to the engine, once per tick', async () => {
     const { engine, transport, emit, tick } = await openScripted();
     transport.takes = false;
-    await emit({ sendNow: [note('a')] });
-    await emit({ sendNow: [note('b')] });
+    await emit({ send: [note('a')] });
+    await emit({ send: [note('b')] });
     expect(engine.inputsOf('peerUnreachable')).toEqual([{ type: 'peerUnreachable', peer: 'n2' }]);
     await tick();
-    await emit({ sendNow: [note('c')] });
+    await emit({ send: [note('c')] });
     expect(engine.inputsOf('peerUnreachable').length).toBe(2);
   });
 
@@ -144,14 +120,14 @@ describe('order of effects', () => {
     expect([...seen]).toEqual(expect.arrayContaining([1, 2, 3]));
   });
 
-  it('answers a read only after the state machine has reached its barrier', async () => {
+  it('answers a read only after the engine has returned it', async () => {
     const { engine, counter, emit, node } = await openScripted();
     const read = node.read(() => counter.total);
     await settled();
     const context = engine.inputsOf('read')[0]?.context ?? 0;
-    await emit({ reads: [{ context, index: 2 }], committed: [command(1)] });
+    await emit({ committed: [command(1), command(2)] });
     expect(await stateOf(read)).toBe('pending');
-    await emit({ committed: [command(2)] });
+    await emit({ reads: [{ context, index: 2 }] });
     expect(await read).toBe(2);
   });
 });

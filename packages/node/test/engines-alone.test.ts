@@ -17,7 +17,7 @@ function run(engines: readonly Engine[], carry = (message: EngineMessage) => mes
       engine.step({ type: 'tick' });
       for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
         if (effects.save !== undefined) engine.step({ type: 'saved', receipt: effects.save.receipt });
-        for (const message of [...effects.sendNow, ...effects.sendAfterSave])
+        for (const message of effects.send)
           engines.find(({ id }) => id === message.to)?.step({ type: 'receive', message: carry(message) });
         for (const { kind, data, index } of effects.committed) {
           if (kind === 'command') commands.push(data);

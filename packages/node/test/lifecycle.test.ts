@@ -42,7 +42,6 @@ describe('a failing node', () => {
     });
     const pending = node.propose(add(1));
     const read = node.read(() => counter.total);
-    engine.emit({ sendAfterSave: [note('ack')] });
     await settled();
     const ended = Promise.allSettled([pending, read.then(() => node.read(() => 1)), node.waitForLeader()]);
     storage.fail('the disk failed');
@@ -51,7 +50,7 @@ describe('a failing node', () => {
     expect(wait).toMatchObject({ reason: { code: 'REPLICA_FAILED', effect: 'none' } });
     const cause = { code: 'STORAGE_FAILED' };
     await expect(node.failed).rejects.toMatchObject({ code: 'REPLICA_FAILED', cause });
-    engine.emit({ sendNow: [note('more')] });
+    engine.emit({ send: [note('more')] });
     await settled();
     expect(transport.notes()).toEqual([]);
     expect(node.status()).toMatchObject({
@@ -81,7 +80,7 @@ describe('a failing node', () => {
     const { node, engine, tick, transport } = await openSolo({ actsAlone: false });
     engine.onStep = ({ type }) => {
       if (type !== 'receive') return;
-      engine.emit({ sendNow: [note('wrong')] });
+      engine.emit({ send: [note('wrong')] });
       throw new InvariantViolation('terms only grow');
     };
     transport.handler.onPayload('n2', payloadOf('boom'));

@@ -89,8 +89,7 @@ export class ScriptedEngine implements ConsensusEngine<Note> {
     const save = effects.save ?? before?.save;
     this.#effects = {
       ...(save === undefined ? {} : { save }),
-      sendNow: both(before?.sendNow, effects.sendNow),
-      sendAfterSave: both(before?.sendAfterSave, effects.sendAfterSave),
+      send: both(before?.send, effects.send),
       committed: both(before?.committed, effects.committed),
       reads: both(before?.reads, effects.reads),
       refused: both(before?.refused, effects.refused),

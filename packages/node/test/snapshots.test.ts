@@ -158,6 +158,8 @@ describe('installing a snapshot', () => {
     await settled();
     expect(counter).toMatchObject({ total: 41, commands: 10 });
     expect(node.status().appliedIndex).toBe(10);
+    // The engine returns further entries only after these reports.
+    expect(engine.inputsOf('applied').map(({ through }) => through)).toEqual([7, 8, 9, 10]);
   });
 
   it('abandons a pending snapshot of the local state', async () => {

@@ -19,8 +19,7 @@ type NodeInput<Message> =
 /** Effects of a node. */
 export interface NodeEffects<Message, Save> {
   readonly save: Save | undefined;
-  readonly sendNow: readonly Message[];
-  readonly sendAfterSave: readonly Message[];
+  readonly send: readonly Message[];
 }
 
 /** Interface of a node in a simulated cluster. */
@@ -46,11 +45,11 @@ export interface SimulatedClusterOptions<
   onCrash(id: NodeId): void;
 }
 
-interface RunningNode<Message, Save, Node> {
+interface RunningNode<Save, Node> {
   readonly id: NodeId;
   node: Node;
   disk: readonly Save[];
-  saves: { readonly save: Save; readonly after: Message[] }[];
+  saves: Save[];
 }
 
 /** Probabilities of faults. */
@@ -58,6 +57,8 @@ export interface FaultRates {
   readonly loss: number;
   readonly duplicates: number;
   readonly crash: number;
+  /** A save fails, and its node carries on without the receipt. */
+  readonly failedSave: number;
 }
 
 /** Nodes, their disks, and the messages between them. */
@@ -71,7 +72,7 @@ export class SimulatedCluster<
   time = 0;
   readonly random: Random;
   readonly #options: SimulatedClusterOptions<Message, Save, Effects, Node>;
-  readonly #running: readonly RunningNode<Message, Save, Node>[];
+  readonly #running: readonly RunningNode<Save, Node>[];
   #inFlight: Message[] = [];
   #sent = 0;
 
@@ -100,14 +101,14 @@ export class SimulatedCluster<
   }
 
   /** Runs one random step, possibly with a fault. */
-  runStep({ loss, duplicates, crash }: FaultRates): void {
+  runStep({ loss, duplicates, crash, failedSave }: FaultRates): void {
     const findRunning = this.#draw(this.#running);
     if (findRunning !== undefined && this.random.chance(crash)) return this.crash(findRunning.id);
     const kind = this.random.integer(0, 10);
     if (kind === 0 && findRunning !== undefined)
       return this.run(findRunning.id, (node) => node.step({ type: 'tick' }));
     if (kind < 4 && findRunning !== undefined && findRunning.saves.length > 0)
-      return this.#finishSave(findRunning);
+      return this.random.chance(failedSave) ? void findRunning.saves.shift() : this.#finishSave(findRunning);
     const message = this.#draw(this.#inFlight);
     if (message === undefined) return;
     if (!this.random.chance(duplicates)) this.#inFlight = this.#inFlight.filter((other) => other !== message);
@@ -141,7 +142,7 @@ export class SimulatedCluster<
     this.time++;
     const findRunning = this.#findRunning(id);
     const kept = findRunning.saves.slice(0, this.random.integer(0, findRunning.saves.length + 1));
-    findRunning.disk = [...findRunning.disk, ...kept.map(({ save }) => save)];
+    findRunning.disk = [...findRunning.disk, ...kept];
     findRunning.saves = [];
     this.#options.onCrash(id);
     findRunning.node = this.#options.create(id, findRunning.disk);
@@ -156,23 +157,19 @@ export class SimulatedCluster<
     this.run(message.to, (node) => node.step({ type: 'receive', message: read }));
   }
 
-  #finishSave(findRunning: RunningNode<Message, Save, Node>): void {
+  #finishSave(findRunning: RunningNode<Save, Node>): void {
     const first = findRunning.saves.shift();
     if (first === undefined) return;
-    findRunning.disk = [...findRunning.disk, first.save];
-    this.#send(first.after);
-    this.run(findRunning.id, (node) => node.step({ type: 'saved', sequence: first.save.sequence }));
+    findRunning.disk = [...findRunning.disk, first];
+    this.run(findRunning.id, (node) => node.step({ type: 'saved', sequence: first.sequence }));
   }
 
-  #execute(findRunning: RunningNode<Message, Save, Node>): void {
+  #execute(findRunning: RunningNode<Save, Node>): void {
     const effects = findRunning.node.takeEffects();
     if (effects === undefined) return;
-    const { save, sendNow, sendAfterSave } = this.#options.onEffects(findRunning.id, effects);
-    this.#send(sendNow);
-    const last = findRunning.saves.at(-1);
-    if (save !== undefined) findRunning.saves.push({ save, after: [...sendAfterSave] });
-    else if (last !== undefined) last.after.push(...sendAfterSave);
-    else this.#send(sendAfterSave);
+    const { save, send } = this.#options.onEffects(findRunning.id, effects);
+    this.#send(send);
+    if (save !== undefined) findRunning.saves.push(save);
   }
 
   #send(messages: readonly Message[]): void {
@@ -180,7 +177,7 @@ export class SimulatedCluster<
     this.#inFlight.push(...messages);
   }
 
-  #findRunning(id: NodeId): RunningNode<Message, Save, Node> {
+  #findRunning(id: NodeId): RunningNode<Save, Node> {
     const findRunning = this.#running.find((other) => other.id === id);
     if (findRunning === undefined) throw new Error(`${id} is not on stage`);
     return findRunning;

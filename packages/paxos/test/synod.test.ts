@@ -55,7 +55,8 @@ describe('a Synod', () => {
     });
     const effects = node.takeEffects();
     expect(effects?.outcomes).toEqual([]);
-    expect(effects?.sendAfterSave).toEqual(
+    node.step({ type: 'saved', sequence: 2 });
+    expect(node.takeEffects()?.send).toEqual(
       ['n2', 'n3'].map((to) => ({ from: 'n1', to, type: 'prepare', ballot: nextBallot(ballot, 1) })),
     );
   });
@@ -82,7 +83,12 @@ describe('a Synod', () => {
         fc.property(fc.nat(), fc.nat(60), fc.nat(60), fc.nat(20), (seed, loss, duplicates, crash) => {
           const synod = new SynodCluster(seed, nodes, quorums);
           const { cluster, ids } = synod;
-          const faultRates = { loss: loss / 100, duplicates: duplicates / 100, crash: crash / 1000 };
+          const faultRates = {
+            loss: loss / 100,
+            duplicates: duplicates / 100,
+            crash: crash / 1000,
+            failedSave: 0,
+          };
           let value = 0;
           for (let step = 0; step < 300; step++) {
             const id = ids[cluster.random.integer(0, ids.length)] ?? '';
@@ -102,6 +108,32 @@ describe('a Synod', () => {
     60_000,
   );
 
+  it('agrees in 2,000 runs in which saves fail and the hosts carry on', () => {
+    let decided = 0;
+    for (let seed = 1; seed <= 2000; seed++) {
+      const synod = new SynodCluster(seed, 3);
+      const { cluster, ids } = synod;
+      for (let step = 1; step <= 200; step++) {
+        if (cluster.random.chance(0.05)) synod.propose(ids[step % 3] ?? '', step);
+        else cluster.runStep({ loss: 0.2, duplicates: 0.1, crash: 0.03, failedSave: 0.25 });
+      }
+      synod.check();
+      if (synod.decisions.length > 0) decided++;
+    }
+    expect(decided).toBeGreaterThan(500);
+  });
+
+  it('stays silent after a failed save, also when the request is repeated', () => {
+    const node = makeNode();
+    const accept = { from: 'n1', to: 'n2', type: 'accept', ballot: ballotOf(4, 1) } as const;
+    const message = { ...accept, value: Uint8Array.of(3) };
+    node.step({ type: 'receive', message });
+    expect(node.takeEffects()).toMatchObject({ save: { sequence: 1 }, send: [] });
+    node.step({ type: 'receive', message });
+    node.step({ type: 'receive', message: { ...message, ballot: ballotOf(5, 1) } });
+    expect(node.takeEffects()).toBeUndefined();
+  });
+
   it('never uses a ballot twice, whichever saves are lost', () => {
     const issued = new Set<number>();
     let recovered: Uint8Array | undefined;
@@ -114,11 +146,12 @@ describe('a Synod', () => {
       });
       node.step({ type: 'learn' });
       const effects = node.takeEffects();
-      expect(effects?.sendNow).toEqual([]);
+      expect(effects?.send).toEqual([]);
       // Every second process crashes before the save completes, so it has not sent anything.
       if (effects?.save === undefined || restart % 2 === 0) continue;
       recovered = effects.save.record;
-      for (const message of effects.sendAfterSave) {
+      node.step({ type: 'saved', sequence: effects.save.sequence });
+      for (const message of node.takeEffects()?.send ?? []) {
         if (message.type !== 'prepare' || message.to !== 'n1') continue;
         expect(issued.has(message.ballot)).toBe(false);
         issued.add(message.ballot);
@@ -136,8 +169,9 @@ describe('a Synod', () => {
       message: { from: 'n1', to: 'n2', type: 'accept', ballot, value: Uint8Array.of(3) },
     });
     const effects = node.takeEffects();
-    expect(effects?.sendNow).toEqual([]);
-    expect(effects?.sendAfterSave.map(({ type }) => type)).toEqual(['promise', 'accepted']);
+    expect(effects?.send).toEqual([]);
+    node.step({ type: 'saved', sequence: 1 });
+    expect(node.takeEffects()?.send.map(({ type }) => type)).toEqual(['promise', 'accepted']);
     expect(decodeSynodRecord(effects?.save?.record ?? new Uint8Array(0))).toEqual({
       promised: ballot,
       vote: { ballot, value: Uint8Array.of(3) },
@@ -150,11 +184,13 @@ describe('a Synod', () => {
     const promised = ballotOf(9, 3);
     node.step({ type: 'receive', message: { from: 'n3', to: 'n2', type: 'prepare', ballot: promised } });
     node.takeEffects();
+    node.step({ type: 'saved', sequence: 1 });
+    node.takeEffects();
     node.step({
       type: 'receive',
       message: { from: 'n1', to: 'n2', type: 'prepare', ballot: ballotOf(9, 1) },
     });
-    expect(node.takeEffects()?.sendAfterSave).toEqual([
+    expect(node.takeEffects()?.send).toEqual([
       { from: 'n2', to: 'n1', type: 'refused', ballot: ballotOf(9, 1), promised },
     ]);
     node.step({ type: 'propose', value: Uint8Array.of(1) });

@@ -3,7 +3,7 @@
  * from its own term. No node applies an entry that is not durable on its own disk.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
-import { resolveReplaced } from '@synod/core/engine-parts';
+import { isApplying, refuseReplacedBefore, resolveReplaced } from '@synod/core/engine-parts';
 import { entryBytes } from './log.js';
 import { type RaftState, report, stopCampaigningIfRemoved } from './state.js';
 
@@ -43,7 +43,7 @@ export function commitThrough(state: RaftState, index: LogIndex): void {
 /** Passes entries that are committed and durable on this node to the runtime to be applied. */
 export function emitCommitted(state: RaftState): void {
   // A damaged state machine applies no more entries; a snapshot will replace it.
-  if (state.snapshotWanted) return;
+  if (state.snapshotWanted || isApplying(state)) return;
   const through = Math.min(state.commitIndex, state.log.durableIndex);
   if (through <= state.emittedIndex) return;
   const entries = state.log.between(state.emittedIndex + 1, through);
@@ -51,6 +51,8 @@ export function emitCommitted(state: RaftState): void {
     state.replaced.size === 0 ? entries : entries.map((entry) => resolveReplaced(state, entry, 'term')),
   );
   state.emittedIndex = through;
+  const last = state.replaced.size === 0 ? undefined : entries.at(-1);
+  if (last !== undefined) refuseReplacedBefore(state, last);
 }
 
 /** Remembers which of the truncated entries were proposed by this node. */

@@ -101,11 +101,6 @@ export class RaftLog {
     return this.#durableIndex;
   }
 
-  /** Sequence number of the oldest save that waits for its receipt, or 0 when there is none. */
-  get oldestSave(): number {
-    return this.#savesUnderWay.first(0);
-  }
-
   entryAt(index: LogIndex): Entry | undefined {
     return this.#entries[index - this.#discarded.index - 1];
   }
@@ -281,10 +276,10 @@ export class RaftLog {
     return this.between(from, through);
   }
 
-  /** Marks a save and all earlier ones as durable. Unknown and late receipts have no effect. */
-  saved(receipt: SaveReceipt): void {
+  /** Marks a save and all earlier ones as durable. */
+  saved(sequence: number): void {
     const saves = this.#savesUnderWay;
-    for (; saves.length > 0 && saves.first(0) <= receipt.sequence; saves.shift()) {
+    for (; saves.length > 0 && saves.first(0) <= sequence; saves.shift()) {
       if (saves.second(0) > this.#durableIndex) this.#durableIndex = saves.second(0);
     }
   }

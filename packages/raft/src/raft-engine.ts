@@ -68,7 +68,15 @@ import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
 import { forwardReads, receiveReadRequest, requestRead, startReadRound } from './reads.js';
 import { advanceChange, changeMembership, stopReplicatingToRemoved } from './reconfiguration.js';
-import { adoptTerm, answerFollower, createState, ignore, type RaftState, takeSave } from './state.js';
+import {
+  adoptTerm,
+  answerFollower,
+  createState,
+  hasUnsaved,
+  ignore,
+  type RaftState,
+  takeSave,
+} from './state.js';
 import { statusOf } from './status.js';
 import {
   advanceTransfer,
@@ -191,8 +199,8 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
       forwardReads(state);
     }
     emitCommitted(state);
-    const save = takeSave(state);
-    return state.outbox.take(save, save !== undefined && state.log.hasUnsaved());
+    const save = state.outbox.allowsSave() ? takeSave(state) : undefined;
+    return state.outbox.take(save, hasUnsaved(state), state.appliedIndex);
   }
 
   status(): EngineStatus {
@@ -213,7 +221,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
 }
 
 function tick(state: RaftState, missed: number): void {
-  countTick(state, state.log, missed);
+  countTick(state, missed);
   tickForwardedReads(state);
   if (state.dataLoss !== undefined) return;
   if (state.role !== 'leader') return tickElection(state);
@@ -229,7 +237,8 @@ function tick(state: RaftState, missed: number): void {
 }
 
 function saved(state: RaftState, receipt: SaveReceipt): void {
-  state.log.saved(receipt);
+  if (!state.outbox.saved(receipt.sequence)) return;
+  state.log.saved(state.outbox.durableSave);
   state.startNumberDurable = true;
   if (state.role === 'leader' && state.log.durableIndex > state.commitIndex) commitByCounting(state);
 }

@@ -3,17 +3,18 @@
  * a read.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
-import { leaseTicksLeft, readByLeader, refuseExcessRead } from '@synod/core/engine-parts';
+import { leaseTicksLeft, readByLeader, refuseExcessRead, waitingReads } from '@synod/core/engine-parts';
 import type { ReadRequest } from './messages.js';
 import { answerFollower, type RaftState, report } from './state.js';
 
 /** Handles a read request of a local caller. */
 export function requestRead(state: RaftState, context: ReadContext, mode: ReadMode): void {
-  if (mode === 'lease' && answersByLease(state)) {
+  const waiting = waitingReads(state);
+  if (waiting >= state.settings.pendingReadsMax) {
+    refuseExcessRead(state, context, waiting);
+  } else if (mode === 'lease' && answersByLease(state)) {
     report(state, { type: 'readConfirmed', index: state.commitIndex, reads: 1 });
     state.outbox.answer({ context, index: state.commitIndex });
-  } else if (state.reads.pending >= state.settings.pendingReadsMax) {
-    refuseExcessRead(state, context, state.reads.pending);
   } else {
     readByLeader(state, context);
   }

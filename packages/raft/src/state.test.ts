@@ -21,7 +21,7 @@ function newState(id: NodeId = 'n1'): RaftState {
     seed: 7,
   });
   for (let index = 1; index <= 4; index++) state.log.append(entry(index));
-  state.log.saved(state.log.takeUnsaved().receipt);
+  state.log.saved(state.log.takeUnsaved().receipt.sequence);
   return state;
 }
 
@@ -296,11 +296,29 @@ type OutboxMethods = {
 }[keyof RaftOutbox];
 
 const outboxChanges: Record<Exclude<keyof RaftOutbox, OutboxMethods>, Change<RaftOutbox>> = {
-  sendNow: (outbox) => {
+  ready: (outbox) => {
     outbox.send(heartbeat);
   },
-  sendAfterSave: (outbox) => {
+  dependent: (outbox) => {
     outbox.sendWhenSaved(heartbeat);
+  },
+  held: (outbox) => {
+    outbox.held = [{ sequence: 1, messages: [heartbeat] }];
+  },
+  lastSave: (outbox) => {
+    outbox.lastSave++;
+  },
+  durableSave: (outbox) => {
+    outbox.durableSave++;
+  },
+  earlyReceipts: (outbox) => {
+    outbox.earlyReceipts = [2];
+  },
+  lowestReadIndex: (outbox) => {
+    outbox.lowestReadIndex++;
+  },
+  savesInFlightMax: (outbox) => {
+    Object.assign(outbox, { savesInFlightMax: 2 });
   },
   committed: (outbox) => {
     outbox.addCommitted([entry(1)]);
@@ -455,7 +473,7 @@ describe('fingerprint', () => {
 
   it('depends on the number of saves', () => {
     const savedOften = newState();
-    savedOften.log.saved(savedOften.log.takeUnsaved().receipt);
+    savedOften.log.saved(savedOften.log.takeUnsaved().receipt.sequence);
     expect(fingerprintOf(savedOften)).not.toBe(fingerprintOf(newState()));
   });
 

@@ -116,13 +116,18 @@ export function createState(options: RaftOptions): RaftState {
  */
 export function takeSave(state: RaftState): DurableWrite | undefined {
   const { log } = state;
-  if (!state.hardStateChanged && !log.hasUnsaved()) return undefined;
+  if (!hasUnsaved(state)) return undefined;
   const through = log.savedThrough(state.settings.saveBytesMax);
   const commitIndex = Math.min(state.commitIndex, through);
   if (!state.hardStateChanged && commitIndex <= state.savedCommit) return log.takeUnsaved(undefined, through);
   state.hardStateChanged = false;
   state.savedCommit = commitIndex;
   return log.takeUnsaved(writeHardState(state.term, state.votedFor, commitIndex, state.startNumber), through);
+}
+
+/** Whether there are changes that are not part of a save yet. */
+export function hasUnsaved({ hardStateChanged, log }: RaftState): boolean {
+  return hardStateChanged || log.hasUnsaved();
 }
 
 function peersIn({ members, outgoingVoters }: Membership, id: NodeId): readonly NodeId[] {

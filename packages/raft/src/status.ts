@@ -1,7 +1,7 @@
 /** Status of the engine for operators. */
 
 import { type EngineStatus, majority } from '@synod/core';
-import { explainPassive, sharedStatus } from '@synod/core/engine-parts';
+import { explainMissingInput, explainPassive, sharedStatus, waitingReads } from '@synod/core/engine-parts';
 import type { RaftState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */
@@ -12,8 +12,8 @@ export function statusOf(state: RaftState): EngineStatus {
     term: state.term,
     isMembershipPending:
       state.memberships.latest.index > state.commitIndex || state.membership.outgoingVoters.length > 0,
-    pendingReads: state.reads.pending,
-    explanation: explain(state),
+    pendingReads: waitingReads(state),
+    explanation: explain(state) + explainMissingInput(state),
   };
 }
 

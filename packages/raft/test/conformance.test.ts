@@ -43,7 +43,13 @@ function effects(change: (effects: Effects<RaftMessage>) => Partial<Effects<Raft
 const bugs: readonly Bug[] = [
   [
     'sends promises before they are durable',
-    effects(({ sendNow, sendAfterSave }) => ({ sendNow: [...sendNow, ...sendAfterSave], sendAfterSave: [] })),
+    (inner) => ({
+      takeEffects: () => {
+        const taken = inner.takeEffects();
+        if (taken?.save !== undefined) inner.step({ type: 'saved', receipt: taken.save.receipt });
+        return taken;
+      },
+    }),
   ],
   [
     'commits entries that are not durable yet',

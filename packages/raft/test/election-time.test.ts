@@ -114,7 +114,7 @@ class Trial {
       disks,
       checks: false,
       observe: (server, activity) => {
-        if (activity.type === 'saving') this.#save(server, activity.save.write !== undefined);
+        if (activity.type === 'saving') this.#save(server);
       },
     });
     this.#cluster.autoSave = false;
@@ -151,9 +151,9 @@ class Trial {
     this.#send(id === 's1', this.#cluster.network.splice(0));
   }
 
-  #save({ id }: SteppedNode<RaftMessage>, hasWrite: boolean): void {
+  #save({ id }: SteppedNode<RaftMessage>): void {
     const idleAtMs = this.#diskIdleAtMs.get(id) ?? 0;
-    const doneAtMs = hasWrite ? Math.max(this.#nowMs, idleAtMs) + saveMs : idleAtMs;
+    const doneAtMs = Math.max(this.#nowMs, idleAtMs) + saveMs;
     this.#diskIdleAtMs.set(id, doneAtMs);
     this.#plan(doneAtMs, () => this.#act(id, (server) => server.saveOldest()));
   }

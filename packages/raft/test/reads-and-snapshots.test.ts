@@ -256,7 +256,8 @@ describe('a snapshot that a follower requests', () => {
     engine.step({ type: 'receive', message: { ...offer, meta } });
     const effects = engine.takeEffects();
     expect(effects?.snapshots).toEqual([{ type: 'install', meta }]);
-    expect(effects?.committed.map(({ index }) => index)).toEqual([4]);
+    engine.step({ type: 'applied', through: 3 });
+    expect(engine.takeEffects()?.committed.map(({ index }) => index)).toEqual([4]);
     expect(effects?.save?.truncateFrom).toBeUndefined();
     expect(engine.status()).toMatchObject({ lastIndex: 4, firstIndex: 1, snapshot: { index: 3, term: 1 } });
   });

@@ -45,7 +45,7 @@ describe('§5.3 log replication', () => {
     for (const command of commands) node.engine.step({ type: 'propose', commands: [command] });
     const effects = node.engine.takeEffects();
     expect(effects?.save?.entries).toHaveLength(100);
-    expect(effects?.sendNow.filter((message) => message.type === 'appendEntries')).toHaveLength(2);
+    expect(effects?.send.filter((message) => message.type === 'appendEntries')).toHaveLength(2);
   });
 
   it('the leader sends entries while it saves them, and counts itself only after the save', () => {
@@ -293,6 +293,18 @@ describe('proposals after a change of leader', () => {
     return cluster;
   }
 
+  it('proposals beyond the end of the new log are refused too, also if nothing more is proposed', () => {
+    const cluster = new TestCluster();
+    cluster.elect('n1');
+    cluster.isolate('n1');
+    cluster.propose('n1', 'a', 'b', 'c');
+    cluster.tick(60);
+    cluster.heal();
+    cluster.tick(60);
+    const { refused } = cluster.node('n1');
+    expect(refused.map(({ code }) => code)).toEqual(['SUPERSEDED', 'SUPERSEDED', 'SUPERSEDED']);
+  });
+
   it('a proposal is refused definitely after another entry is committed at its index', () => {
     const cluster = deposedWithOneProposal();
     cluster.heal();
@@ -421,9 +433,12 @@ describe('receipts (asynchronous storage)', () => {
       message: { ...append, from: 'n2', term: 3, prevLogIndex: 2, prevLogTerm: 2, entries: [command(3, 3)] },
     });
     const effects = engine.takeEffects();
-    const told = effects?.sendAfterSave.map((message) =>
-      message.type === 'appendAccepted' ? [message.to, message.term, message.matchIndex] : message.type,
-    );
+    if (effects?.save !== undefined) engine.step({ type: 'saved', receipt: effects.save.receipt });
+    const told = engine
+      .takeEffects()
+      ?.send.map((message) =>
+        message.type === 'appendAccepted' ? [message.to, message.term, message.matchIndex] : message.type,
+      );
     expect(effects?.save?.entries.map(({ term }) => term)).toEqual([2, 3]);
     expect(told).toEqual([
       ['n1', 2, 2],

@@ -3,14 +3,14 @@
  * the contents of the disks. They exchange messages and elect a leader, which then answers a linearizable read. This
  * avoids a second implementation of the commit rules. Nothing is written to the disks.
  */
-import {
-  type ConsensusEngine,
-  EffectExecutor,
-  type EngineMessage,
-  type Entry,
-  type LogIndex,
-  type NodeId,
-  type SnapshotMeta,
+import type {
+  ConsensusEngine,
+  Effects,
+  EngineMessage,
+  Entry,
+  LogIndex,
+  NodeId,
+  SnapshotMeta,
 } from '@synod/core';
 
 /** Maximum number of ticks to wait for a leader. */
@@ -66,7 +66,6 @@ export function findCommittedLog<Message extends EngineMessage>(
  */
 class Participant<Message extends EngineMessage> {
   readonly engine: ConsensusEngine<Message>;
-  readonly #executor: EffectExecutor<Message>;
   /** Messages of the current turn. */
   readonly #sent: Message[] = [];
   #snapshot: SnapshotMeta | undefined;
@@ -81,28 +80,6 @@ class Participant<Message extends EngineMessage> {
 
   constructor(engine: ConsensusEngine<Message>) {
     this.engine = engine;
-    this.#executor = new EffectExecutor<Message>({
-      step: (input) => engine.step(input),
-      send: (messages) => this.#sent.push(...messages),
-      save: (save) => this.#executor.saved(save),
-      sendSnapshot: ({ to, message }) => {
-        this.#sent.push(message);
-        engine.step({ type: 'snapshotSent', peer: to, delivered: true });
-      },
-      install: (meta) => {
-        this.#snapshot = meta;
-        this.#entries = [];
-        this.isForeign ||= this.#started;
-        this.#appliedThrough(meta.index);
-      },
-      apply: (entries) => {
-        this.#entries.push(...entries);
-        this.#appliedThrough(entries.at(-1)?.index ?? this.appliedIndex);
-      },
-      answer: (reads) => {
-        this.barrier = reads.at(-1)?.index;
-      },
-    });
   }
 
   /** Requests a linearizable read as soon as this node leads. */
@@ -123,11 +100,35 @@ class Participant<Message extends EngineMessage> {
       effects !== undefined;
       effects = this.engine.takeEffects()
     ) {
-      this.#executor.execute(effects);
-      if (effects.refused.length > 0) this.#isAsking = false;
+      this.#execute(effects);
       this.#started = true;
     }
     return this.#sent.splice(0);
+  }
+
+  #execute({ send, save, snapshots, committed, reads, refused }: Effects<Message>): void {
+    this.#sent.push(...send);
+    if (save !== undefined) this.engine.step({ type: 'saved', receipt: save.receipt });
+    for (const work of snapshots) {
+      if (work.type === 'install') this.#install(work.meta);
+      else {
+        this.#sent.push(work.message);
+        this.engine.step({ type: 'snapshotSent', peer: work.to, delivered: true });
+      }
+    }
+    for (const entry of committed) {
+      this.#entries.push(entry);
+      this.#appliedThrough(entry.index);
+    }
+    for (const { index } of reads) this.barrier = index;
+    if (refused.length > 0) this.#isAsking = false;
+  }
+
+  #install(meta: SnapshotMeta): void {
+    this.#snapshot = meta;
+    this.#entries = [];
+    this.isForeign ||= this.#started;
+    this.#appliedThrough(meta.index);
   }
 
   #appliedThrough(through: LogIndex): void {

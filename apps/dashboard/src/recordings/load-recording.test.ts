@@ -25,7 +25,7 @@ describe.each(['raft', 'paxos'] as const)('a recording of %s', (engine) => {
     const vote = load(sampleRecording(engine)).start.received[0]?.sent;
     expect(vote?.inputs).toEqual(['saved']);
     expect(vote?.cause?.events.map(({ type }) => type)).toContain('voteAnswered');
-    expect(vote?.recordedStep).toBe((vote?.cause?.recordedStep ?? 0) + 1);
+    expect(vote?.recordedStep).toBe((vote?.cause?.recordedStep ?? 0) + 2);
   });
 
   it('starts at the step that applies the first entry with another state hash', () => {

@@ -160,9 +160,7 @@ class BoundedLane implements Lane {
   /** Returns the step that contains a difference. Call it before the clock is shifted. */
   stepOf({ step, atUs }: Difference): Step | undefined {
     if (atUs <= (this.removedUs ?? -1)) return undefined;
-    return this.steps.find(
-      (each) => each.cause === undefined && each.atUs >= atUs && (each.recordedStep ?? 0) >= step,
-    );
+    return this.steps.find((each) => each.atUs >= atUs && (each.recordedStep ?? 0) >= step);
   }
 }
 

@@ -1,7 +1,6 @@
 /** Converts the replay of one recorded run to the steps of a trace. */
 import {
   type ConsensusEngine,
-  EffectExecutor,
   type Effects,
   type EngineInput,
   FingerprintBuilder,
@@ -24,31 +23,16 @@ export interface TracerOutput {
   readonly addStep: (step: Step) => void;
 }
 
-const ignore = () => undefined;
-
 /** Follows the replay of one run. */
 export class RunTracer {
   readonly #output: TracerOutput;
   readonly #builder = new StepBuilder();
   #last: { readonly engine: ConsensusEngine<Message>; readonly place: RecordedPlace } | undefined;
   #lastStep: Step | undefined;
-  /** The step that requested each pending save. */
-  readonly #causes = new WeakMap<object, Step>();
-  // The executor is used only to find the step at which each message is sent. The inputs that it generates are ignored,
-  // because the recording already contains them.
-  readonly #executor: EffectExecutor<Message> = new EffectExecutor({
-    send: (messages) => {
-      for (const message of messages) this.#send(message);
-    },
-    sendSnapshot: ({ message }) => this.#send(message),
-    save: (save) => {
-      if (save.write === undefined) this.#executor.saved(save);
-    },
-    step: ignore,
-    install: ignore,
-    apply: ignore,
-    answer: ignore,
-  });
+  /** The step that requested each pending save, by its sequence number. */
+  readonly #savingSteps = new Map<number, Step>();
+  /** The step that requested the save whose receipt is among the inputs of the current step. */
+  #cause: Step | undefined;
 
   constructor({ firstStep, run }: RecordedRun, output: TracerOutput) {
     this.#output = output;
@@ -68,9 +52,11 @@ export class RunTracer {
     if (record.type === 'state') this.#output.hashes.add(record.index, record.hash, place);
     if (record.type === 'note') this.#addNote(record.text, place);
     if (record.type !== 'step') return;
-    if (record.input.type !== 'takeEffects') return this.#addInput(record.input, place);
+    if (record.input.type !== 'takeEffects') return this.#addInput(record.input);
     if (effects !== undefined) this.#addEffects(effects, place);
-    this.#finishStep();
+    const step = this.#finishStep();
+    if (step !== undefined && effects?.save !== undefined)
+      this.#savingSteps.set(effects.save.receipt.sequence, step);
   }
 
   /** Adds a last step that says why the run ends. `restartsNext` is whether the node's next run is a new process. */
@@ -95,25 +81,19 @@ export class RunTracer {
     else for (const [, name = '', id = ''] of text.matchAll(/(\S+)=(\S+)/g)) this.#output.names.set(id, name);
   }
 
-  #addInput(input: EngineInput<Message>, place: RecordedPlace): void {
+  #addInput(input: EngineInput<Message>): void {
     this.#builder.input(input);
     if (input.type === 'receive')
       this.#builder.received.push({ message: input.message, sent: undefined, received: undefined });
     if (input.type !== 'saved') return;
-    const save = this.#executor.pending.find(
-      ({ write }) => write?.receipt.sequence === input.receipt.sequence,
-    );
-    if (save === undefined) return;
-    this.#executor.saved(save);
-    // These messages leave now, so they get their own step: a peer may receive them before this node next calls
-    // `takeEffects`.
-    const sent = this.#builder.sent.splice(0);
-    if (sent.length > 0) this.#insertStep(place, { inputs: ['saved'], sent, cause: this.#causes.get(save) });
+    this.#cause = this.#savingSteps.get(input.receipt.sequence);
+    this.#savingSteps.delete(input.receipt.sequence);
   }
 
   #addEffects(effects: Effects<Message>, place: RecordedPlace): void {
     this.#builder.effects(effects);
-    this.#executor.execute(effects);
+    for (const message of effects.send) this.#send(message);
+    for (const work of effects.snapshots) if (work.type === 'send') this.#send(work.message);
     for (const { index, term, kind, data } of effects.committed)
       this.#output.entries.add(
         index,
@@ -131,15 +111,21 @@ export class RunTracer {
       this.#output.addStep(stepAfter(this.#lastStep, { atUs, recordedStep: step, ...content }));
   }
 
-  #finishStep(role?: DisplayedState): void {
-    if (this.#last === undefined) return;
+  #finishStep(role?: DisplayedState): Step | undefined {
+    if (this.#last === undefined) return undefined;
     const { engine, place } = this.#last;
-    const step = this.#builder.finish(engine.status(), { atUs: place.atUs, recordedStep: place.step, role });
-    if (step === undefined) return;
+    const cause = this.#builder.sent.length > 0 ? this.#cause : undefined;
+    this.#cause = undefined;
+    const step = this.#builder.finish(engine.status(), {
+      atUs: place.atUs,
+      recordedStep: place.step,
+      role,
+      cause,
+    });
+    if (step === undefined) return undefined;
     this.#lastStep = step;
-    const save = this.#executor.pending.at(-1);
-    if (save !== undefined && !this.#causes.has(save)) this.#causes.set(save, step);
     this.#output.addStep(step);
+    return step;
   }
 }
 

@@ -44,7 +44,7 @@ export class StepBuilder {
   /** Completes the step. Returns `undefined` if nothing visible happened, as with most ticks. */
   finish(
     status: EngineStatus,
-    place: { atUs: number; recordedStep?: number; role?: DisplayedState | undefined },
+    place: Pick<Step, 'atUs' | 'cause'> & { recordedStep?: number; role?: DisplayedState | undefined },
   ): Step | undefined {
     const { term, leader, commitIndex, appliedIndex, firstIndex, lastIndex } = status;
     const before = this.#state;
@@ -71,6 +71,7 @@ export class StepBuilder {
       position: -1,
       atUs: place.atUs,
       recordedStep: place.recordedStep,
+      cause: place.cause,
       state: this.#state,
       inputs,
       received: take(this.received),

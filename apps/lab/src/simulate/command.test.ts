@@ -49,7 +49,7 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
       expect(replayRun(run, { codec, restore: restoreRepeatedly }).difference).toBeUndefined();
   });
 
-  it('reveals the first step at which a faulty build sends a message before saving', () => {
+  it('reveals the first step at which a faulty build drops messages', () => {
     const { runs, traceHash } = record(5);
     expect(traceHash).toBe(runScript(scriptOf(5), subject()).traceHash);
     const plantedSteps = runs.flatMap((run) => {
@@ -59,9 +59,9 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
       const takeEffects = engine.takeEffects.bind(engine);
       engine.takeEffects = () => {
         const effects = takeEffects();
-        if (replayed < 100 || effects === undefined || effects.sendAfterSave.length === 0) return effects;
+        if (replayed < 100 || effects === undefined || effects.send.length === 0) return effects;
         planted ??= replayed + 1;
-        return { ...effects, sendNow: [...effects.sendNow, ...effects.sendAfterSave], sendAfterSave: [] };
+        return { ...effects, send: [] };
       };
       const { difference } = replayRun(run, {
         codec,

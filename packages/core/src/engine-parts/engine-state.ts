@@ -81,10 +81,10 @@ export interface EngineLog {
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly durableIndex: LogIndex;
-  /** Sequence number of the oldest save that waits for its receipt, or 0 when there is none. */
-  readonly oldestSave: number;
   /** Returns the entry at an index, or `undefined` if the log does not have it. */
   entryAt(index: LogIndex): Entry | undefined;
+  /** Returns the term of the entry at an index, or `undefined` if the log does not know it. */
+  termAt(index: LogIndex): Term | undefined;
   /** Returns the last discarded position, or `undefined` if there was nothing to discard. */
   discardThrough(index: LogIndex): LogPosition | undefined;
 }
@@ -95,13 +95,13 @@ export interface EngineLog {
  * @param lastStart - The stored start number; 0 at the first start.
  */
 export function initialState<Message extends EngineMessage>(
-  { id, seed, membership: founders, recovered: { snapshot, damage } }: EngineStart,
+  { id, seed, membership: founders, recovered: { snapshot, damage }, savesInFlightMax }: EngineStart,
   settings: SharedSettings,
   lastStart: number,
 ): Omit<EngineState<Message>, 'settings' | 'membership' | 'peers' | 'commitIndex'> {
   const covered = snapshot?.index ?? 0;
   const membership = snapshot?.membership ?? checkMembership(founders);
-  const outbox = new Outbox<Message>();
+  const outbox = new Outbox<Message>(savesInFlightMax);
   if (snapshot !== undefined) outbox.addSnapshotWork({ type: 'install', meta: snapshot });
   return {
     id,
@@ -144,7 +144,9 @@ export function resetElectionClock(state: EngineState): void {
 }
 
 /** Counts a tick and the `missed` ones before it, and for how long the oldest pending save has not changed. */
-export function countTick(state: EngineState, { oldestSave }: EngineLog, missed: number): void {
+export function countTick(state: EngineState, missed: number): void {
+  const { lastSave, durableSave } = state.outbox;
+  const oldestSave = lastSave === durableSave ? 0 : durableSave + 1;
   state.ticks += 1 + missed;
   if (state.ticksSinceLeader < state.settings.electionTicks) state.ticksSinceLeader++;
   state.stalledTicks = oldestSave === 0 || oldestSave !== state.stalledSave ? 0 : state.stalledTicks + 1;
@@ -154,6 +156,14 @@ export function countTick(state: EngineState, { oldestSave }: EngineLog, missed:
 /** Whether the oldest save has taken `saveTicksMax` ticks or more. */
 export function diskStalls(state: EngineState): boolean {
   return state.stalledTicks >= state.settings.saveTicksMax;
+}
+
+/**
+ * Whether the host has yet to report entries or a snapshot as applied. It gets no further entries until then: if an
+ * exception made it skip some, its state machine must stall and not continue after the gap.
+ */
+export function isApplying({ appliedIndex, emittedIndex }: EngineState): boolean {
+  return appliedIndex < emittedIndex;
 }
 
 /** Handles the input `applied`. */
@@ -184,6 +194,11 @@ export function compactLog(
   );
   const newest = state.snapshot?.index ?? -1;
   if (meta.index < newest || (meta.index === newest && !retainsNothing)) return false;
+  const term = log.termAt(meta.index) ?? meta.term;
+  invariant(
+    meta.term === term,
+    `the snapshot through index ${meta.index} must have the term of that entry, ${term}, not ${meta.term}`,
+  );
   const effective = state.memberships.at(meta.index);
   invariant(
     effective === undefined || sameMembership(effective, meta.membership),

@@ -1,6 +1,6 @@
 import type { EngineStatus, PeerProgress } from '../engine/status.js';
 import type { NodeId } from '../ids.js';
-import type { EngineLog, EngineState } from './engine-state.js';
+import { diskStalls, type EngineLog, type EngineState, isApplying } from './engine-state.js';
 import { leaseStatus } from './lease.js';
 
 /** Returns the fields of the status that follow from the shared state, the log and a leader's replication state. */
@@ -29,6 +29,16 @@ export function sharedStatus(
     ...leaseStatus(state),
     peers,
   };
+}
+
+/** Returns a suffix for the explanation in the status if the host owes the engine an input, otherwise an empty text. */
+export function explainMissingInput(state: EngineState): string {
+  const { outbox, emittedIndex, stalledSave, stalledTicks } = state;
+  if (diskStalls(state) && stalledSave > outbox.durableSave)
+    return `; has waited ${stalledTicks} ticks for the receipt of save ${stalledSave}`;
+  const isAwaited = state.commitIndex > emittedIndex || outbox.reads !== undefined;
+  if (isApplying(state) && isAwaited) return `; waits until index ${emittedIndex} is reported as applied`;
+  return '';
 }
 
 /** Reports that the leader's replication state of a peer has changed. */

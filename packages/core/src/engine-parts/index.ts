@@ -43,9 +43,11 @@ export {
   refuseExcessRead,
   refuseProposal,
   refuseRead,
+  refuseReplacedBefore,
   refuseReplacedThrough,
   resolveReplaced,
   tickForwardedReads,
+  waitingReads,
 } from './requests.js';
 export * from './start.js';
 export * from './transfer.js';

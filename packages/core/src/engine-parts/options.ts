@@ -47,7 +47,7 @@ export interface SharedLimits {
    */
   readonly uncommittedBytesMax?: number;
   /**
-   * Maximum number of reads that wait for a read barrier; further ones are refused with `OVERLOADED`. Default 100 000.
+   * Maximum number of reads that wait to be answered; further ones are refused with `OVERLOADED`. Default 100 000.
    */
   readonly pendingReadsMax?: number;
   /**

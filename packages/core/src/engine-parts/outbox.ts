@@ -1,8 +1,19 @@
-/** Collects effects until the runtime takes them. */
+/**
+ * Collects effects until the host takes them, and holds back those that are not safe yet: a message until the save that
+ * it depends on is durable, and a read until the state machine has caught up. So a host that loses a save or forgets an
+ * input stalls, but cannot break safety.
+ */
 import type { DurableWrite } from '../contracts/durable.js';
 import type { Effects, EngineMessage, ReadReady, Refusal, SnapshotWork } from '../engine/engine.js';
 import type { Entry } from '../engine/entry.js';
 import type { EngineEvent } from '../engine/events.js';
+import type { LogIndex } from '../ids.js';
+
+/** Messages that wait for one save and all earlier ones. */
+interface HeldMessages<Message> {
+  readonly sequence: number;
+  readonly messages: readonly Message[];
+}
 
 const nothing: readonly never[] = Object.freeze([]);
 
@@ -10,22 +21,45 @@ const nothing: readonly never[] = Object.freeze([]);
  * The effects that were not taken yet. Empty lists are `undefined`, so that only lists that are needed are allocated.
  */
 export class Outbox<Message extends EngineMessage> {
-  sendNow: Message[] | undefined;
-  sendAfterSave: Message[] | undefined;
+  /** Messages that may be sent. */
+  ready: Message[] | undefined;
+  /** Messages that depend on the current state, which may not be part of a save yet. */
+  dependent: Message[] | undefined;
+  /** Messages that wait for saves in flight, oldest first. */
+  held: HeldMessages<Message>[] | undefined;
   committed: readonly Entry[] | undefined;
+  /** Confirmed reads, including those whose index is not applied yet. */
   reads: ReadReady[] | undefined;
+  /** The lowest index in `reads`. */
+  lowestReadIndex: LogIndex = 0;
   refused: Refusal[] | undefined;
   snapshots: SnapshotWork<Message>[] | undefined;
   events: EngineEvent[] | undefined;
+  /** Sequence number of the last save that was taken. */
+  lastSave = 0;
+  /** All saves up to this sequence number are durable. */
+  durableSave = 0;
+  /** Saves whose receipt arrived before that of an earlier save. */
+  earlyReceipts: number[] | undefined;
+  readonly savesInFlightMax: number;
+
+  constructor(savesInFlightMax = 1) {
+    this.savesInFlightMax = savesInFlightMax;
+  }
+
+  /** Whether the host may get another save. */
+  allowsSave(): boolean {
+    return this.lastSave - this.durableSave < this.savesInFlightMax;
+  }
 
   /** Adds a message that may be sent immediately. */
   send(message: Message): void {
-    this.sendNow = withItem(this.sendNow, message);
+    this.ready = withItem(this.ready, message);
   }
 
-  /** Adds a message that may be sent only after the current save is durable. */
+  /** Adds a message that may be sent only after the current state is durable. */
   sendWhenSaved(message: Message): void {
-    this.sendAfterSave = withItem(this.sendAfterSave, message);
+    this.dependent = withItem(this.dependent, message);
   }
 
   /** Adds committed entries to apply. */
@@ -35,6 +69,7 @@ export class Outbox<Message extends EngineMessage> {
 
   /** Adds a read whose barrier is confirmed. */
   answer(read: ReadReady): void {
+    if (this.reads === undefined || read.index < this.lowestReadIndex) this.lowestReadIndex = read.index;
     this.reads = withItem(this.reads, read);
   }
 
@@ -53,36 +88,62 @@ export class Outbox<Message extends EngineMessage> {
     this.events = withItem(this.events, event);
   }
 
-  /** Removes unsent messages that wait for the current save. */
+  /** Removes messages that the host has not taken yet. */
   removeUnsent(isObsolete: (message: Message) => boolean): void {
-    const kept = this.sendAfterSave?.filter((message) => !isObsolete(message));
-    this.sendAfterSave = kept?.length === 0 ? undefined : kept;
+    const keep = (messages: readonly Message[]) => messages.filter((message) => !isObsolete(message));
+    this.ready = unlessEmpty(keep(this.ready ?? nothing));
+    this.dependent = unlessEmpty(keep(this.dependent ?? nothing));
+    this.held = this.held?.map(({ sequence, messages }) => ({ sequence, messages: keep(messages) }));
   }
 
   /**
-   * Returns all pending effects together with the save, and clears the outbox.
+   * Handles the receipt of a save, and releases the messages that waited for it. A save contains only changes, so it
+   * counts as durable only when all earlier ones have their receipts too. Unknown and repeated receipts are ignored.
    *
-   * @param save - The durable write that belongs to these effects.
-   * @param hasMore - Whether unsaved data remains after this save. If so, the messages that wait for a save stay in the
-   * outbox, because they may depend on that data.
+   * @returns Whether `durableSave` has advanced.
    */
-  take(save: DurableWrite | undefined, hasMore: boolean): Effects<Message> | undefined {
-    const { sendNow, committed, reads, refused, snapshots, events } = this;
-    const sendAfterSave = hasMore ? undefined : this.sendAfterSave;
-    const first = save ?? sendNow ?? sendAfterSave ?? committed ?? reads ?? refused ?? snapshots ?? events;
+  saved(sequence: number): boolean {
+    if (sequence <= this.durableSave || sequence > this.lastSave) return false;
+    if (sequence > this.durableSave + 1) {
+      if (!this.earlyReceipts?.includes(sequence))
+        this.earlyReceipts = withItem(this.earlyReceipts, sequence);
+      return false;
+    }
+    this.durableSave = sequence;
+    if (this.earlyReceipts !== undefined) {
+      while (this.earlyReceipts.includes(this.durableSave + 1)) this.durableSave++;
+      this.earlyReceipts = unlessEmpty(this.earlyReceipts.filter((early) => early > this.durableSave));
+    }
+    this.#releaseHeld();
+    return true;
+  }
+
+  /**
+   * Removes and returns the effects that are safe to execute.
+   *
+   * @param save - The next durable write, if there is one and {@link Outbox.allowsSave} holds.
+   * @param hasMore - Whether unsaved changes remain after this save. The dependent messages may depend on them.
+   */
+  take(
+    save: DurableWrite | undefined,
+    hasMore: boolean,
+    appliedIndex: LogIndex,
+  ): Effects<Message> | undefined {
+    if (save !== undefined) this.lastSave = save.receipt.sequence;
+    if (!hasMore) this.#holdDependent();
+    const reads = this.#takeReads(appliedIndex);
+    const { ready, committed, refused, snapshots, events } = this;
+    const first = save ?? ready ?? committed ?? reads ?? refused ?? snapshots ?? events;
     if (first === undefined) return undefined;
-    this.sendNow = undefined;
-    if (!hasMore) this.sendAfterSave = undefined;
+    this.ready = undefined;
     this.committed = undefined;
-    this.reads = undefined;
     this.refused = undefined;
     this.snapshots = undefined;
     this.events = undefined;
     return {
       save,
       hasMore,
-      sendNow: sendNow ?? nothing,
-      sendAfterSave: sendAfterSave ?? nothing,
+      send: ready ?? nothing,
       committed: committed ?? nothing,
       reads: reads ?? nothing,
       refused: refused ?? nothing,
@@ -90,6 +151,44 @@ export class Outbox<Message extends EngineMessage> {
       events: events ?? nothing,
     };
   }
+
+  /** Makes the dependent messages wait for the last save, which contains everything that they depend on. */
+  #holdDependent(): void {
+    const messages = this.dependent;
+    if (messages === undefined) return;
+    this.dependent = undefined;
+    if (this.lastSave === this.durableSave) for (const message of messages) this.send(message);
+    else this.held = withItem(this.held, { sequence: this.lastSave, messages });
+  }
+
+  #releaseHeld(): void {
+    const { held } = this;
+    if (held === undefined) return;
+    let released = 0;
+    for (const { sequence, messages } of held) {
+      if (sequence > this.durableSave) break;
+      for (const message of messages) this.send(message);
+      released++;
+    }
+    this.held = released === held.length ? undefined : held.slice(released);
+  }
+
+  #takeReads(appliedIndex: LogIndex): readonly ReadReady[] | undefined {
+    const { reads } = this;
+    if (reads === undefined || this.lowestReadIndex > appliedIndex) return undefined;
+    this.reads = undefined;
+    this.lowestReadIndex = 0;
+    let due: ReadReady[] | undefined;
+    for (const read of reads) {
+      if (read.index > appliedIndex) this.answer(read);
+      else due = withItem(due, read);
+    }
+    return due;
+  }
+}
+
+function unlessEmpty<Item>(list: Item[]): Item[] | undefined {
+  return list.length === 0 ? undefined : list;
 }
 
 /**

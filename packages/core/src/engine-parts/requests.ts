@@ -74,6 +74,23 @@ export function resolveReplaced(state: EngineState, entry: Entry, noun: 'term' |
   return entry;
 }
 
+/**
+ * Refuses the replaced proposals of terms before that of a committed entry. For Raft only: terms never decrease along
+ * its log, so these proposals cannot be committed at their later indexes.
+ */
+export function refuseReplacedBefore(state: EngineState, committed: Entry): void {
+  for (const [index, { term, proposal }] of state.replaced) {
+    if (term >= committed.term) continue;
+    state.replaced.delete(index);
+    state.outbox.refuse({
+      subject: { type: 'proposal', proposal },
+      code: 'SUPERSEDED',
+      effect: 'none',
+      reason: `another leader's entry of term ${committed.term} was committed at index ${committed.index}, before this one`,
+    });
+  }
+}
+
 /** Reports an unknown outcome for replaced proposals that a snapshot covers: their indexes are never applied here. */
 export function refuseReplacedThrough(state: EngineState, index: LogIndex): void {
   for (const [at, { proposal }] of state.replaced) {
@@ -120,9 +137,14 @@ export function refuseRead(state: EngineState, context: ReadContext, reason: str
   state.outbox.refuse({ subject, code: leaderCode(state), effect: 'none', ...leaderHint(state), reason });
 }
 
+/** Returns the number of reads that wait for the leader, for a quorum or for the state machine. */
+export function waitingReads({ reads, outbox }: EngineState): number {
+  return reads.pending + (outbox.reads?.length ?? 0);
+}
+
 /** Refuses a read because the number of waiting reads, `pending`, has reached the limit. */
 export function refuseExcessRead(state: EngineState, context: ReadContext, pending: number): void {
-  const reason = `${pending} reads are waiting for a barrier: at most ${state.settings.pendingReadsMax} are allowed`;
+  const reason = `${pending} reads are waiting: at most ${state.settings.pendingReadsMax} are allowed`;
   state.outbox.refuse({ subject: { type: 'read', context }, code: 'OVERLOADED', effect: 'none', reason });
 }
 

@@ -1,5 +1,5 @@
 /** The options that say which node an engine is and what it starts from, with their checks and defaults. */
-import { parseArray, parseKnown } from '../checks/arguments.js';
+import { parseArray, parseInteger, parseKnown } from '../checks/arguments.js';
 import type { RecoveredState } from '../contracts/durable.js';
 import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
@@ -29,7 +29,7 @@ export type Founders =
 export type StartOptions = Pick<EngineStart, 'id'> & Partial<Omit<EngineStart, 'membership'>> & Founders;
 
 const sharedNames = [
-  ...['id', 'members', 'membership', 'recovered', 'seed', 'limits'],
+  ...['id', 'members', 'membership', 'recovered', 'seed', 'limits', 'savesInFlightMax'],
   ...['electionTicks', 'electionSpreadTicks', 'heartbeatTicks', 'saveTicksMax', 'priority', 'lease'],
   ...['entryBytesMax', 'saveBytesMax', 'bytesInFlightMax', 'uncommittedBytesMax', 'pendingReadsMax'],
   ...['retainedEntries', 'retainedBytes', 'promotionLagEntriesMax'],
@@ -46,6 +46,7 @@ export function resolveStart(options: StartOptions, ownNames: readonly string[])
   return {
     id: parseNodeId(id, 'id'),
     seed,
+    savesInFlightMax: parseInteger(options.savesInFlightMax ?? 1, 'savesInFlightMax', 1),
     membership: resolveFounders(options),
     recovered: recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered),
   };

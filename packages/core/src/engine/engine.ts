@@ -1,7 +1,7 @@
 /**
  * The contract of a consensus engine: one method for input, one for output. Inputs are plain values, so they can be
- * recorded, replayed and sent over a network. Effects are plain values too, and their
- * fields state the order in which to execute them. An engine never waits, and uses no clock, socket, file or random
+ * recorded, replayed and sent over a network. Effects are plain values too, and each
+ * is safe to execute when it is returned. An engine never waits, and uses no clock, socket, file or random
  * source other than what it is given.
  *
  * Raft and Multi-Paxos both implement this contract. A term is a Raft term or a packed Paxos ballot; an index is a Raft
@@ -102,9 +102,15 @@ export type EngineInput<Message extends EngineMessage> =
    * with a `tick`, because the engine measures leases only in ticks.
    */
   | { readonly type: 'read'; readonly context: ReadContext; readonly mode: ReadMode }
-  /** A {@link DurableWrite} is on disk. Receipts come in the order of the writes. */
+  /**
+   * A {@link DurableWrite} is on disk. Take the effects afterwards: they contain the messages that waited for it. Every
+   * write needs its own receipt. Never pass the receipt of a write that failed.
+   */
   | { readonly type: 'saved'; readonly receipt: SaveReceipt }
-  /** The state machine has applied all entries up to and including this index. */
+  /**
+   * The state machine has applied all entries up to and including this index, or installed a snapshot that covers
+   * them. Reads and the next committed entries wait for this input.
+   */
   | { readonly type: 'applied'; readonly through: LogIndex }
   /**
    * This node has durably stored a snapshot of its own state machine. The entries that it covers may be discarded. With
@@ -163,7 +169,7 @@ export type RefusalCode =
   | 'CONFLICT'
   /** Started and then cancelled. */
   | 'ABORTED'
-  /** Another entry was committed at the index of this proposal, so the proposal never takes effect. */
+  /** Another leader's entry was committed in place of this proposal, so the proposal never takes effect. */
   | 'SUPERSEDED'
   /** A snapshot covers the index of the proposal, so this node cannot tell whether the proposal was committed. */
   | 'OUTCOME_UNKNOWN'
@@ -187,11 +193,11 @@ export interface Refusal {
   readonly reason: string;
 }
 
-/** A read barrier that is confirmed. */
+/** A read that may be answered from the state machine now. */
 export interface ReadReady {
   /** The read. */
   readonly context: ReadContext;
-  /** The read may be answered once all entries up to and including this index are applied. */
+  /** The read index. The state machine has applied at least the entries up to here. */
   readonly index: LogIndex;
 }
 
@@ -217,33 +223,32 @@ export type SnapshotOffer<Message extends EngineMessage> = Extract<
 >;
 
 /**
- * The work that the engine has requested since the last call of `takeEffects`. The runtime must keep this order:
- * 1. `save`, and in parallel `sendNow`;
- * 2. when this save and all earlier ones are durable: pass the input `saved` to the engine, then send `sendAfterSave`.
- *    Effects without a `save` also wait for the earlier saves;
- * 3. execute the `snapshots` of type `install`, then apply `committed`, then answer `reads` that wait for the applied
- *    index.
+ * The work that the engine has requested since the last call of `takeEffects`. There is one rule of order: execute the
+ * `snapshots` of type `install` before you apply `committed`. Everything else may be done at once and in any order,
+ * because the engine holds back what is not safe yet:
+ * - a vote, promise or acknowledgement, until it has the receipt of the save that the message depends on;
+ * - a committed entry, until it is durable on this node, and the earlier ones are reported as `applied`;
+ * - a read, until the state machine has applied the entries that the read must see;
+ * - the next save, until it has the receipt of the previous one (see {@link EngineStart.savesInFlightMax}).
  *
- * {@link EffectExecutor} implements this order. `refused` and `events` may be processed at any time.
+ * So if a save or the state machine fails, report nothing: the node stalls, and can be restarted from its disk.
  *
- * `committed` contains only entries that are durable on this node. An engine that starts from a recovered snapshot
- * returns an `install` in its first effects, so the runtime needs only one way to restore a state machine.
+ * An engine that starts from a recovered snapshot returns an `install` in its first effects, so the runtime needs only
+ * one way to restore a state machine.
  */
 export interface Effects<Message extends EngineMessage> {
-  /** What must become durable. */
+  /** What must become durable. When it is, pass its receipt to the engine as the input `saved`. */
   readonly save?: DurableWrite | undefined;
-  /**
-   * Whether the unsaved data is too large for one save. The next effects contain the next part and can be taken
-   * immediately. Messages that wait for the save appear in `sendAfterSave` only with the last part.
-   */
+  /** Whether unsaved changes remain, because they are too large for one save or wait for a receipt. */
   readonly hasMore?: boolean | undefined;
-  /** Messages that may be sent in parallel with the save, such as a leader's appends (Raft dissertation §10.2.1). */
-  readonly sendNow: readonly Message[];
-  /** Votes, promises and acknowledgements: to be sent only once `save` and all earlier saves are durable. */
-  readonly sendAfterSave: readonly Message[];
+  /**
+   * Messages to send. They do not depend on `save`, so a leader sends its entries while it saves them (Raft
+   * dissertation §10.2.1).
+   */
+  readonly send: readonly Message[];
   /** Entries to apply: contiguous, ascending, each exactly once. */
   readonly committed: readonly Entry[];
-  /** Reads whose barrier is confirmed. */
+  /** Reads to answer. */
   readonly reads: readonly ReadReady[];
   /** Requests that were refused. */
   readonly refused: readonly Refusal[];
@@ -336,6 +341,12 @@ export interface EngineStart {
   readonly seed: number | string;
   /** Limits of storage, transport and runtime. Default: none. */
   readonly limits?: EngineLimits;
+  /**
+   * Number of saves that the engine returns before it waits for a receipt. Default 1, which is safe with any storage:
+   * changes then accumulate during a save, and share the next one. Raise it only for a storage that makes writes durable
+   * in order and refuses all writes after a failed one, as `@synod/storage-wal` does.
+   */
+  readonly savesInFlightMax?: number;
 }
 
 /**

@@ -64,8 +64,8 @@ interface Barrier {
   readonly reads: readonly number[];
   /** Time at which the first of these reads was requested. */
   readonly askedMs: number;
-  /** Index up to which entries must be applied first; `undefined` until the barrier is confirmed. */
-  index: LogIndex | undefined;
+  /** Whether the engine has confirmed the barrier, which it does only after the state machine has reached it. */
+  isReady: boolean;
 }
 
 /** State of the state machine. */
@@ -182,7 +182,7 @@ export class Reads {
       this.#queued[mode] = [];
       if (reads.length === 0 && !isProbe) continue;
       const context = ++this.#lastContext;
-      this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode], index: undefined });
+      this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode], isReady: false });
       if (reads.length > 0) this.counts.readBarriers++;
       engine.step({ type: 'read', context, mode });
     }
@@ -191,17 +191,17 @@ export class Reads {
 
   /** Processes confirmed barriers. */
   ready(confirmed: readonly ReadReady[]): void {
-    for (const { context, index } of confirmed) {
+    for (const { context } of confirmed) {
       const barrier = this.#barriers.get(context);
-      if (barrier !== undefined) barrier.index = index;
+      if (barrier !== undefined) barrier.isReady = true;
     }
   }
 
   /** Answers the reads whose barrier the state machine has reached. */
-  answer(appliedIndex: LogIndex): void {
+  answer(): void {
     if (this.#barriers.size === 0) return;
-    for (const [context, { index, reads, askedMs }] of this.#barriers) {
-      if (index === undefined || index > appliedIndex) continue;
+    for (const [context, { isReady, reads, askedMs }] of this.#barriers) {
+      if (!isReady) continue;
       this.#barriers.delete(context);
       this.completedBarriers++;
       if (askedMs > this.#freshMs) this.#freshMs = askedMs;

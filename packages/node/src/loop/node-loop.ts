@@ -4,7 +4,8 @@
  * 1. **Inputs.** Ticks and the messages of peers are passed to the engine as they arrive. Calls are queued.
  * 2. **Turn.** Once per turn of the JavaScript event loop, the queued calls go to the engine, and its effects are taken.
  *    So everything that arrived during one turn shares one save, and one payload for each peer.
- * 3. **Effects.** Messages are sent and entries are saved. A finished save is the next input.
+ * 3. **Effects.** Messages are sent and entries are saved. A finished save is the next input, and releases the messages that
+ *    depend on it.
  * 4. **Apply.** Committed entries are applied, which answers their proposals and the reads that waited for them.
  *
  * The loop calls the parts that do the work. `node-parts.ts` creates them, and shows what each one needs.
@@ -17,7 +18,6 @@ import {
   DecodeError,
   type DisconnectCode,
   type DurableWrite,
-  EffectExecutor,
   type Effects,
   type EngineMessage,
   type HelloDetails,
@@ -27,7 +27,6 @@ import {
   type NodeId,
   type NodeStorage,
   type PeerHello,
-  type PendingSave,
   type SynodError,
   type Transport,
   type TransportHandler,
@@ -70,7 +69,8 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   readonly #limits: Limits;
   readonly #engine: ConsensusEngine<EngineMessage>;
   readonly #codec: MessageCodec<EngineMessage>;
-  readonly #executor: EffectExecutor<EngineMessage>;
+  /** The saves in flight. */
+  readonly #writes = new Set<DurableWrite>();
   readonly #ticker: Ticker;
   readonly #periodic = new Set<{ readonly ticks: number; readonly run: () => void }>();
   #ticks = 0;
@@ -119,17 +119,6 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
       onAdmitted: (isEpochNew) => this.#admitted(isEpochNew),
       onEnd: (ofCalls, reason) => this.#stopParts(ofCalls, reason),
     });
-    const { outbox, driver, sender, applier, reads } = this.parts;
-    // The executor calls these in the order that the engine requires: no message is sent before the save it relies on.
-    this.#executor = new EffectExecutor({
-      send: (messages) => outbox.send(messages),
-      save: (save) => this.#save(save),
-      step: (receipt) => driver.step(receipt),
-      sendSnapshot: (offer) => sender.send(offer),
-      install: (meta) => applier.install(meta),
-      apply: (entries) => applier.commit(entries),
-      answer: (barriers) => reads.ready(barriers),
-    });
   }
 
   // The turn.
@@ -149,7 +138,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
         if (effects !== undefined) this.#execute(effects);
       }
       if (applier.advance()) driver.schedule();
-      if (applied.isReadable) reads.answer(applied.index);
+      if (applied.isReadable) reads.answer();
     } catch (cause) {
       lifecycle.fail(cause);
     }
@@ -164,8 +153,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     if (saves.inFlight >= this.#limits.savesInFlightMax || progress.mustStopLeading) return true;
     if (this.#storage.space?.isFull !== true) return false;
     let bytes = 0;
-    for (const { write } of this.#executor.pending)
-      for (const { data } of write?.entries ?? []) bytes += entryBytes(data.length);
+    for (const { entries } of this.#writes) for (const { data } of entries) bytes += entryBytes(data.length);
     return bytes >= heldBytesMax;
   }
 
@@ -174,7 +162,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     const { applied, taker, incarnations, proposals, reads } = this.parts;
     if (effects.hasMore === true) driver.schedule();
     repair.follow(effects.events);
-    this.#executor.execute(effects);
+    this.#startWork(effects);
     for (const event of effects.events) {
       if (!lifecycle.isRunning) return;
       if (event.type === 'leaderChanged') {
@@ -195,18 +183,30 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     }
   }
 
+  /** Any of these calls can end the node. Nothing is sent, saved or applied after that. */
+  #startWork({ send, save, snapshots, committed, reads }: Effects<EngineMessage>): void {
+    const { outbox, sender, applier, lifecycle } = this.parts;
+    if (send.length > 0 && lifecycle.isRunning) outbox.send(send);
+    if (save !== undefined && lifecycle.isRunning) this.#save(save);
+    for (const work of snapshots) {
+      if (!lifecycle.isRunning) return;
+      if (work.type === 'send') sender.send(work);
+      else applier.install(work.meta);
+    }
+    if (committed.length > 0 && lifecycle.isRunning) applier.commit(committed);
+    if (reads.length > 0) this.parts.reads.ready(reads);
+  }
+
   /** Several saves can be in flight. The storage makes them durable in order, and one sync can cover several. */
-  #save(save: PendingSave<EngineMessage>): void {
+  #save(write: DurableWrite): void {
     const { repair, lifecycle, saves } = this.parts;
-    const { write } = save;
-    if (write === undefined) return this.#executor.saved(save);
     const startedMs = this.#clock.now();
     const identity = this.#identityToRecord;
     const repairRecord = repair.takeRecord();
     this.#identityToRecord = undefined;
     // Only the first save adds an identity, and it also has a record.
     this.#storage.save(repairRecord === undefined ? write : { identity, repairRecord, ...write }).then(
-      () => this.#saved(save, write, startedMs),
+      () => this.#saved(write, startedMs),
       (cause: unknown) => {
         lifecycle.fail(cause);
         saves.inFlight = 0;
@@ -214,10 +214,13 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
       },
     );
     saves.inFlight++;
+    this.#writes.add(write);
   }
 
-  #saved(save: PendingSave<EngineMessage>, { entries, receipt }: DurableWrite, startedMs: number): void {
-    const { saves, lifecycle } = this.parts;
+  #saved(write: DurableWrite, startedMs: number): void {
+    const { saves, lifecycle, driver } = this.parts;
+    const { entries, receipt } = write;
+    this.#writes.delete(write);
     // The storage failed while this save was in flight.
     if (saves.inFlight === 0) return;
     if (--saves.inFlight === 0 && !lifecycle.isRunning) this.#savesEnded.resolve();
@@ -225,11 +228,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     saves.entries += entries.length;
     const durationMs = this.#clock.now() - startedMs;
     this.events.emit({ type: 'saved', sequence: receipt.sequence, entries: entries.length, durationMs });
-    try {
-      this.#executor.saved(save);
-    } catch (cause) {
-      lifecycle.fail(cause);
-    }
+    driver.step({ type: 'saved', receipt });
   }
 
   // Inputs from the clock.
@@ -449,7 +448,6 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     const { sender, taker, applier, receiver, scrubber } = this.parts;
     driver.leader = undefined;
     this.#ticker.stop();
-    this.#executor.stop();
     incarnations.stop(reason);
     for (const calls of [proposals, reads, leaderWaits]) calls.endAll(ofCalls);
     sender.stop();

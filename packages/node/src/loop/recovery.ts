@@ -90,6 +90,7 @@ export function recoverNode<Result>(
     recovered,
     seed: storage.incarnations.own,
     limits: engineLimits(limits, external),
+    savesInFlightMax: limits.savesInFlightMax,
   };
   checkEngine(recovered.identity, kind);
   const sizes = sharedSizes(start.limits, limits, checkRecoveredEntries(start.limits, recovered, membership));

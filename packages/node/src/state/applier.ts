@@ -150,6 +150,7 @@ export class Applier<Result> {
     if (entry.index <= this.#applied.index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
       this.#deps.proposals.coveredBySnapshot(entry);
+      this.#deps.driver.step({ type: 'applied', through: entry.index });
       return true;
     }
     if (entry.kind === 'command') {

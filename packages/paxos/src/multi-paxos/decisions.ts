@@ -4,7 +4,7 @@
  * this node.
  */
 import { type Entry, InvariantViolation, type LogIndex, type NodeId } from '@synod/core';
-import { resolveReplaced } from '@synod/core/engine-parts';
+import { isApplying, resolveReplaced } from '@synod/core/engine-parts';
 import { applyDecidedMembership } from './membership.js';
 import { recordBallot, report } from './roles.js';
 import { entryBytes } from './slots.js';
@@ -95,6 +95,7 @@ function contradicts({ role, proposer, slots }: PaxosState, { index, term }: Ent
 
 /** Passes entries that are decided and durable on this node to the runtime. Called once per `takeEffects`. */
 export function emitCommitted(state: PaxosState): void {
+  if (isApplying(state)) return;
   const { memberships, emittedIndex } = state;
   const stopSign = memberships.latest.index;
   // The leader holds back a decided membership entry until the new members can continue on their own. Once the entry is

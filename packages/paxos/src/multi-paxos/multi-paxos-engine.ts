@@ -203,8 +203,8 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     requestLastVotes(state);
     answerQuorumReads(state);
     emitCommitted(state);
-    const save = takeSave(state);
-    return state.outbox.take(save, state.slots.hasUnsaved());
+    const save = state.outbox.allowsSave() ? takeSave(state) : undefined;
+    return state.outbox.take(save, hasUnsaved(state), state.appliedIndex);
   }
 
   status(): EngineStatus {
@@ -230,7 +230,7 @@ function isHeartbeatDue({ heartbeatElapsed, settings, progress }: PaxosState): b
 }
 
 function tick(state: PaxosState, missed: number): void {
-  countTick(state, state.slots, missed);
+  countTick(state, missed);
   if (state.learnPause > 0) state.learnPause--;
   tickWaitingReads(state);
   if (state.dataLoss !== undefined) return;
@@ -245,11 +245,13 @@ function tick(state: PaxosState, missed: number): void {
 }
 
 function saved(state: PaxosState, receipt: SaveReceipt): void {
-  state.slots.saved(receipt);
+  if (!state.outbox.saved(receipt.sequence)) return;
+  const { durableSave } = state.outbox;
+  state.slots.saved(durableSave);
   state.startNumberDurable = true;
-  if (receipt.sequence >= state.membershipSave) state.membershipSave = 0;
+  if (durableSave >= state.membershipSave) state.membershipSave = 0;
   const { proposer } = state;
-  if (proposer.save > 0 && receipt.sequence >= proposer.save) {
+  if (proposer.save > 0 && durableSave >= proposer.save) {
     proposer.save = 0;
     if (state.role === 'candidate') establish(state);
   }
@@ -263,7 +265,7 @@ function saved(state: PaxosState, receipt: SaveReceipt): void {
  */
 function takeSave(state: PaxosState): DurableWrite | undefined {
   const { slots } = state;
-  if (!state.hardStateChanged && !slots.hasUnsaved()) return undefined;
+  if (!hasUnsaved(state)) return undefined;
   const withHardState =
     state.hardStateChanged || slots.hasVotedAgain || state.commitIndex > state.savedDecided;
   const { receipt, discardThrough, entries, savedThrough } = slots.takeUnsaved(state.settings.saveBytesMax);
@@ -289,6 +291,11 @@ function takeSave(state: PaxosState): DurableWrite | undefined {
         })
       : undefined,
   };
+}
+
+/** Whether there are changes that are not part of a save yet. */
+function hasUnsaved({ hardStateChanged, slots }: PaxosState): boolean {
+  return hardStateChanged || slots.hasUnsaved();
 }
 
 function receive(state: PaxosState, message: MultiPaxosMessage): void {

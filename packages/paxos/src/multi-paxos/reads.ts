@@ -5,7 +5,13 @@
  * because that ballot would have needed a promise from a member of this quorum.
  */
 import type { ReadContext, ReadMode } from '@synod/core';
-import { leaseTicksLeft, readByLeader, refuseExcessRead, tickForwardedReads } from '@synod/core/engine-parts';
+import {
+  leaseTicksLeft,
+  readByLeader,
+  refuseExcessRead,
+  tickForwardedReads,
+  waitingReads,
+} from '@synod/core/engine-parts';
 import type { ReadRequest } from './messages.js';
 import { expireQuorumReads } from './quorum-reads.js';
 import { answerFollower, report } from './roles.js';
@@ -13,11 +19,12 @@ import type { PaxosState } from './state.js';
 
 /** Handles a read request of a local caller. */
 export function requestRead(state: PaxosState, context: ReadContext, mode: ReadMode): void {
-  if (mode === 'lease' && answersByLease(state)) {
+  const pending = pendingReads(state);
+  if (pending >= state.settings.pendingReadsMax) {
+    refuseExcessRead(state, context, pending);
+  } else if (mode === 'lease' && answersByLease(state)) {
     report(state, { type: 'readConfirmed', index: state.commitIndex, reads: 1 });
     state.outbox.answer({ context, index: state.commitIndex });
-  } else if (pendingReads(state) >= state.settings.pendingReadsMax) {
-    refuseExcessRead(state, context, pendingReads(state));
   } else if (mode === 'quorum' && state.repair === undefined) {
     state.quorumReads.waiting.push(context);
   } else {
@@ -25,9 +32,9 @@ export function requestRead(state: PaxosState, context: ReadContext, mode: ReadM
   }
 }
 
-/** Returns the number of reads that wait for a read barrier, from the leader or from a quorum. */
-export function pendingReads({ reads, quorumReads }: PaxosState): number {
-  return reads.pending + quorumReads.pending;
+/** Returns the number of reads that wait, including quorum reads. */
+export function pendingReads(state: PaxosState): number {
+  return waitingReads(state) + state.quorumReads.pending;
 }
 
 /** Whether this leader knows all earlier decisions: all slots in which its phase 1 found votes are decided. */

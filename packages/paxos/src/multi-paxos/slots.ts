@@ -63,7 +63,6 @@ export class Slots {
   /** Last slot with a vote for an adopted value, that is, a value that was first proposed in an earlier ballot. */
   #votedAgainThrough: LogIndex = 0;
   #discardThrough: LogPosition | undefined;
-  #savesUnderWay: number[] = [];
   #saves = 0;
   #durableSave = 0;
   #lastSlice: SlotSlice | undefined;
@@ -107,7 +106,6 @@ export class Slots {
     this.#votedAgain = visit(this.#votedAgain);
     this.#votedAgainThrough = visit(this.#votedAgainThrough);
     this.#discardThrough = visit(this.#discardThrough);
-    this.#savesUnderWay = visit(this.#savesUnderWay);
     this.#saves = visit(this.#saves);
     this.#durableSave = visit(this.#durableSave);
   }
@@ -127,11 +125,6 @@ export class Slots {
 
   get durableIndex(): LogIndex {
     return this.#durableIndex;
-  }
-
-  /** Sequence number of the oldest save that waits for its receipt, or 0 when there is none. */
-  get oldestSave(): number {
-    return this.#savesUnderWay[0] ?? 0;
   }
 
   entryAt(index: LogIndex): Entry | undefined {
@@ -306,7 +299,6 @@ export class Slots {
     const lastEntry = entries[entries.length - 1];
     const last = lastEntry === undefined ? undefined : { index: lastEntry.index, term: lastEntry.term };
     const discardThrough = this.#discardThrough;
-    this.#savesUnderWay.push(sequence);
     this.#votedAgain = this.#votedAgain && this.#unsaved.length > 0;
     this.#discardThrough = undefined;
     return { receipt: { sequence, last }, discardThrough, entries, savedThrough };
@@ -325,12 +317,9 @@ export class Slots {
     }
   }
 
-  /** Marks a save and all earlier ones as durable. Unknown and late receipts have no effect. */
-  saved(receipt: SaveReceipt): void {
-    const newest = this.#savesUnderWay[this.#savesUnderWay.length - 1] ?? 0;
-    if (receipt.sequence > newest) return;
-    while ((this.#savesUnderWay[0] ?? Number.POSITIVE_INFINITY) <= receipt.sequence)
-      this.#durableSave = this.#savesUnderWay.shift() ?? 0;
+  /** Marks a save and all earlier ones as durable. */
+  saved(sequence: number): void {
+    this.#durableSave = sequence;
     this.#advanceDurable();
   }
 

@@ -1,7 +1,7 @@
 /** Status of the engine for operators. */
 
 import type { EngineStatus } from '@synod/core';
-import { explainPassive, sharedStatus } from '@synod/core/engine-parts';
+import { explainMissingInput, explainPassive, sharedStatus } from '@synod/core/engine-parts';
 import { pendingReads } from './reads.js';
 import { isMembershipPending } from './reconfiguration.js';
 import type { PaxosState } from './state.js';
@@ -15,7 +15,7 @@ export function statusOf(state: PaxosState): EngineStatus {
     isMembershipPending: isMembershipPending(state),
     ...(state.role === 'leader' ? { awaitsPromises: !state.proposer.established } : {}),
     pendingReads: pendingReads(state),
-    explanation: explain(state),
+    explanation: explain(state) + explainMissingInput(state),
   };
 }
 

@@ -50,7 +50,7 @@ export type SynodInput =
    * A message arrived. The transport has authenticated its sender as `message.from`, and it is addressed to this node.
    */
   | { readonly type: 'receive'; readonly message: SynodMessage }
-  /** A {@link SynodSave} and all earlier ones are durable. */
+  /** A {@link SynodSave} is durable. Take the effects afterwards. Never pass this input for a save that failed. */
   | { readonly type: 'saved'; readonly sequence: number }
   /** One tick has passed. The caller chooses its length. */
   | { readonly type: 'tick' }
@@ -78,17 +78,14 @@ export type SynodOutcome =
   | { readonly type: 'nothing' };
 
 /**
- * The effects since they were last taken. The order is mandatory: make `save` durable and send `sendNow` in parallel.
- * Once this save and all earlier ones are durable, pass the input `saved` to the node and send `sendAfterSave`. If
- * there is no `save`, `sendAfterSave` must still wait for all earlier saves.
+ * The effects since they were last taken. They may be executed in any order. The node holds back promises, votes and
+ * its next save until it gets the input `saved` for the save before, so after a failed save it stalls and stays safe.
  */
 export interface SynodEffects {
-  /** The write to make durable. */
+  /** The write to make durable. When it is, pass its `sequence` to the node as the input `saved`. */
   readonly save: SynodSave | undefined;
-  /** Messages that may be sent while the save is in progress. */
-  readonly sendNow: readonly SynodMessage[];
-  /** Messages that depend on durable state, such as promises and votes. */
-  readonly sendAfterSave: readonly SynodMessage[];
+  /** Messages to send. They do not depend on `save`. */
+  readonly send: readonly SynodMessage[];
   /** Outcomes of this node's `propose` and `learn` inputs. */
   readonly outcomes: readonly SynodOutcome[];
 }
@@ -166,10 +163,13 @@ function resolveOptions(options: SynodOptions): SynodSettings {
   };
 }
 
-/** An answer from this node's own acceptor. It is held back until the acceptor's state is durable. */
-interface OwnAnswer {
+/** A message that depends on the acceptor's durable state. */
+type DependentMessage = Exclude<SynodMessage, { readonly type: 'accept' | 'decided' }>;
+
+/** A message that waits until the save with this sequence number is durable. It may be addressed to this node. */
+interface HeldMessage {
   readonly sequence: number;
-  readonly message: SynodPromise | { readonly type: 'accepted'; readonly ballot: Term };
+  readonly message: DependentMessage;
 }
 
 interface Parts {
@@ -206,9 +206,8 @@ export class SynodNode {
   #isDirty = false;
   #sequence = 0;
   #savedThrough = 0;
-  #ownAnswers: OwnAnswer[] = [];
-  #sendNow: SynodMessage[] = [];
-  #sendAfterSave: SynodMessage[] = [];
+  #held: HeldMessage[] = [];
+  #send: SynodMessage[] = [];
   #outcomes: SynodOutcome[] = [];
 
   /**
@@ -272,16 +271,9 @@ export class SynodNode {
   /** Removes and returns all pending effects, or `undefined` if there are none. */
   takeEffects(): SynodEffects | undefined {
     const save = this.#takeSave();
-    const isEmpty = this.#sendNow.length + this.#sendAfterSave.length + this.#outcomes.length === 0;
-    if (save === undefined && isEmpty) return undefined;
-    const effects = {
-      save,
-      sendNow: this.#sendNow,
-      sendAfterSave: this.#sendAfterSave,
-      outcomes: this.#outcomes,
-    };
-    this.#sendNow = [];
-    this.#sendAfterSave = [];
+    if (save === undefined && this.#send.length + this.#outcomes.length === 0) return undefined;
+    const effects = { save, send: this.#send, outcomes: this.#outcomes };
+    this.#send = [];
     this.#outcomes = [];
     return effects;
   }
@@ -307,9 +299,8 @@ export class SynodNode {
     copy.#isDirty = this.#isDirty;
     copy.#sequence = this.#sequence;
     copy.#savedThrough = this.#savedThrough;
-    copy.#ownAnswers = [...this.#ownAnswers];
-    copy.#sendNow = [...this.#sendNow];
-    copy.#sendAfterSave = [...this.#sendAfterSave];
+    copy.#held = [...this.#held];
+    copy.#send = [...this.#send];
     copy.#outcomes = [...this.#outcomes];
     return copy;
   }
@@ -328,10 +319,10 @@ export class SynodNode {
     digest.number(this.#highestSeenBallot).boolean(this.#isDirty);
     if (isTimed) digest.number(this.#sequence);
     digest.number(this.#sequence - this.#savedThrough);
-    digest.plain(this.#ownAnswers.map(({ sequence, message }) => [this.#sequence - sequence, message]));
+    digest.plain(this.#held.map(({ sequence, message }) => [this.#sequence - sequence, message]));
     proposer.addTo(digest, isTimed);
     learner.addTo(digest);
-    return digest.plain([this.#sendNow, this.#sendAfterSave, this.#outcomes]).digest();
+    return digest.plain([this.#send, this.#outcomes]).digest();
   }
 
   #propose(value: Uint8Array): void {
@@ -372,7 +363,7 @@ export class SynodNode {
     proposer.begin(ballot);
     acceptor.prepare(ballot);
     this.#isDirty = true;
-    this.#deliverToSelf({ from: this.id, to: this.id, type: 'promise', ballot, vote: acceptor.vote });
+    this.#sendWhenSaved({ from: this.id, to: this.id, type: 'promise', ballot, vote: acceptor.vote });
     this.#sendPrepares();
   }
 
@@ -380,12 +371,20 @@ export class SynodNode {
     const { proposer } = this.#parts;
     for (const to of this.#quorums.voters) {
       if (to === this.id || proposer.hasPromise(to)) continue;
-      this.#sendAfterSave.push({ from: this.id, to, type: 'prepare', ballot: proposer.ballot });
+      this.#sendWhenSaved({ from: this.id, to, type: 'prepare', ballot: proposer.ballot });
     }
   }
 
-  #deliverToSelf(message: OwnAnswer['message']): void {
-    this.#ownAnswers.push({ sequence: this.#sequence + 1, message });
+  /** Sends a message once the current state is durable. */
+  #sendWhenSaved(message: DependentMessage): void {
+    const sequence = this.#isDirty ? this.#sequence + 1 : this.#sequence;
+    if (sequence === this.#savedThrough) return void this.#send.push(message);
+    // Retransmissions would otherwise accumulate for as long as a save takes.
+    const isHeld = this.#held.some(
+      ({ message: { to, type, ballot } }) =>
+        to === message.to && type === message.type && ballot === message.ballot,
+    );
+    if (!isHeld) this.#held.push({ sequence, message });
   }
 
   #receive(message: SynodMessage): void {
@@ -444,7 +443,7 @@ export class SynodNode {
     if (!acceptor.prepare(ballot)) return this.#refuse(from, ballot);
     this.#highestSeenBallot = Math.max(this.#highestSeenBallot, ballot);
     if (acceptor.promised !== before) this.#isDirty = true;
-    this.#sendAfterSave.push({ from: this.id, to: from, type: 'promise', ballot, vote: acceptor.vote });
+    this.#sendWhenSaved({ from: this.id, to: from, type: 'promise', ballot, vote: acceptor.vote });
   }
 
   #receiveAccept({ from, ballot, value }: SynodAccept): void {
@@ -453,7 +452,7 @@ export class SynodNode {
     if (!acceptor.accept(ballot, value)) return this.#refuse(from, ballot);
     this.#highestSeenBallot = Math.max(this.#highestSeenBallot, ballot);
     if (acceptor.vote !== before) this.#isDirty = true;
-    this.#sendAfterSave.push({ from: this.id, to: from, type: 'accepted', ballot });
+    this.#sendWhenSaved({ from: this.id, to: from, type: 'accepted', ballot });
   }
 
   #refuse(to: NodeId, ballot: Term): void {
@@ -464,7 +463,7 @@ export class SynodNode {
       ballot,
       promised: this.#parts.acceptor.promised,
     };
-    this.#sendAfterSave.push(message);
+    this.#sendWhenSaved(message);
   }
 
   #receivePromise({ from, ballot, vote }: SynodPromise): void {
@@ -487,7 +486,7 @@ export class SynodNode {
     this.#sendAccepts(value);
     if (acceptor.accept(ballot, value)) {
       this.#isDirty = true;
-      this.#deliverToSelf({ type: 'accepted', ballot });
+      this.#sendWhenSaved({ from: this.id, to: this.id, type: 'accepted', ballot });
     } else {
       proposer.refused(this.id, ballot, this.#quorums, learner.votes);
     }
@@ -497,7 +496,7 @@ export class SynodNode {
     const { proposer, learner } = this.#parts;
     for (const to of this.#quorums.voters) {
       if (to === this.id || learner.votes.has(to)) continue;
-      this.#sendNow.push({ from: this.id, to, type: 'accept', ballot: proposer.ballot, value });
+      this.#send.push({ from: this.id, to, type: 'accept', ballot: proposer.ballot, value });
     }
   }
 
@@ -510,7 +509,7 @@ export class SynodNode {
 
   #sendDecision(to: NodeId): void {
     if (this.#decided !== undefined)
-      this.#sendNow.push({ from: this.id, to, type: 'decided', value: this.#decided });
+      this.#send.push({ from: this.id, to, type: 'decided', value: this.#decided });
   }
 
   #decide(value: Uint8Array): void {
@@ -525,11 +524,11 @@ export class SynodNode {
     const isNext = sequence > this.#savedThrough && sequence <= this.#sequence;
     invariant(isNext, `save ${sequence} must be pending`);
     this.#savedThrough = sequence;
-    while ((this.#ownAnswers[0]?.sequence ?? Number.POSITIVE_INFINITY) <= sequence) {
-      const message = this.#ownAnswers.shift()?.message;
-      if (message === undefined || this.#decided !== undefined) continue;
-      if (message.type === 'promise') this.#receivePromise(message);
-      else this.#receiveVote(this.id, message.ballot);
+    const released = this.#held.filter((held) => held.sequence <= sequence);
+    this.#held = this.#held.slice(released.length);
+    for (const { message } of released) {
+      if (message.to === this.id) this.#receive(message);
+      else this.#send.push(message);
     }
   }
 
@@ -543,7 +542,7 @@ export class SynodNode {
   }
 
   #takeSave(): SynodSave | undefined {
-    if (!this.#isDirty) return undefined;
+    if (!this.#isDirty || this.#sequence > this.#savedThrough) return undefined;
     this.#isDirty = false;
     const { promised, vote } = this.#parts.acceptor;
     return {

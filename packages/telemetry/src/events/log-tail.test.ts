@@ -14,7 +14,7 @@ function engineCommitting(...batches: (readonly Entry[])[]): ConsensusEngine<Eng
     fingerprint: unused,
     takeEffects: (): Effects<EngineMessage> | undefined => {
       const committed = batches.shift();
-      const nothing = { sendNow: [], sendAfterSave: [], reads: [], refused: [], snapshots: [], events: [] };
+      const nothing = { send: [], reads: [], refused: [], snapshots: [], events: [] };
       return committed === undefined ? undefined : { ...nothing, committed };
     },
   };

@@ -25,6 +25,7 @@ import {
   type EngineUnderTest,
   proposeAs,
 } from './engine-trial.js';
+import { hostCases } from './host-cases.js';
 import { leadershipCases, logCases, membershipCases } from './protocol-cases.js';
 
 /**
@@ -44,7 +45,14 @@ export function engineCases<Message extends EngineMessage>(
   engine: EngineUnderTest<Message>,
 ): readonly ConformanceCase[] {
   parseObject(engine, 'engine');
-  const cases = { ...effectCases, ...leadershipCases, ...logCases, ...membershipCases, ...inputCases };
+  const cases = {
+    ...effectCases,
+    ...leadershipCases,
+    ...logCases,
+    ...hostCases,
+    ...membershipCases,
+    ...inputCases,
+  };
   return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(engine) }));
 }
 

@@ -22,6 +22,8 @@ export interface ConformanceLimits {
   readonly uncommittedBytesMax?: number;
   /** Maximum number of reads that wait for a barrier. */
   readonly pendingReadsMax?: number;
+  /** Number of saves that the engine returns before it waits for a receipt. */
+  readonly savesInFlightMax?: number;
   /** Number of entries that are kept in the log after a snapshot covers them. */
   readonly retainedEntries?: number;
 }

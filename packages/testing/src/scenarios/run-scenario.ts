@@ -225,7 +225,7 @@ function describeLog(node: ScenarioNode): string {
 /** Returns the log on a node's disk, including the saves in progress. */
 function logOf({ disk, up, unsaved }: ScenarioNode): RecoveredState {
   const after = disk.copy();
-  if (up) for (const { write } of unsaved) if (write !== undefined) after.apply(write);
+  if (up) for (const write of unsaved) after.apply(write);
   return after.recover();
 }
 

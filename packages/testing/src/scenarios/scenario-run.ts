@@ -9,7 +9,6 @@ import {
   type LogIndex,
   type MessageCodec,
   type NodeId,
-  type PendingSave,
   type ProposalId,
   type Refusal,
   type Term,
@@ -192,7 +191,7 @@ export class ScenarioRun {
       case 'sent':
         return this.#sent(node, activity.message);
       case 'saving':
-        return this.#saving(id, activity.save);
+        return this.print(`${id} starts to save: ${this.#formatWrite(activity.write)}`);
       case 'saved': {
         const verb = activity.wasPending ? 'finishes saving:' : 'saves';
         return this.print(`${id} ${verb} ${this.#formatWrite(activity.write)}`);
@@ -221,14 +220,6 @@ export class ScenarioRun {
     this.printSent(message, 'lost');
     this.take([message]);
     if (this.engine.codec.offeredSnapshot(message) !== undefined) node.reportSnapshot(message.to, false);
-  }
-
-  #saving(id: NodeId, { write, messages }: PendingSave<EngineMessage>): void {
-    if (write !== undefined) this.print(`${id} starts to save: ${this.#formatWrite(write)}`);
-    for (const message of messages)
-      this.print(
-        `${id} delays until this is saved: -> ${message.to}  ${this.engine.describeMessage(message)}`,
-      );
   }
 
   #formatWrite(write: DurableWrite): string {

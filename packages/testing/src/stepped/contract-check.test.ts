@@ -4,8 +4,7 @@ import { ContractChecker } from './contract-check.js';
 import { DiskModel } from './disk-model.js';
 
 const noEffects = {
-  sendNow: [],
-  sendAfterSave: [],
+  send: [],
   committed: [],
   reads: [],
   refused: [],

@@ -48,7 +48,7 @@ export class ContractChecker {
 
   /** Called after effects were collected from the engine, before any of them is executed. */
   taken(id: NodeId, disk: DiskModel, effects: Effects<EngineMessage>): void {
-    const { save, committed, sendNow, sendAfterSave, snapshots, events } = effects;
+    const { save, committed, send, snapshots, events } = effects;
     if (save !== undefined) {
       const { sequence } = save.receipt;
       const expected = (this.#sequences.get(id) ?? 0) + 1;
@@ -57,7 +57,7 @@ export class ContractChecker {
       this.#sequences.set(id, expected);
       assertAscending(id, save.entries);
     }
-    for (const { from, to } of [...sendNow, ...sendAfterSave])
+    for (const { from, to } of send)
       if (from !== id || to === id)
         fail(`the messages of ${id} are from it and to other nodes, not from ${from} to ${to}`);
     for (const { meta } of snapshots)

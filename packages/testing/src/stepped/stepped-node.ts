@@ -3,7 +3,6 @@ import {
   type ConsensusEngine,
   type DurableWrite,
   decodeUtf8,
-  EffectExecutor,
   type Effects,
   type EngineEvent,
   type EngineInput,
@@ -12,7 +11,6 @@ import {
   type LogIndex,
   type Membership,
   type NodeId,
-  type PendingSave,
   type ReadReady,
   type RecoveredState,
   type Refusal,
@@ -30,14 +28,14 @@ export type NodeActivity<Message extends EngineMessage> =
   /** It has added a message to the end of the network. */
   | { readonly type: 'sent'; readonly message: Message }
   /** It has started a save that is not durable immediately. */
-  | { readonly type: 'saving'; readonly save: PendingSave<Message> }
+  | { readonly type: 'saving'; readonly write: DurableWrite }
   /** A write has become durable: immediately, or after it was pending. */
   | { readonly type: 'saved'; readonly write: DurableWrite; readonly wasPending: boolean }
   /** It has restored its state machine from a snapshot. */
   | { readonly type: 'restored'; readonly snapshot: SnapshotMeta }
   /** It has applied entries. */
   | { readonly type: 'applied'; readonly entries: readonly Entry[] }
-  /** It has applied all entries that a read waited for. */
+  /** It answers a read. */
   | { readonly type: 'answered'; readonly read: ReadReady }
   /** It has refused a request. */
   | { readonly type: 'refused'; readonly refusal: Refusal };
@@ -80,7 +78,7 @@ export class SteppedNode<Message extends EngineMessage> {
   applied: Entry[] = [];
   /** Index of the state machine: the last applied entry or installed snapshot. */
   machineIndex: LogIndex = 0;
-  /** Confirmed read barriers: index by read context. */
+  /** Answered reads: the read index by read context. */
   readonly reads = new Map<number, LogIndex>();
   /** All refusals. */
   refused: Refusal[] = [];
@@ -88,14 +86,12 @@ export class SteppedNode<Message extends EngineMessage> {
   events: EngineEvent[] = [];
   readonly #environment: NodeEnvironment<Message>;
   readonly #reports: EngineInput<Message>[] = [];
-  #executor: EffectExecutor<Message>;
+  #unsaved: DurableWrite[] = [];
   #restarts = 0;
   #machineTerm: Term = 0;
   #machineMembership: Membership;
   /** Work that waits for the state machine, oldest first. */
   #unapplied: MachineWork[] = [];
-  /** Confirmed reads that wait for the state machine. */
-  #unanswered: ReadReady[] = [];
 
   /** @internal */
   constructor(id: NodeId, disk: DiskModel, environment: NodeEnvironment<Message>) {
@@ -104,7 +100,6 @@ export class SteppedNode<Message extends EngineMessage> {
     this.#environment = environment;
     this.#machineMembership = environment.membership;
     this.engine = environment.create(id, disk.recover(), 0);
-    this.#executor = this.#newExecutor();
   }
 
   /** Its role. */
@@ -138,8 +133,8 @@ export class SteppedNode<Message extends EngineMessage> {
   }
 
   /** Saves that are not durable yet, oldest first. */
-  get unsaved(): readonly PendingSave<Message>[] {
-    return this.#executor.pending;
+  get unsaved(): readonly DurableWrite[] {
+    return this.#unsaved;
   }
 
   /** Returns the index at which a proposal of this node was applied, or `undefined` if it has not been applied. */
@@ -163,16 +158,14 @@ export class SteppedNode<Message extends EngineMessage> {
       checker?.taken(this.id, this.disk, effects);
       observe?.(this, { type: 'effects', effects });
       if (effects.events.length > 0) for (const event of effects.events) this.events.push(event);
-      this.#executor.execute(effects);
-      if (this.#unanswered.length > 0) this.#answerReads();
-      if (effects.refused.length > 0) this.#refuse(effects.refused);
+      this.#execute(effects);
     }
     checker?.stepped(engine.status());
   }
 
   /** Makes the oldest pending save durable, if there is one. */
   saveOldest(): void {
-    const [save] = this.unsaved;
+    const save = this.#unsaved.shift();
     if (save === undefined) return;
     this.#finishSave(save, true);
     this.executeEffects();
@@ -188,7 +181,6 @@ export class SteppedNode<Message extends EngineMessage> {
       if (isSplit) this.#unapplied.unshift(work.slice(entriesMax));
       this.#applyNow(isSplit ? work.slice(0, entriesMax) : work);
     }
-    this.#answerReads();
     this.executeEffects();
   }
 
@@ -219,36 +211,28 @@ export class SteppedNode<Message extends EngineMessage> {
     this.autoExecute = true;
     this.applied = [];
     this.#unapplied = [];
-    this.#unanswered = [];
+    this.#unsaved = [];
     this.#restore({ index: 0, term: 0, membership: this.#environment.membership });
     this.#environment.checker?.restarted(this.id);
     this.engine = this.#environment.create(this.id, this.disk.recover(), ++this.#restarts);
-    this.#executor = this.#newExecutor();
     this.executeEffects();
   }
 
-  #newExecutor(): EffectExecutor<Message> {
-    return new EffectExecutor({
-      step: (input) => this.engine.step(input),
-      send: (messages) => {
-        // Uses an index instead of `for...of`, which allocates at each step if V8 sees both frozen and normal arrays.
-        for (let position = 0; position < messages.length; position++) {
-          const message = messages[position];
-          if (message !== undefined) this.#send(message);
-        }
-      },
-      save: (save) => {
-        if (this.autoSave && this.unsaved.length === 1) this.#finishSave(save, false);
-        else this.#environment.observe?.(this, { type: 'saving', save });
-      },
-      sendSnapshot: ({ message }) => this.#send(message),
-      install: (meta) => this.#applyOrQueue(meta),
-      apply: (entries) => this.#applyOrQueue(entries),
-      answer: (reads) => {
-        for (const { context, index } of reads) this.reads.set(context, index);
-        this.#unanswered.push(...reads);
-      },
-    });
+  #execute({ send, save, snapshots, committed, reads, refused }: Effects<Message>): void {
+    // Uses an index instead of `for...of`, which allocates at each step if V8 sees both frozen and normal arrays.
+    for (let position = 0; position < send.length; position++) {
+      const message = send[position];
+      if (message !== undefined) this.#send(message);
+    }
+    if (save !== undefined) this.#startSave(save);
+    if (snapshots.length > 0)
+      for (const work of snapshots) {
+        if (work.type === 'send') this.#send(work.message);
+        else this.#applyOrQueue(work.meta);
+      }
+    if (committed.length > 0) this.#applyOrQueue(committed);
+    if (reads.length > 0) this.#answer(reads);
+    if (refused.length > 0) this.#refuse(refused);
   }
 
   #send(message: Message): void {
@@ -256,12 +240,16 @@ export class SteppedNode<Message extends EngineMessage> {
     this.#environment.observe?.(this, { type: 'sent', message });
   }
 
-  #finishSave(save: PendingSave<Message>, wasPending: boolean): void {
-    if (save.write !== undefined) {
-      this.disk.apply(save.write);
-      this.#environment.observe?.(this, { type: 'saved', write: save.write, wasPending });
-    }
-    this.#executor.saved(save);
+  #startSave(write: DurableWrite): void {
+    if (this.autoSave && this.#unsaved.length === 0) return this.#finishSave(write, false);
+    this.#unsaved.push(write);
+    this.#environment.observe?.(this, { type: 'saving', write });
+  }
+
+  #finishSave(write: DurableWrite, wasPending: boolean): void {
+    this.disk.apply(write);
+    this.#environment.observe?.(this, { type: 'saved', write, wasPending });
+    this.engine.step({ type: 'saved', receipt: write.receipt });
   }
 
   #applyOrQueue(work: MachineWork): void {
@@ -295,10 +283,12 @@ export class SteppedNode<Message extends EngineMessage> {
     this.applied.push(entry);
   }
 
-  #answerReads(): void {
-    for (const read of this.#unanswered.splice(0)) {
-      if (read.index > this.machineIndex) this.#unanswered.push(read);
-      else this.#environment.observe?.(this, { type: 'answered', read });
+  #answer(reads: readonly ReadReady[]): void {
+    for (const read of reads) {
+      if (read.index > this.machineIndex)
+        fail(`a read waits until its index is applied: ${this.id} has not applied ${read.index}`);
+      this.reads.set(read.context, read.index);
+      this.#environment.observe?.(this, { type: 'answered', read });
     }
   }
 

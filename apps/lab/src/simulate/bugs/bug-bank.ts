@@ -186,6 +186,25 @@ export const bugBank: readonly PlantedBug[] = [
       to: '',
     },
   ),
+  inRaft(
+    'lost-save-skipped',
+    'returns further saves without a receipt, and lets their receipts cover a save that failed',
+    {
+      file: 'raft/raft-engine.ts',
+      from: 'state.outbox.allowsSave() ? takeSave(state) : undefined',
+      to: 'takeSave(state)',
+    },
+    {
+      file: 'core/engine-parts/outbox.ts',
+      from: 'if (sequence > this.durableSave + 1) {',
+      to: 'if (sequence < 0) {',
+    },
+  ),
+  inRaft('read-before-apply', 'returns a read before the state machine has applied its index', {
+    file: 'raft/raft-engine.ts',
+    from: 'hasUnsaved(state), state.appliedIndex)',
+    to: 'hasUnsaved(state), Number.POSITIVE_INFINITY)',
+  }),
   inRaft('unsorted-match', 'uses the middle of unsorted match indexes as the median (openraft #1802)', {
     file: 'core/engine/quorum.ts',
     from: 'if (before <= value) break;',

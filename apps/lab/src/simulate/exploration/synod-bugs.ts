@@ -32,13 +32,13 @@ export const synodBugs = [
   }),
   inSynod('promise-before-save', 'sends a promise before it is durable (Paxos Made Simple §2.5)', {
     file: 'paxos/synod/synod-node.ts',
-    from: "this.#sendAfterSave.push({ from: this.id, to: from, type: 'promise'",
-    to: "this.#sendNow.push({ from: this.id, to: from, type: 'promise'",
+    from: "this.#sendWhenSaved({ from: this.id, to: from, type: 'promise'",
+    to: "this.#send.push({ from: this.id, to: from, type: 'promise'",
   }),
   inSynod('vote-before-save', 'sends a vote before it is durable', {
     file: 'paxos/synod/synod-node.ts',
-    from: "this.#sendAfterSave.push({ from: this.id, to: from, type: 'accepted'",
-    to: "this.#sendNow.push({ from: this.id, to: from, type: 'accepted'",
+    from: "this.#sendWhenSaved({ from: this.id, to: from, type: 'accepted'",
+    to: "this.#send.push({ from: this.id, to: from, type: 'accepted'",
   }),
   inSynod('ballot-reused', 'uses the first ballot again after a restart', {
     file: 'paxos/synod/synod-node.ts',

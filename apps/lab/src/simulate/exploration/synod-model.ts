@@ -378,8 +378,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
 }
 
 /** Omits the sequence numbers of saves, because they only increase and would make equal states differ. */
-function saveKey({ save, after }: SynodServer['saves'][number]): readonly unknown[] {
-  return [save.record.join(), after];
+function saveKey({ record }: SynodServer['saves'][number]): string {
+  return record.join();
 }
 
 /** Adds messages to a state. The messages in flight are sorted in ascending order. */

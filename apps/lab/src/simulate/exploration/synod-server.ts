@@ -38,8 +38,8 @@ export interface SynodServer {
   readonly node: SynodNode;
   /** The durable record. */
   readonly disk: Uint8Array | undefined;
-  /** Saves in progress, oldest first, with the messages to send after each. */
-  readonly saves: readonly { readonly save: SynodSave; readonly after: readonly SynodMessage[] }[];
+  /** Saves in progress, oldest first. */
+  readonly saves: readonly SynodSave[];
   /** The client that is waiting for this server to answer its put. Cleared by a restart. */
   readonly client: number | undefined;
   /** The client whose value is known to be chosen. */
@@ -110,7 +110,7 @@ export function saved(setting: ServerSetting, server: SynodServer): ServerOutcom
 export function restarted(setting: ServerSetting, server: SynodServer, savesKept: number): ServerOutcome {
   const { create, membership } = setting;
   const work = new ServerWork(setting, server);
-  for (const { save } of server.saves.slice(0, savesKept)) work.keep(save.record);
+  for (const save of server.saves.slice(0, savesKept)) work.keep(save.record);
   const dead = work.server;
   const options = { id: server.node.id, membership, seed: 0 };
   const node = create(dead.disk === undefined ? options : { ...options, recovered: dead.disk });
@@ -154,13 +154,10 @@ class ServerWork implements ServerOutcome {
     server.node.step(input);
     const effects = server.node.takeEffects();
     if (effects === undefined) return;
-    const { save, sendNow, sendAfterSave, outcomes } = effects;
+    const { save, send, outcomes } = effects;
     for (const outcome of outcomes) if (outcome.type === 'decided') server.learned = outcome.value[0];
-    this.#send(sendNow);
-    const last = server.saves.at(-1);
-    if (save !== undefined) server.saves = [...server.saves, { save, after: sendAfterSave }];
-    else if (last === undefined) this.#send(sendAfterSave);
-    else server.saves = [...server.saves.slice(0, -1), { ...last, after: [...last.after, ...sendAfterSave] }];
+    this.#send(send);
+    if (save !== undefined) server.saves = [...server.saves, save];
     if (save !== undefined && this.#setting.savesAtOnce) this.finishSave();
   }
 
@@ -168,9 +165,8 @@ class ServerWork implements ServerOutcome {
     const [first, ...rest] = this.server.saves;
     if (first === undefined) return;
     this.server.saves = rest;
-    this.keep(first.save.record);
-    this.#send(first.after);
-    this.step({ type: 'saved', sequence: first.save.sequence });
+    this.keep(first.record);
+    this.step({ type: 'saved', sequence: first.sequence });
   }
 
   /** Stores a durable record on the disk. */

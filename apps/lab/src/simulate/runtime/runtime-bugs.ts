@@ -24,19 +24,19 @@ const inStore = bugsIn<typeof import('@synod/etcd-server/internal')>(
 );
 
 const bugs: readonly PlantedBug[] = [
-  inNode('send-before-save', 'sends messages before the save that they rely on is durable', {
-    file: 'core/engine/effect-executor.ts',
-    from: 'const save: PendingSave<Message> = { write, messages };',
-    to: 'this.#handlers.send(messages); const save: PendingSave<Message> = { write, messages: [] };',
+  inNode('send-before-save', 'passes the receipt of a save before the save is durable', {
+    file: 'node/loop/node-loop.ts',
+    from: 'this.#writes.add(write);',
+    to: "this.parts.driver.step({ type: 'saved', receipt: write.receipt });",
   }),
-  inNode('read-before-apply', 'answers reads before the state machine has reached the barrier', {
-    file: 'node/calls/reads.ts',
-    from: 'if (index === undefined || index > appliedIndex) continue;',
-    to: 'if (index === undefined) continue;',
+  inNode('read-before-apply', 'reports entries as applied when they are only queued, which releases reads', {
+    file: 'node/loop/node-loop.ts',
+    from: 'if (reads.length > 0) this.parts.reads.ready(reads);',
+    to: "if (committed.length > 0) this.parts.driver.step({ type: 'applied', through: committed.at(-1).index }); this.parts.reads.ready(reads);",
   }),
   inNode('read-without-barrier', 'answers reads without waiting for their barrier', {
     file: 'node/calls/reads.ts',
-    from: 'if (index === undefined || index > appliedIndex) continue;',
+    from: 'if (!isReady) continue;',
     to: '',
   }),
   inNode('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {

@@ -79,7 +79,6 @@ export class AppliedMachine {
   /** Highest index that the engine has emitted as committed. */
   #emittedIndex: LogIndex = 0;
   readonly #toApply: (Entry | { readonly install: SnapshotMeta })[] = [];
-  readonly #ready: ReadReady[] = [];
   readonly #proposals = new Map<number, PendingProposal>();
   readonly #reads = new Map<number, PendingRead>();
   readonly #changes = new Map<number, (result: ChangeResult) => void>();
@@ -99,7 +98,7 @@ export class AppliedMachine {
   }
 
   get hasWork(): boolean {
-    return this.#toApply.length > 0 || this.#ready.length > 0;
+    return this.#toApply.length > 0;
   }
 
   /** Registers the callback of a proposal. */
@@ -144,9 +143,9 @@ export class AppliedMachine {
     }
   }
 
-  /** Queues reads whose read index is confirmed. */
-  confirm(reads: readonly ReadReady[]): void {
-    for (const read of reads) this.#ready.push(read);
+  /** Answers reads at once. It trusts the engine that their index is applied, so that the checks would find a stale answer. */
+  answer(reads: readonly ReadReady[]): void {
+    for (const { context } of reads) this.#answerRead(context);
   }
 
   /** Reports a refusal by the engine to the caller. */
@@ -184,19 +183,6 @@ export class AppliedMachine {
     for (const item of this.#toApply.splice(0)) {
       if ('install' in item) this.#restore(item.install);
       else this.#applyEntry(item);
-    }
-  }
-
-  /** Answers the reads whose read index is applied. */
-  answerReads(): void {
-    if (this.#ready.length === 0) return;
-    for (const read of this.#ready.splice(0)) {
-      if (read.index <= this.index) {
-        this.#answerRead(read.context);
-        continue;
-      }
-      this.#world.coverage.reach('read waited for entries to be applied');
-      this.#ready.push(read);
     }
   }
 

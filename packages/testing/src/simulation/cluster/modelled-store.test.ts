@@ -42,7 +42,9 @@ class ModelledDisk implements StorageDisk {
     return new ModelledStore({
       random: this.#random,
       coverage: new Coverage(),
-      meanSyncUs: () => 100,
+      savesInFlightMax: () => 16,
+    restartLater: () => undefined,
+    meanSyncUs: () => 100,
       later: (_delayUs, run, otherwise) => {
         const starts = this.#starts;
         setImmediate(() => (starts === this.#starts ? run() : otherwise?.()));

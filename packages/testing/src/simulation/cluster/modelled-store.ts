@@ -7,7 +7,7 @@ import type { Coverage } from '../coverage.js';
 import { exponential } from '../drawing.js';
 import { SimulatedDisk, type StoredSnapshot } from './simulated-disk.js';
 
-/** Result of the next sync. */
+/** Result of the next sync. After `disk full`, the host ignores the error and carries on without the receipts. */
 export type SyncOutcome = 'succeeds' | 'fails' | 'disk full' | 'crashes';
 
 /** Why a process ended. */
@@ -20,6 +20,10 @@ export type SnapshotOutcome = 'stored' | 'superseded' | 'failed';
 export interface StoreOwner {
   readonly random: Random;
   readonly coverage: Coverage;
+  /** Number of saves that the engine may have in flight. */
+  readonly savesInFlightMax: () => number;
+  /** Restarts the process after a while, as an operator would who finds it stalled. */
+  readonly restartLater: () => void;
   /** Current mean duration of a sync in microseconds. */
   readonly meanSyncUs: () => number;
   /**
@@ -34,7 +38,7 @@ export interface StoreOwner {
 }
 
 interface Save {
-  readonly write: DurableWrite | undefined;
+  readonly write: DurableWrite;
   readonly saved: () => void;
 }
 
@@ -47,6 +51,7 @@ export class ModelledStore {
   readonly #owner: StoreOwner;
   #saves: Save[] = [];
   #isSyncing = false;
+  #refusesWrites = false;
 
   constructor(owner: StoreOwner) {
     this.#owner = owner;
@@ -57,8 +62,9 @@ export class ModelledStore {
     return this.#saves.length;
   }
 
-  /** Writes durably, after all earlier writes. If `write` is undefined, only waits for the earlier writes. */
-  save(write: DurableWrite | undefined, saved: () => void): void {
+  /** Writes durably, after all earlier writes. */
+  save(write: DurableWrite, saved: () => void): void {
+    if (this.#refusesWrites) return;
     this.#saves.push({ write, saved });
     this.#sync();
   }
@@ -71,19 +77,20 @@ export class ModelledStore {
 
   /** Makes all pending writes durable without acknowledging them, as a graceful shutdown does. */
   flush(): void {
-    for (const { write } of this.#saves.splice(0)) if (write !== undefined) this.disk.apply(write);
+    for (const { write } of this.#saves.splice(0)) this.disk.apply(write);
   }
 
   /** Called when the process ends. A prefix of the pending writes is kept. */
   end(): void {
     const { random, coverage } = this.#owner;
-    const writes = this.#saves.flatMap(({ write }) => (write === undefined ? [] : [write]));
+    const writes = this.#saves.map(({ write }) => write);
     const kept = writes.length === 0 ? 0 : random.integer(0, writes.length + 1);
     for (const write of writes.slice(0, kept)) this.disk.apply(write);
     if (kept > 0) coverage.reach('crash kept unacknowledged writes');
     if (kept < writes.length) coverage.reach('crash lost writes');
     this.#saves = [];
     this.#isSyncing = false;
+    this.#refusesWrites = false;
   }
 
   #syncUs(): number {
@@ -98,6 +105,7 @@ export class ModelledStore {
     const outcome = this.nextSync;
     this.nextSync = 'succeeds';
     this.#owner.later(outcome === 'crashes' ? this.#syncUs() / 2 : this.#syncUs(), () => {
+      if (outcome === 'disk full') return this.#loseWrites();
       if (outcome !== 'succeeds') return this.#fail(outcome);
       this.#isSyncing = false;
       // Complete the writes one at a time, as real storages do. A later write may truncate what an earlier one
@@ -105,7 +113,7 @@ export class ModelledStore {
       for (let position = 0; position < count; position++) {
         const save = this.#saves.shift();
         if (save === undefined) break;
-        if (save.write !== undefined) this.disk.apply(save.write);
+        this.disk.apply(save.write);
         save.saved();
       }
       this.#owner.settle();
@@ -113,11 +121,22 @@ export class ModelledStore {
     });
   }
 
+  /**
+   * Loses the pending writes, or all but a prefix, and lets the node run on. Later writes succeed, unless the storage
+   * takes several at once: its contract then requires it to refuse them.
+   */
+  #loseWrites(): void {
+    const { coverage, savesInFlightMax, restartLater } = this.#owner;
+    coverage.reach('disk full');
+    this.end();
+    this.#refusesWrites = savesInFlightMax() > 1;
+    restartLater();
+  }
+
   /** Stops the node. After a failed sync the content of the disk is unknown (Rebello and others, 2020). */
-  #fail(outcome: 'fails' | 'disk full' | 'crashes'): void {
+  #fail(outcome: 'fails' | 'crashes'): void {
     const { coverage, stop } = this.#owner;
     if (outcome === 'fails') coverage.reach('sync failed');
-    if (outcome === 'disk full') coverage.reach('disk full');
     stop(outcome === 'crashes' ? 'crashed' : 'failed');
   }
 }

@@ -7,7 +7,6 @@ import {
   ByteReader,
   ByteWriter,
   type ConsensusEngine,
-  EffectExecutor,
   type Effects,
   type EngineEvent,
   type EngineInput,
@@ -76,7 +75,6 @@ export class SimulatedNode {
   readonly #reported: ReportedState;
   readonly #writer = new ByteWriter();
   #engine: ConsensusEngine<EngineMessage> | undefined;
-  #executor = this.#newExecutor();
   #isTurnPlanned = false;
   #isApplyPlanned = false;
   #isInTurn = false;
@@ -96,6 +94,8 @@ export class SimulatedNode {
     this.store = new ModelledStore({
       random: this.#random,
       coverage: world.coverage,
+      savesInFlightMax: () => world.conditions.savesInFlightMax,
+      restartLater: () => this.#later(this.downUs ?? 1_000_000, () => this.#restartNow()),
       meanSyncUs: () => world.conditions.syncUs + this.slowSyncUs,
       later: (delayUs, run, otherwise) => this.#later(delayUs, run, otherwise),
       stop: (reason) => this.stop(reason),
@@ -143,12 +143,18 @@ export class SimulatedNode {
     const { id, starts, disk } = this;
     const { subject, script, conditions, coverage, ledger, timing } = this.#world;
     this.applied = new AppliedMachine(this, this.#world);
-    this.#executor = this.#newExecutor();
     this.#reported.commitIndex = 0;
     if (disk.snapshot !== undefined && starts > 1) coverage.reach('restart from a snapshot');
     ledger.started(id, disk);
     const seed = `${script.seed}/${id}/${starts}`;
-    const start = { id, membership: ledger.memberships.at(0), recovered: disk.recover(), seed };
+    const { savesInFlightMax } = conditions;
+    const start = {
+      id,
+      membership: ledger.memberships.at(0),
+      recovered: disk.recover(),
+      seed,
+      savesInFlightMax,
+    };
     const clocks = { clockDriftMax: conditions.clockDriftMax };
     this.#engine = guardEngine(id, () => subject.engine.create(start, this.#settings.clone(), clocks));
     const { term, membership } = this.#engine.status();
@@ -172,7 +178,6 @@ export class SimulatedNode {
     this.#reported.isLeader = false;
     this.store.end();
     this.#engine = undefined;
-    this.#executor.stop();
     this.#isTurnPlanned = false;
     this.#isApplyPlanned = false;
     this.applied.abandon();
@@ -291,18 +296,23 @@ export class SimulatedNode {
     });
   }
 
+  #restartNow(): void {
+    this.downUs = 0;
+    this.stop('failed');
+  }
+
   #input(input: EngineInput<EngineMessage>): void {
     this.#world.options.onInput?.(this.#world.queue.nowUs, this.id, this.starts, input);
     guardEngine(this.id, () => this.#requireEngine().step(input));
   }
 
-  /** Collects and executes the engine's effects until none are left or too many writes are pending. */
+  /** Collects and executes the engine's effects until none are left. */
   #settle(): void {
     if (this.#isInTurn) return;
     this.#isInTurn = true;
     for (let rounds = 0; ; rounds++) {
       const engine = this.#engine;
-      if (engine === undefined || this.store.saving >= this.#world.conditions.savesInFlightMax) break;
+      if (engine === undefined) break;
       this.#world.options.onInput?.(this.#world.queue.nowUs, this.id, this.starts, { type: 'takeEffects' });
       const effects = guardEngine(this.id, () => engine.takeEffects());
       if (effects === undefined) break;
@@ -328,29 +338,22 @@ export class SimulatedNode {
       this.#world.onEvent?.(this.id, this.isLeader, event);
       // Deferred to a separate event, because the node is still executing its effects.
       if (event.type === 'snapshotWanted') this.#world.queue.after(1, () => this.takeSnapshot());
+      if (event.type === 'readConfirmed' && event.index > this.applied.index)
+        this.#world.coverage.reach('read waited for entries to be applied');
       this.#reported.apply(event);
     }
     // Wait for the remaining effects, because an event may refer to entries that are only in the next write.
     if (effects.hasMore !== true) this.#reported.endTurn();
-    this.#executor.execute(effects);
+    for (const message of effects.send) this.#send(message);
+    if (save !== undefined) this.store.save(save, () => this.step({ type: 'saved', receipt: save.receipt }));
+    for (const work of effects.snapshots) {
+      if (work.type === 'send') this.#offerSnapshot(work);
+      else this.applied.install(work.meta);
+    }
+    this.applied.commit(effects.committed);
+    this.applied.answer(effects.reads);
     for (const refusal of effects.refused) this.applied.refuse(refusal);
     this.#planApply();
-  }
-
-  /** Creates the executor for one start of the process. */
-  #newExecutor(): EffectExecutor<EngineMessage> {
-    const executor = new EffectExecutor<EngineMessage>({
-      step: (input) => this.step(input),
-      send: (messages) => {
-        for (const message of messages) this.#send(message);
-      },
-      save: (save) => this.store.save(save.write, () => executor.saved(save)),
-      sendSnapshot: (offer) => this.#offerSnapshot(offer),
-      install: (meta) => this.applied.install(meta),
-      apply: (entries) => this.applied.commit(entries),
-      answer: (reads) => this.applied.confirm(reads),
-    });
-    return executor;
   }
 
   #send(message: EngineMessage): void {
@@ -430,7 +433,6 @@ export class SimulatedNode {
       if (snapshotEvery > 0 && through >= (this.disk.snapshot?.index ?? 0) + snapshotEvery)
         this.takeSnapshot();
     }
-    this.applied.answerReads();
   }
 
   /** Schedules a callback for the current process. The callback is delayed while the process is paused. */

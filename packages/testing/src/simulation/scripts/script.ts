@@ -116,7 +116,7 @@ export type PlainFault =
   | { readonly type: 'slowDisk'; readonly node: Target; readonly syncUs: number; readonly forUs: number }
   /** The next sync fails. The node stops and restarts later. */
   | { readonly type: 'failedSync'; readonly node: Target; readonly downUs: number }
-  /** The disk is full. The node stops and restarts later. */
+  /** The disk is full, so a save fails. An engine's host ignores the error and is restarted later; a real node waits. */
   | { readonly type: 'fullDisk'; readonly node: Target; readonly downUs: number }
   /** A bit on the disk is corrupted. Has no effect on the storage model, which stores no bytes; the simulation of the runtime flips real bits. */
   | { readonly type: 'bitRot'; readonly node: Target }

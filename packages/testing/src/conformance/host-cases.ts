@@ -1,0 +1,92 @@
+/** Cases about a host that fails in its duties. The engine must then stall, and stay safe. */
+import { assert } from '../stepped/contract-check.js';
+import { assertCommands, clusterWithLeader, type EngineCases, proposeAs } from './engine-trial.js';
+
+/** Cases about lost saves, receipts out of order, and entries that are not applied yet. */
+export const hostCases: EngineCases = {
+  'acknowledges nothing and saves nothing more while a save has no receipt': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const follower = cluster.node('n2');
+    cluster.crash('n3');
+    follower.autoSave = false;
+    for (const [proposal, command] of ['a', 'b'].entries()) {
+      proposeAs(cluster, 'n1', proposal, command);
+      cluster.tick(30);
+    }
+    assert(
+      cluster.node('n1').commands.length === 0,
+      'a command that only the leader has saved is not committed',
+    );
+    assert(follower.unsaved.length === 1, 'by default, an engine returns one save at a time');
+    assert(
+      /receipt of save/.test(follower.engine.status().explanation),
+      'the status names the missing receipt',
+    );
+    follower.autoSave = true;
+    cluster.save('n2');
+    cluster.restart('n3');
+    cluster.tick(20);
+    assertCommands(cluster, ['a', 'b']);
+  },
+
+  'counts a save as durable only with the receipts of all earlier ones': (engine) => {
+    const cluster = clusterWithLeader(engine, { savesInFlightMax: 2 });
+    const follower = cluster.node('n2');
+    cluster.crash('n3');
+    follower.autoSave = false;
+    for (const [proposal, command] of ['a', 'b'].entries()) {
+      proposeAs(cluster, 'n1', proposal, command);
+      cluster.deliverAll();
+    }
+    const [first, second] = follower.unsaved;
+    assert(
+      first !== undefined && second !== undefined,
+      'an engine returns as many saves as savesInFlightMax allows',
+    );
+    follower.step({ type: 'saved', receipt: second.receipt });
+    cluster.tick(4);
+    assert(
+      cluster.node('n1').commands.length === 0,
+      'the receipt of a later save does not cover an earlier one',
+    );
+    follower.disk.apply(first);
+    follower.disk.apply(second);
+    follower.step({ type: 'saved', receipt: first.receipt });
+    cluster.deliverAll();
+    assert(cluster.node('n1').commands.join() === 'a,b', 'receipts may arrive in any order');
+  },
+
+  'returns no further entries while earlier ones are not reported as applied': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const follower = cluster.node('n2');
+    follower.autoApply = false;
+    for (const [proposal, command] of ['a', 'b'].entries()) {
+      proposeAs(cluster, 'n1', proposal, command);
+      cluster.tick(2);
+    }
+    assert(
+      /reported as applied/.test(follower.engine.status().explanation),
+      'the status names the missing report',
+    );
+    follower.apply();
+    assert(follower.commands.join() === 'a', 'the entry after an unapplied one is held back');
+    follower.apply();
+    assertCommands(cluster, ['a', 'b']);
+  },
+
+  'returns a read only when its index is applied': (engine) => {
+    const cluster = clusterWithLeader(engine, { pendingReadsMax: 1 });
+    const follower = cluster.node('n2');
+    follower.autoApply = false;
+    cluster.propose('n1', 'x');
+    cluster.tick(2);
+    for (const context of [1, 2]) {
+      follower.step({ type: 'read', context, mode: 'index' });
+      cluster.tick(2);
+    }
+    assert(follower.reads.size === 0, 'a read waits for the state machine');
+    assert(follower.refused[0]?.code === 'OVERLOADED', 'such a read counts towards pendingReadsMax');
+    follower.apply();
+    assert(follower.reads.has(1), 'the read is returned once the entries are applied');
+  },
+};
