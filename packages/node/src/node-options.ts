@@ -53,13 +53,14 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
    */
   readonly founders?: readonly NodeId[] | undefined;
   /**
-   * Address of any member of a running cluster. At its first start, this node is added there as a learner. Later starts
-   * use the saved addresses, and ask the member again only if this node's address has changed.
+   * Address of any member, or a function that finds one. At its first start, this node is added there as a learner. At
+   * later starts it is only a hint: the node asks there for the members' addresses while it has no leader. With `join`,
+   * a node also announces and records a new address of its own.
    */
-  readonly join?: string | undefined;
+  readonly join?: string | (() => Promise<string>) | undefined;
   /**
-   * Addresses by node, including this node's own. They have precedence over those in the log, so that an operator can
-   * move a node.
+   * Addresses by node, including this node's own. If a member does not answer at its address here, the one in the log is
+   * used, and then the one that the member announces.
    */
   readonly addresses?: Readonly<Record<NodeId, NodeUrls>> | undefined;
   /** Addresses for the first start that later member changes may replace, unlike `addresses`. */
@@ -126,7 +127,7 @@ export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSet
     if (peer !== undefined) parseAddress(peer, `the address of ${node}`);
   }
   if (tuning !== undefined) parseInteger(tuning.timing.tickMs, 'tuning.timing.tickMs', 1, 60_000);
-  if (join !== undefined) parseAddress(join, 'join');
+  if (join !== undefined && typeof join !== 'function') parseAddress(join, 'join');
   if (settings.backupDirectory !== undefined && options.platform.backups === undefined)
     throw new InvalidArgumentError('backupDirectory is set, but this node has no files: leave it out');
   return { ...settings, timing: tuning?.timing ?? timingOf(settings) };

@@ -1,5 +1,5 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { type Epoch, FingerprintBuilder, type NodeId, SynodError } from '@synod/core';
+import { type Epoch, FingerprintBuilder, type NodeId, votersOf } from '@synod/core';
 import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
@@ -7,8 +7,9 @@ import { ClusterNode } from './cluster-node.js';
 import { EventStream } from './contracts/events.js';
 import { closePlatform } from './contracts/platform.js';
 import { AddressBook } from './identity/address-book.js';
+import { foundedEpoch, recoveriesOf } from './identity/epoch.js';
 import { listOf } from './identity/stored-identity.js';
-import { answerJoin, checkSender, joinCluster } from './joining/joining.js';
+import { answerJoin, checkSameCluster, joinCluster, recordOwnAddress } from './joining/joining.js';
 import { Probes } from './joining/probes.js';
 import { NodeLoop } from './loop/node-loop.js';
 import { recoverNode } from './loop/recovery.js';
@@ -19,13 +20,13 @@ import { limitTask } from './tasks/limit-task.js';
 import { typedSystemError } from './tasks/system-errors.js';
 
 /**
- * Opens a node. It resolves without waiting for other nodes, unless the node must join first. The node takes part as
+ * Opens a node. It resolves without waiting for other nodes, unless the node joins for the first time. The node takes part as
  * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
  *
  * @param limits - Time limit and signal of the start. Default: none. A start that exceeds them closes the platform.
  * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or PeersMismatchError when the
  * storage belongs to another node or cluster; the errors of the transport's start; and a SynodError with the code
- * `JOIN_FAILED` when the address in `join` does not answer within 15 seconds. The platform is closed in all these cases.
+ * `JOIN_FAILED` when the address in `join` does not answer a new node within 15 seconds. The platform is closed in all these cases.
  *
  * @example
  * ```ts
@@ -85,15 +86,19 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
     node.ended.addEventListener('abort', () => platform.certificates?.close());
     onAbort(signal, () => loop.stop());
     await loop.open();
-    answerRequests(node, loop, addresses, options.joinNeedsAdd === true);
+    answerRequests(node, loop, addresses, problems, options);
     // Before the join, because a start that fails must not have changed the cluster.
     if (settings.backupDirectory !== undefined)
       await platform.backups?.start(node, settings.backupDirectory).catch((error: unknown) => {
         throw typedSystemError(error, 'backupDirectory');
       });
-    // This node must run first, because the election of a leader, or the change of its address, may need its vote.
-    if (options.join !== undefined && (!hasJoined || addresses.hasMoved))
-      await joinCluster(options, settings.engine, addresses, signal, node);
+    // A voter has joined long ago, even if its saved members were lost.
+    const isVoter =
+      platform.storage.incarnations.admitted &&
+      votersOf(loop.parts.driver.members.membership).includes(options.id);
+    // This node must run first, because the election of a leader may need its vote.
+    if (!hasJoined && !isVoter) await joinCluster(options, settings.engine, addresses, signal, node);
+    if (options.join !== undefined) followMove(node, loop, addresses);
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
     node.admitted.then(
       () => addresses.startSaving(founders),
@@ -113,7 +118,8 @@ function answerRequests(
   node: ClusterNode<unknown>,
   loop: NodeLoop,
   addresses: AddressBook,
-  needsAdd: boolean,
+  problems: PeerProblems,
+  { join, joinNeedsAdd = false }: Pick<NodeOptions<unknown>, 'join' | 'joinNeedsAdd'>,
 ): void {
   const { id, events, platform } = loop;
   const { network, clock, storage, transport } = platform;
@@ -121,19 +127,32 @@ function answerRequests(
   if (network === undefined || lifecycle.hasEnded) return;
   const probes = new Probes(
     node,
-    { id, clock, storage, transport, events, lifecycle, driver, incarnations, calls },
+    {
+      id,
+      clock,
+      storage,
+      transport,
+      events,
+      lifecycle,
+      driver,
+      incarnations,
+      calls,
+      peerAddresses,
+      problems,
+      join,
+    },
     addresses,
   );
-  network.onJoin(async (request) => {
-    if (request.type === 'probe') return probes.answer(request);
-    if (request.type === 'describe') return await answerJoin(node, request, needsAdd);
-    const { id, urls } = request;
-    // After a real move, the old connection ends within a few seconds.
-    if (!transport.connected().includes(id) || !peerAddresses.differs(id, urls?.peer))
-      return await answerJoin(node, request, needsAdd);
-    checkSender(node, request);
-    const message = `${id} is running at another address: stop it before it moves. A copy of its directory must not join`;
-    throw new SynodError({ code: 'WRONG_ADDRESS', message, retryable: true });
+  network.onJoin(async (request) =>
+    request.type === 'probe' ? probes.answer(request) : await answerJoin(node, request, joinNeedsAdd),
+  );
+}
+
+/** Records the address of a node that may have moved. If its disk is an older copy, makes way for the original. */
+function followMove(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook): void {
+  recordOwnAddress(node, addresses).catch(() => {
+    // A node that has failed stays connected until it is closed, and its peers accept one connection for each id.
+    if (loop.parts.incarnations.loss !== undefined && addresses.isUnrecorded) addresses.disconnect();
   });
 }
 
@@ -160,11 +179,12 @@ async function findFounders<Result>(
   const { clusterId } = platform.transport;
   if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))
     return { founders: identity.founders, hasJoined: true };
-  // A founder with an address that it does not know may be in the directory of another cluster. If it simply started,
-  // it could acknowledge writes as the leader of that cluster.
-  const isSameCluster = !recorded?.includes(id) || saved?.members.some(({ address }) => address === join);
+  // A single server cannot join with its data. If it simply started, it would acknowledge writes as a second cluster.
+  const isSingle = listOf(recorded ?? []) === id && (saved?.members.length ?? 1) === 1;
+  if (isSingle && recoveriesOf(identity?.epoch ?? foundedEpoch) === 0)
+    await checkSameCluster(options, engine, addresses, signal);
   // The members are saved only after the join was confirmed.
-  if (recorded !== undefined && isSameCluster) return { founders: recorded, hasJoined: saved !== undefined };
+  if (recorded !== undefined) return { founders: recorded, hasJoined: saved !== undefined };
   const { founders, epoch, waitsFor } = await joinCluster(options, engine, addresses, signal);
   return { founders, epoch, hasJoined: waitsFor === undefined };
 }

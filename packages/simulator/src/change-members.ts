@@ -116,6 +116,11 @@ async function move({ cluster, random }: Operator, node: RuntimeNode): Promise<v
   node.address = `ws://${node.id}:${random.integer(7001, 60_000)}`;
   node.joins = true;
   void node.start();
+  const isRecorded = () =>
+    cluster
+      .committedMembership()
+      ?.members.some(({ id, address }) => id === node.id && address === node.address);
+  while (isRecorded() !== true) await cluster.world.pause(20);
   await hasStarted(cluster, node);
 }
 
@@ -136,11 +141,9 @@ async function request(
         .call(({ node }) => run(node.members))
         .catch(codeOf);
       world.log('', () => `OPERATOR gets ${JSON.stringify(outcome)}`);
-      if (typeof outcome !== 'string') {
-        const voters = outcome.filter(({ role }) => role === 'voter').map(({ id }) => id);
-        checkVoters(cluster, operator.own, 'returned', voters);
-      } else if (outcome !== 'NODE_NOT_FOUND') continue;
-      // With `NODE_NOT_FOUND`, another attempt has removed the node.
+      if (typeof outcome === 'string') continue;
+      const voters = outcome.filter(({ role }) => role === 'voter').map(({ id }) => id);
+      checkVoters(cluster, operator.own, 'returned', voters);
       const committed = cluster.committedMembership();
       const settled = cluster.nodes.filter(
         (node) => operator.own.includes(node) || !cluster.changing.has(node),

@@ -100,7 +100,9 @@ describe.each<EngineKind>(['raft', 'paxos'])('a node on the network with %s', (e
     await second.commands.add(1);
     await second.close();
     await first.members.remove('n2');
-    await expect(joinFrom(2)).rejects.toThrow('n2 was removed');
+    await using moved = await joinFrom(2);
+    await expect.poll(async () => (await moved.status()).reason, { timeout: 40_000 }).toMatch('was removed');
+    expect(rolesOf(await first.members.remove('n2'))).toEqual(['n1 voter']);
     expect(rolesOf(await first.members.list())).toEqual(['n1 voter']);
   });
 

@@ -2,15 +2,21 @@
 import { type EngineKind, InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
 import { parseNodeId } from '@synod/core/toolkit';
 import { urlOf } from '@synod/etcd-server/internal/http';
-import type { MemberList, NodeUrls } from '@synod/node';
+import type { MemberList } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
+import type { NodeStatusDocument } from '@synod/telemetry';
 import { describeCauses } from '@synod/telemetry/internal';
 import { type HostPort, isWildcard, parseNodeAddresses, parseUrl, type Scheme } from '../addresses.js';
 import { RestClient } from '../api/rest-client.js';
 
 import type { NodeOptions } from '../node/node-options.js';
 import { transportTls } from '../security/peer-tls.js';
-import { type PeerSecurity, readClientSecurity, type SecurityFlags } from '../security/security-options.js';
+import {
+  type ClientSecurity,
+  type PeerSecurity,
+  readClientSecurity,
+  type SecurityFlags,
+} from '../security/security-options.js';
 import type { Flags } from './flags.js';
 
 /** The directory and the ports of a node. */
@@ -50,12 +56,7 @@ export async function findCluster({ settings, spell }: Flags, ports: NodePorts):
     settings.advertiseClientUrls[0] ??
     clientUrls.get(id) ??
     addressOf(ports.clientSecurity.tls ? 'https' : 'http', ports.client, spell('clientListen'), advertise);
-  const found = await askCluster(
-    id,
-    { peer, client },
-    { ...settings, join, data: ports.data },
-    ports.peerSecurity,
-  );
+  const found = await askCluster(id, { ...settings, join, data: ports.data }, ports.peerSecurity);
   return { id, peers: [{ id, url: peer }], clientUrls: clientUrls.set(id, client), ...found };
 }
 
@@ -73,21 +74,23 @@ function addressOf(scheme: Scheme, { host, port }: HostPort, flag: string, adver
 }
 
 /**
- * Returns the cluster at the address in `--join`, and the peer address of a member. A node that has already joined with
- * the same addresses asks nobody.
+ * Returns the cluster at the address in `--join`, and the peer address of a member. A node that has run before starts
+ * from its directory, and asks only later, if it finds no leader.
  */
 async function askCluster(
   id: NodeId,
-  own: NodeUrls,
   flags: SecurityFlags & { readonly join: string; readonly data: string },
   security: PeerSecurity,
 ): Promise<Pick<NodeMembers, 'cluster' | 'engine' | 'join'>> {
   const endpoint = parseUrl(flags.join, '--join', 'ws', 'wss', 'http', 'https');
   const saved = await readMemberFile(flags.data);
-  const { address, clientUrl } = saved?.members.find((member) => member.id === id) ?? {};
-  if (saved?.founders.includes(id) === false && address === own.peer && clientUrl === own.client)
-    return { cluster: saved.cluster, engine: saved.engine };
-  if (endpoint.startsWith('ws')) {
+  const isPeerAddress = endpoint.startsWith('ws');
+  if (saved !== undefined) {
+    const access = readClientSecurity(flags);
+    const join = isPeerAddress ? endpoint : () => findPeerAddress(endpoint, access);
+    return { cluster: saved.cluster, engine: saved.engine, join };
+  }
+  if (isPeerAddress) {
     const { cluster, engine } = await describePeer(endpoint, security, id);
     return { cluster, engine, join: endpoint };
   }
@@ -96,6 +99,19 @@ async function askCluster(
     const { cluster, engine, leader, members } = await client.members({ type: 'list' }, true);
     const others = members.filter((member) => member.id !== id);
     return { cluster, engine, join: (others.find((member) => member.id === leader) ?? others[0])?.peerUrl };
+  } finally {
+    client.close();
+  }
+}
+
+/** Returns the peer address of the node that answers at a client address. That node needs no leader for it. */
+async function findPeerAddress(endpoint: string, security: ClientSecurity): Promise<string> {
+  const client = new RestClient(endpoint, undefined, security);
+  try {
+    const { document } = await client.request<NodeStatusDocument>('GET', '/v1/status', 'id');
+    const address = document.members?.find(({ id }) => id === document.id)?.peerUrl;
+    if (address === undefined) throw new Error(`${endpoint} does not know its peer address yet`);
+    return address;
   } finally {
     client.close();
   }

@@ -293,6 +293,7 @@ export class StoreObserver extends NodeObserver {
       memberId: this.#options.program === 'etcd' ? this.id : undefined,
       members: this.#store?.node.status().engine.membership.members.map(({ id }) => ({
         id,
+        peerUrl: this.#store?.node.urlsOf(id).peer,
         clientUrl: server?.members.clientUrlsOf(id).find((url) => url.startsWith('http')),
       })),
       needsLogin: server?.backend.access.accounts.isEnabled,

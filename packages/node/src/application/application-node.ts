@@ -26,7 +26,8 @@ export interface ApplicationOptions extends PeerCredentials, SettingOptions<Node
   readonly peers?: Readonly<Record<NodeId, string>>;
   /**
    * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks that
-   * member for the member list, and is added as a learner. Later starts use the stored addresses.
+   * member for the member list, and is added as a learner. At later starts it is only a hint, and need not answer. Set it also
+   * when you move a node to another `address`.
    */
   readonly join?: string;
   /**

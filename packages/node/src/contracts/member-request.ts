@@ -8,6 +8,7 @@ import {
   type LogIndex,
   type Member,
   type NodeId,
+  type PeerAddress,
 } from '@synod/core';
 import { describeValue, parseChoice, parseInteger, parseNodeId, parseObject } from '@synod/core/toolkit';
 import { type NodeUrls, parseUrls } from './addresses.js';
@@ -42,6 +43,8 @@ export interface MemberList {
   readonly members: readonly ClusterMember[];
   /** What a change waits for; absent when it is complete. Repeat the request to continue. */
   readonly waitsFor?: string;
+  /** Only in the answer to a probe at the address in `join`: the node that answered, and those that it is connected to. */
+  readonly running?: readonly PeerAddress[];
 }
 
 /**
@@ -95,8 +98,15 @@ export interface Probe extends RequestSender {
   readonly index?: LogIndex | undefined;
   /** Whether the sender leads, or is connected to its leader. */
   readonly hasLeader: boolean;
-  /** The member that the sender expects at the address, and the incarnation that it has recorded for it. */
-  readonly receiver: { readonly id: NodeId; readonly incarnation?: Incarnation | undefined };
+  /** The address that the sender states when it connects. Its `urls` contain it only if the sender announces it. */
+  readonly address?: string | undefined;
+  /** Whether the sender was started with `join`, and so may have moved. */
+  readonly joins: boolean;
+  /**
+   * The member that the sender expects at the address, and the incarnation that it has recorded for it. Absent at the
+   * address in `join`, where any member may answer.
+   */
+  readonly receiver?: { readonly id: NodeId; readonly incarnation?: Incarnation | undefined } | undefined;
 }
 
 /** A request to a member, which answers with the members of its cluster. */
@@ -104,14 +114,10 @@ export type JoinRequest =
   /** Changes nothing. For a node that does not know the cluster's name or engine, or its own id, yet. */
   | { readonly type: 'describe'; readonly id?: NodeId | undefined }
   /**
-   * `join` adds the node as a learner, or changes its addresses. `start` only checks a node that does not run yet.
+   * `join` adds the node as a learner, unless it is a member. `start` only checks a node that does not run yet.
    * If the answer has `waitsFor`, the node must send `join` when it runs.
    */
-  | (RequestSender & {
-      readonly type: 'join' | 'start';
-      /** Whether the node has been a member before. If it was removed since, it is not added again. */
-      readonly wasMember?: boolean | undefined;
-    })
+  | (RequestSender & { readonly type: 'join' | 'start' })
   | Probe;
 
 /** The fields of parsed JSON. */

@@ -40,6 +40,31 @@ describe('addresses of nodes', () => {
     expect([book.of('n1'), book.of('n2')]).toEqual([ws('configured'), ws('log')]);
   });
 
+  it('are used in the order options, log, announcement, unless only a later one answers', () => {
+    const book = bookOf({ id: 'n1', addresses: { n2: ws('configured') } });
+    book.setMembership(logged({ n1: '', n2: ws('log').peer }), 10);
+    book.introduce('n2', ws('announced'));
+    expect(book.of('n2')).toEqual(ws('configured'));
+    for (const host of ['announced', 'log', 'configured']) {
+      book.probed('n2', ws(host).peer, true);
+      expect(book.of('n2')).toEqual(ws(host));
+    }
+    book.probed('n2', ws('configured').peer, false);
+    expect(book.of('n2')).toEqual(ws('log'));
+  });
+
+  it('are listed as recorded, unless the member has since run at its configured address', () => {
+    const book = bookOf({ id: 'n1', addresses: { n2: ws('configured') } });
+    book.setMembership(logged({ n1: '', n2: ws('log').peer }), 10);
+    book.introduce('n2', ws('announced'));
+    book.met('n2', ws('announced').peer);
+    expect(book.listed('n2')).toEqual(ws('log'));
+    book.met('n2', ws('configured').peer);
+    expect(book.listed('n2')).toEqual(ws('configured'));
+    book.setMembership(logged({ n1: '', n2: ws('newer').peer }), 20);
+    expect(book.listed('n2')).toEqual(ws('newer'));
+  });
+
   it('include only members if the node is a member', () => {
     const addresses = { n1: ws('host1'), n2: ws('host2'), n3: ws('host3'), n5: ws('host5') };
     const othersOf = (id: string) => {

@@ -1,7 +1,12 @@
 /**
- * Addresses of the nodes. Once the members have changed, the log contains the addresses of all members. A node also
- * saves them beside the log, because it may stop before it has received that entry. Configured addresses have
- * precedence, so that an operator can move a node.
+ * Addresses of the nodes. A node connects to the first of these addresses at which the member answers a probe:
+ *
+ * 1. the configured one;
+ * 2. the recorded one. Once the members have changed, the log contains the addresses of all members. A node also saves
+ *    them beside the log, because it may stop before it has received that entry;
+ * 3. the one that the member has announced (see `probes.ts`). It is never saved.
+ *
+ * A connection that is up keeps its address.
  */
 import type { EngineKind, LogIndex, Membership, NodeId, PeerAddress } from '@synod/core';
 import {
@@ -10,6 +15,7 @@ import {
   type NodeUrls,
   readAddress,
   type SavedMembers,
+  writeAddress,
 } from '../contracts/addresses.js';
 import type { Platform } from '../contracts/platform.js';
 import type { NodeOptions } from '../node-options.js';
@@ -39,6 +45,12 @@ export class AddressBook {
   #known: KnownMembers;
   /** Addresses that nodes have reported for themselves; see `probes.ts`. They are not saved. */
   readonly #introduced = new Map<NodeId, string>();
+  /** The addresses at which each node has answered its latest probe. */
+  readonly #answering = new Map<NodeId, Set<string>>();
+  /** The address that each peer has stated when it last connected. */
+  readonly #stated = new Map<NodeId, string>();
+  /** Nodes that have run at their configured address since their recorded one last changed. */
+  readonly #confirmed = new Set<NodeId>();
   #connected: readonly PeerAddress[] = [];
   /** The results of `others` and `own` since the last change. The monitoring asks for them every second. */
   #derived: { others?: readonly KnownPeer[]; own?: NodeUrls } = {};
@@ -63,6 +75,7 @@ export class AddressBook {
     this.#scheme = (addresses[id]?.peer ?? network?.address)?.split('//')[0];
     this.#known = network?.savedMembers ?? initialMembers ?? { index: 0, members: [] };
     this.#savedText = JSON.stringify(network?.savedMembers) ?? '';
+    this.#confirmed.add(id);
     this.#update();
   }
 
@@ -87,11 +100,11 @@ export class AddressBook {
     return this.#known.index;
   }
 
-  /** Whether the cluster has other addresses of this node than the configured ones, and so cannot reach it. */
-  get hasMoved(): boolean {
-    const own = this.of(this.#id);
-    const { peer = own.peer, client = own.client } = this.#learned(this.#id);
-    return peer !== own.peer || client !== own.client;
+  /** Whether the log lists this node beside others, but not with its present addresses. */
+  get isUnrecorded(): boolean {
+    const { members = [] } = this.#membership ?? {};
+    if (members.length < 2 || members.every(({ id }) => id !== this.#id)) return false;
+    return writeAddress(this.#logged(this.#id)) !== writeAddress(this.own);
   }
 
   /** Returns the addresses under which a node is reached, which can be this node. */
@@ -99,14 +112,51 @@ export class AddressBook {
     return id === this.#id ? this.own : this.of(id);
   }
 
-  /** Returns the configured or learned addresses of a node. */
+  /** Returns the addresses that this node uses for a node. */
   of(id: NodeId): NodeUrls {
-    return { ...this.#learned(id), ...this.#configured.get(id) };
+    const candidates = this.candidates(id);
+    const peer = candidates.find((address) => this.#answering.get(id)?.has(address)) ?? candidates[0];
+    return { ...this.#learned(id), ...this.#configured.get(id), ...(peer === undefined ? {} : { peer }) };
   }
 
-  /** Returns the peer addresses of a node from all sources, of which only one is used to connect. */
-  candidates(id: NodeId): readonly [configured: string | undefined, ...others: (string | undefined)[]] {
-    return [this.#configured.get(id)?.peer, this.#learned(id).peer, this.#introduced.get(id)];
+  /**
+   * Returns the addresses of a member for the member list and the log: the recorded ones, unless the member has since
+   * run at its configured address.
+   */
+  listed(id: NodeId): NodeUrls {
+    const isRecorded = !this.#isLogNewest || this.#logged(id).peer !== undefined;
+    const learned = this.#learned(id);
+    const given = id === this.#id ? this.own : this.#configured.get(id);
+    return isRecorded && !this.#confirmed.has(id) ? { ...given, ...learned } : { ...learned, ...given };
+  }
+
+  /** Returns this node and the peers that are connected, each with the address that it states itself. */
+  running(): readonly PeerAddress[] {
+    return [this.#id, ...this.#platform.transport.connected()].flatMap((id) => {
+      const address = this.#stated.get(id) ?? this.urlsOf(id).peer;
+      return address === undefined ? [] : [{ id, address }];
+    });
+  }
+
+  /** Returns the peer address that the options give for a node. */
+  configured(id: NodeId): string | undefined {
+    return this.#configured.get(id)?.peer;
+  }
+
+  /** Returns the configured and the recorded peer address of a node, as far as it has them. */
+  trusted(id: NodeId): readonly string[] {
+    return [this.configured(id), this.#learned(id).peer].filter((address) => address !== undefined);
+  }
+
+  /** Returns all peer addresses of a node, in the order of their precedence. */
+  candidates(id: NodeId): readonly string[] {
+    const introduced = this.#introduced.get(id);
+    return [...new Set([...this.trusted(id), ...(introduced === undefined ? [] : [introduced])])];
+  }
+
+  /** Returns the nodes that the transport is to connect to: the {@link others}, and those that have introduced themselves. */
+  wanted(): readonly NodeId[] {
+    return [...new Set([...this.others().map(({ id }) => id), ...this.#introduced.keys()])];
   }
 
   /**
@@ -133,12 +183,32 @@ export class AddressBook {
     this.#update();
   }
 
-  /** Connects to a node at the address that it has reported, unless another address is configured for it. */
+  /** Adds the address that a node has announced. */
   introduce(id: NodeId, { peer: address }: NodeUrls): void {
     if (id === this.#id || address?.startsWith(this.#scheme ?? '') !== true) return;
+    if (this.#introduced.get(id) === address) return;
     if (this.#introduced.size >= introducedMax) this.#introduced.clear();
     this.#introduced.set(id, address);
     this.#update();
+  }
+
+  /** Notes whether a node has answered a probe at an address. An announced address is forgotten if it has not. */
+  probed(id: NodeId, address: string, hasAnswered: boolean): void {
+    const others = this.candidates(id).filter(
+      (each) => each !== address && this.#answering.get(id)?.has(each),
+    );
+    this.#answering.set(id, new Set(hasAnswered ? [address, ...others] : others));
+    if (!hasAnswered && this.#introduced.get(id) === address) this.#introduced.delete(id);
+    const inUse = this.#connected.find((peer) => peer.id === id)?.address;
+    if (inUse !== this.of(id).peer) this.#update();
+  }
+
+  /** Notes the address that a peer has stated when it connected. */
+  met(id: NodeId, address: string): void {
+    this.#stated.set(id, address);
+    if (address === this.configured(id)) this.#confirmed.add(id);
+    else this.#confirmed.delete(id);
+    this.#save();
   }
 
   /** Forgets the introductions of the nodes that are not needed. */
@@ -151,6 +221,11 @@ export class AddressBook {
 
   /** Connects to the members in the log, and disconnects removed ones after a delay. */
   setMembership(membership: Membership, index: LogIndex): void {
+    for (const { id, address } of this.#membership === undefined ? [] : membership.members) {
+      const { peer } = readAddress(address);
+      if (peer === this.#logged(id).peer || peer === this.configured(id)) continue;
+      this.#confirmed.delete(id);
+    }
     this.#membership = membership;
     this.#index = index;
     this.#update();
@@ -160,6 +235,12 @@ export class AddressBook {
   startSaving(founders: readonly NodeId[]): void {
     this.#founders = founders;
     this.#save();
+  }
+
+  /** Ends all connections for good. */
+  disconnect(): void {
+    void this.close();
+    this.#platform.network?.updatePeers([]);
   }
 
   /** Stops the timer, and resolves when no write is in progress. */
@@ -189,15 +270,13 @@ export class AddressBook {
 
   #update(): void {
     this.#derived = {};
-    const { network, clock } = this.#platform;
+    const { network, clock, transport } = this.#platform;
     if (network === undefined || this.#isClosed) return;
-    const addresses = new Map([
-      ...this.others().map(({ id, address }) => [id, address] as const),
-      ...[...this.#introduced].map(
-        ([id, address]) => [id, this.#configured.get(id)?.peer ?? address] as const,
-      ),
-    ]);
-    const peers = [...addresses].flatMap(([id, address]) => (address === undefined ? [] : [{ id, address }]));
+    const up = this.#connected.filter(({ id }) => transport.connected().includes(id));
+    const peers = this.wanted().flatMap((id) => {
+      const address = up.find((peer) => peer.id === id)?.address ?? this.of(id).peer;
+      return address === undefined ? [] : [{ id, address }];
+    });
     const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));
     const connect = (connected: readonly PeerAddress[]) => {
       this.#connected = connected;
@@ -219,7 +298,10 @@ export class AddressBook {
       engine: this.#engine,
       founders: this.#founders,
       index: Math.max(this.#index, this.#known.index),
-      members: [{ id: this.#id }, ...this.others()].map(({ id }) => ({ id, ...memberFields(this.of(id)) })),
+      members: [
+        { id: this.#id, ...memberFields(this.of(this.#id)) },
+        ...this.others().map(({ id }) => ({ id, ...memberFields(this.listed(id)) })),
+      ],
     };
     const text = JSON.stringify(saved);
     if (text === this.#savedText) return;

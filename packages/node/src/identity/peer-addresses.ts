@@ -25,27 +25,32 @@ export class PeerAddresses {
     this.#accepted = new Map(marks.getList<[NodeId, Addresses]>(markName));
   }
 
-  /** Returns whether a peer was last accepted with another address. */
-  differs(id: NodeId, address: string | undefined): boolean {
-    const [stated] = this.#accepted.get(id) ?? [];
-    return stated !== undefined && address !== undefined && stated !== withoutScheme(address);
+  /** Returns why a peer that states an address is refused; `undefined` if it is not. */
+  refusal(id: NodeId, address: string | undefined): HelloRefusal | undefined {
+    const [statedBefore, configuredBefore] = this.#accepted.get(id) ?? [];
+    if (address === undefined || statedBefore === undefined) return undefined;
+    const stated = withoutScheme(address);
+    const expected = [statedBefore, ...this.#book.candidates(id).map(withoutScheme)];
+    if (expected.includes(stated) || withoutScheme(this.#book.configured(id)) !== configuredBefore)
+      return undefined;
+    return {
+      code: 'WRONG_ADDRESS',
+      reason:
+        `${id} is known at ${statedBefore}, not at ${stated}. If it runs on a copy of the directory, stop it. ` +
+        `If it has moved, stop the old process, and start the new one with join or run "synod member add ${id}=${address}"`,
+    };
   }
 
   /** Records the address of a peer that connects, or returns why the peer is refused. */
   admit({ id, address }: PeerHello): HelloRefusal | undefined {
-    if (address === undefined) return undefined;
-    const candidates = this.#book.candidates(id).map(withoutScheme);
-    const [stated, configured = ''] = [withoutScheme(address), candidates[0]];
-    const [statedBefore, configuredBefore] = this.#accepted.get(id) ?? [];
-    const isExpected = configured !== configuredBefore || candidates.includes(stated);
-    if (this.differs(id, address) && !isExpected)
-      return {
-        code: 'WRONG_ADDRESS',
-        reason:
-          `${id} is known at ${statedBefore}, not at ${stated}. If it runs on a copy of the directory, stop it. ` +
-          `If it has moved, run "synod member add ${id}=${address}", or start it with join`,
-      };
-    this.#accepted.set(id, [stated, configured]);
+    const refusal = this.refusal(id, address);
+    if (address === undefined || refusal !== undefined) return refusal;
+    this.#book.met(id, address);
+    // An address that was only announced may be that of an older copy, which must not displace the original.
+    const isAnnounced =
+      this.#book.candidates(id).includes(address) && !this.#book.trusted(id).includes(address);
+    if (isAnnounced && this.#accepted.has(id)) return undefined;
+    this.#accepted.set(id, [withoutScheme(address), withoutScheme(this.#book.configured(id))]);
     void this.#marks.set(markName, JSON.stringify([...this.#accepted]));
     return undefined;
   }

@@ -1,6 +1,9 @@
 /**
  * Joins a running cluster. The new node sends a request to the peer address of any member, and is added as a learner.
  * The platform delivers the request, and checks that its sender has the cluster's credentials.
+ *
+ * A join never changes the address of a member. A member that has moved finds the others with probes, and records its
+ * address itself once they have accepted its disk.
  */
 import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, parseArray, parseChoice, parseNodeId } from '@synod/core/toolkit';
@@ -12,12 +15,16 @@ import { epochRefusal } from '../identity/epoch.js';
 import type { NodeOptions } from '../node-options.js';
 import { sleep } from '../tasks/sleep.js';
 
+type JoinOptions = Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>;
+
 /** Time for which a node tries to reach the member, in milliseconds. */
 const joinMs = 15_000;
 /** Time between two attempts, in milliseconds. */
 const againMs = 250;
 /** Time in which a member must add a node, in milliseconds. */
 const addMs = 3000;
+/** Codes with which a member refuses the directory of another cluster. */
+const otherClusterCodes = ['WRONG_CLUSTER', 'WRONG_ENGINE', 'IDENTITY_MISMATCH', 'WRONG_EPOCH'];
 
 /**
  * Sends the request until the member named in `join` answers it, and connects to the members in the answer.
@@ -27,40 +34,24 @@ const addMs = 3000;
  * @throws SynodError when there is no answer in time, or the cluster refuses the node.
  */
 export async function joinCluster(
-  {
-    id,
-    join = '',
-    joinNeedsAdd,
-    platform,
-  }: Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>,
+  options: JoinOptions,
   engine: EngineKind,
   addresses: AddressBook,
   signal?: AbortSignal,
   running?: ClusterNode<unknown>,
 ): Promise<MemberList> {
-  const { network, storage, transport, clock } = platform;
+  const { id, join = '', joinNeedsAdd, platform } = options;
+  const { network, clock } = platform;
   if (network === undefined)
     throw new InvalidArgumentError(
       'join needs a platform with addresses: pass founders, and call members.add',
     );
-  const { own: incarnation, identity } = storage.incarnations;
-  const cluster = transport.clusterId ?? '';
-  const request = {
-    type: running === undefined ? 'start' : 'join',
-    id,
-    incarnation,
-    urls: addresses.own,
-    cluster,
-    engine,
-    founders: identity?.founders,
-    epoch: running?.epoch ?? identity?.epoch,
-    wasMember: identity !== undefined && network.savedMembers !== undefined,
-  } as const;
+  const request = requestOf(options, engine, addresses, running);
   for (const endMs = clock.now() + joinMs; ; ) {
     (running?.ended ?? signal)?.throwIfAborted();
     try {
       const answer = await (running?.leader === undefined || joinNeedsAdd === true
-        ? network.askToJoin(join, request, signal)
+        ? network.askToJoin(await joinAddress(join), request, signal)
         : answerJoin(running, request, false));
       addresses.receive(answer);
       return answer;
@@ -69,13 +60,37 @@ export async function joinCluster(
       if (clock.now() + againMs > endMs)
         throw new SynodError({
           code: 'JOIN_FAILED',
-          message: `${id} cannot join at ${join}: ${describeThrown(error)}. Set join to the address of a running member`,
+          message: `${id} cannot join${typeof join === 'string' ? ` at ${join}` : ''}: ${describeThrown(error)}. Set join to the address of a running member`,
           effect: running === undefined ? 'none' : 'unknown',
           retryable: true,
         });
     }
     await sleep(clock, againMs, signal);
   }
+}
+
+/** Returns the peer address that the option `join` stands for. */
+export async function joinAddress(join: NonNullable<JoinOptions['join']>): Promise<string> {
+  return typeof join === 'string' ? join : await join();
+}
+
+function requestOf(
+  { id, platform }: JoinOptions,
+  engine: EngineKind,
+  addresses: AddressBook,
+  running?: ClusterNode<unknown>,
+) {
+  const { own: incarnation, identity } = platform.storage.incarnations;
+  return {
+    type: running === undefined ? 'start' : 'join',
+    id,
+    incarnation,
+    urls: addresses.own,
+    cluster: platform.transport.clusterId ?? '',
+    engine,
+    founders: identity?.founders,
+    epoch: running?.epoch ?? identity?.epoch,
+  } as const;
 }
 
 /**
@@ -85,6 +100,50 @@ export async function joinCluster(
 function isFinal(error: unknown): boolean {
   if (!isSynodError(error) || error.retryable || error.effect !== 'none') return false;
   return error.code !== 'CONFLICT' && !stoppedCodes.includes(error.code);
+}
+
+/**
+ * Asks the member in `join` once whether it belongs to the cluster of this node's directory.
+ *
+ * @throws SynodError only if it answers that it does not.
+ */
+export async function checkSameCluster(
+  options: JoinOptions,
+  engine: EngineKind,
+  addresses: AddressBook,
+  signal: AbortSignal,
+): Promise<void> {
+  const { join = '', platform } = options;
+  try {
+    await platform.network?.askToJoin(await joinAddress(join), requestOf(options, engine, addresses), signal);
+  } catch (error) {
+    if (isSynodError(error) && otherClusterCodes.includes(error.code)) throw error;
+  }
+}
+
+/**
+ * Records the addresses of a node in the log if they have changed. It waits until the node has caught up, because the
+ * leader has then accepted its disk: an older copy never gets that far. Later changes by an operator are not reverted.
+ *
+ * @throws the node's error when it ends first.
+ */
+export async function recordOwnAddress(node: ClusterNode<unknown>, addresses: AddressBook): Promise<void> {
+  const { id, members, platform, ended } = node;
+  const record = async () => {
+    const listed = await members.execute({ type: 'list' }, addMs);
+    // A node that was removed meanwhile must not add itself again.
+    if (listed.members.every((each) => each.id !== id)) return false;
+    const answer = await members.execute(
+      { type: 'set', id, urls: addresses.own, ifIndex: listed.index },
+      addMs,
+    );
+    return answer.waitsFor === undefined;
+  };
+  for (; ; await sleep(platform.clock, againMs, ended)) {
+    ended.throwIfAborted();
+    if (!node.hasCaughtUp) continue;
+    if (!addresses.isUnrecorded || (await record().catch(() => false))) return;
+  }
 }
 
 /**
@@ -112,13 +171,13 @@ export async function answerJoin(
   if (needsAdd) return known;
   // A node is added only once it runs, so that a start that fails leaves no learner behind.
   if (request.type === 'start') return { ...known, waitsFor: 'a leader must confirm the join' };
-  const listed = request.wasMember === true ? await members.execute({ type: 'list' }, addMs) : undefined;
-  if (listed?.members.every((each) => each.id !== id))
-    throw refused(
-      'NODE_NOT_FOUND',
-      `${id} was removed from the cluster: add it again with "synod member add ${id}=URL" or members.add, or join with a new id and an empty directory`,
-    );
-  const answer = await members.execute({ type: 'set', id, urls, ifIndex: listed?.index }, addMs);
+  const listed = await members.execute({ type: 'list' }, addMs);
+  const isNew = listed.members.every((each) => each.id !== id);
+  // For a member, the request changes nothing. It confirms that an earlier addition is committed.
+  const answer = await members.execute(
+    { type: 'set', id, urls: isNew ? urls : {}, ifIndex: listed.index },
+    addMs,
+  );
   if (answer.waitsFor === undefined) return answer;
   throw new SynodError({ code: 'NOT_READY', message: answer.waitsFor, retryable: true });
 }

@@ -6,17 +6,21 @@
  * - A node on an empty disk learns that it had another one.
  * - A node that was removed while it was away learns of its removal.
  * - Nodes of different epochs both report it.
+ * - A member that has several addresses is probed at each of them, which selects one (see `address-book.ts`).
+ *
+ * While a node has no leader, it also probes the address in `join`, and learns there where the members run now.
  */
 
 import {
   type Clock,
+  type HelloRefusal,
   isSynodError,
   type NodeId,
   type NodeStorage,
   SynodError,
   type Transport,
 } from '@synod/core';
-import { parseNodeId } from '@synod/core/toolkit';
+import { describeThrown, parseNodeId } from '@synod/core/toolkit';
 import type { ClusterNode } from '../cluster-node.js';
 import { parseUrls } from '../contracts/addresses.js';
 import { NotLeaderError } from '../contracts/errors.js';
@@ -25,13 +29,15 @@ import type { MemberList, Probe } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
 import type { Incarnations } from '../identity/incarnations.js';
+import type { PeerAddresses } from '../identity/peer-addresses.js';
 import { listOf } from '../identity/stored-identity.js';
 import type { LocalCalls } from '../loop/local-calls.js';
+import type { NodeOptions } from '../node-options.js';
 import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Lifecycle } from '../replica/lifecycle.js';
-import { describeRemoval } from '../status/waiting-report.js';
+import { describeRemoval, type PeerProblems } from '../status/waiting-report.js';
 import { sleep } from '../tasks/sleep.js';
-import { checkSender } from './joining.js';
+import { checkSender, joinAddress } from './joining.js';
 
 interface Dependencies {
   readonly id: NodeId;
@@ -43,6 +49,9 @@ interface Dependencies {
   readonly driver: EngineDriver;
   readonly incarnations: Incarnations;
   readonly calls: LocalCalls;
+  readonly peerAddresses: PeerAddresses;
+  readonly problems: PeerProblems;
+  readonly join: NodeOptions<unknown>['join'];
 }
 
 /** Time between two probes to a member that does not answer, in milliseconds. A founder waits for three of them. */
@@ -55,8 +64,9 @@ export class Probes {
   readonly #node: ClusterNode<unknown>;
   readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
-  /** Members to which a probe is on its way, or whose next probe is not due yet. */
-  readonly #probed = new Set<NodeId>();
+  /** Each member and address to which a probe is on its way, or whose next probe is not due yet. */
+  readonly #probed = new Set<string>();
+  #isAskingJoin = false;
 
   /** Sends probes until the node ends. */
   constructor(node: ClusterNode<unknown>, deps: Dependencies, addresses: AddressBook) {
@@ -72,23 +82,31 @@ export class Probes {
    * @throws SynodError with the code `WRONG_EPOCH` or `NODE_NOT_FOUND`, or another reason to refuse the sender.
    */
   answer(probe: Probe): MemberList {
-    const { id, index, urls } = probe;
-    const { driver, events, incarnations, transport } = this.#deps;
+    const { id, index, urls, address, joins, receiver } = probe;
+    const { driver, incarnations, transport, peerAddresses } = this.#deps;
     parseNodeId(id, 'id');
     const refusal = epochRefusal(incarnations.identity, probe);
     this.#checkOwnDisk(probe, refusal === undefined);
-    if (refusal !== undefined) {
-      events.emit({ type: 'peerRefused', peer: id, refusal });
-      throw new SynodError({ code: refusal.code, message: refusal.reason });
-    }
+    if (refusal !== undefined) throw this.#refuse(id, refusal);
     const known = checkSender(this.#node, probe);
-    const isGone =
-      index !== undefined && index < known.index && known.members.every((each) => each.id !== id);
-    if (!this.#reachesLeader) {
-      if (!transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
-    } else if (isGone && driver.status().isMembershipPending !== true)
+    const isMember = known.members.some((each) => each.id === id);
+    const isGone = index !== undefined && index < known.index && !isMember;
+    if (this.#reachesLeader && isGone && driver.status().isMembershipPending !== true)
       throw new SynodError({ code: 'NODE_NOT_FOUND', message: describeRemoval(id) });
-    return known;
+    const isHeard = !this.#reachesLeader || (joins && isMember);
+    if (isHeard && !transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
+    // Only the node with the smaller id connects, so the other one would never be told in a handshake.
+    const wrongAddress = peerAddresses.refusal(id, parseUrls({ peer: address }, id).peer);
+    if (wrongAddress !== undefined) throw this.#refuse(id, wrongAddress);
+    if (receiver === undefined) return { ...known, running: this.#addresses.running() };
+    if (receiver.id === this.#deps.id) return known;
+    throw new SynodError({ code: 'WRONG_NODE', message: `this is ${this.#deps.id}, not ${receiver.id}` });
+  }
+
+  /** Reports a refusal, and returns it as an error. */
+  #refuse(peer: NodeId, refusal: HelloRefusal): SynodError {
+    this.#deps.events.emit({ type: 'peerRefused', peer, refusal });
+    return new SynodError({ code: refusal.code, message: refusal.reason });
   }
 
   /** Whether this node leads or is connected to its leader. It then learns all members and addresses from the log. */
@@ -103,8 +121,8 @@ export class Probes {
     const { id: peer, cluster, epoch = '', founders = [], index = 0, hasLeader, receiver } = probe;
     const { id, incarnations, storage } = this.#deps;
     const { members } = this.#deps.driver;
-    const { incarnation = storage.incarnations.own } = receiver;
-    if (cluster !== this.#node.cluster || receiver.id !== id || incarnation === storage.incarnations.own)
+    const { incarnation = storage.incarnations.own } = receiver ?? {};
+    if (cluster !== this.#node.cluster || receiver?.id !== id || incarnation === storage.incarnations.own)
       return;
     const reason = `${id} is known to ${peer} by incarnation ${incarnation}: its disk was replaced or wiped`;
     if (isSameEpoch) {
@@ -123,47 +141,71 @@ export class Probes {
   }
 
   #probeAll(): void {
-    const { transport, calls, driver } = this.#deps;
+    const { transport, calls, driver, join } = this.#deps;
     const connected = transport.connected();
-    const others = this.#addresses.others();
     if (this.#reachesLeader) {
       calls.removal = undefined;
-      const isNeeded = (peer: NodeId) => peer === driver.leader || others.some(({ id }) => id === peer);
-      this.#addresses.keepIntroduced((peer) => connected.includes(peer) && isNeeded(peer));
-    }
-    for (const { id, address } of others)
-      if (address !== undefined && !connected.includes(id) && !this.#probed.has(id))
-        this.#send(id, address).catch(() => undefined);
+      const others = this.#addresses.others();
+      this.#addresses.keepIntroduced(
+        (peer) => peer === driver.leader || others.some(({ id }) => id === peer),
+      );
+    } else if (join !== undefined && !this.#isAskingJoin) this.#askJoin(join).catch(() => undefined);
+    for (const id of this.#addresses.wanted().filter((each) => !connected.includes(each)))
+      for (const address of this.#addresses.candidates(id)) this.#send(id, address).catch(() => undefined);
   }
 
   async #send(peer: NodeId, address: string): Promise<void> {
-    const { clock, lifecycle, incarnations, events, calls, driver } = this.#deps;
+    const { clock, lifecycle, driver } = this.#deps;
+    const key = `${peer} ${address}`;
+    if (this.#probed.has(key)) return;
     const dueMs = clock.now() + intervalMs;
     let pauseMs = answeredMs;
-    this.#probed.add(peer);
+    this.#probed.add(key);
     try {
       await this.#node.platform.network?.askToJoin(address, this.#probeFor(peer), lifecycle.ended);
+      this.#addresses.probed(peer, address, true);
     } catch (error) {
+      this.#addresses.probed(peer, address, false);
       if (!isSynodError(error) || error.retryable) pauseMs = 0;
-      else if (error.code === 'WRONG_EPOCH' && !lifecycle.hasEnded)
-        incarnations.refusedBy(peer, { code: error.code, reason: error.message });
-      else if (error.code === 'DATA_LOST')
-        events.emit({
-          type: 'peerRefused',
-          peer,
-          refusal: { code: 'INCARNATION_LOST', reason: error.message },
-        });
-      else if (error.code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
-        calls.removal = new NotLeaderError(error.message, undefined);
+      else if (!lifecycle.hasEnded) this.#refused(peer, error);
     }
     // A node without a leader ticks often enough. The ticks of an idle one are further apart than the probes.
-    if (pauseMs === 0 && driver.leader === undefined) return void this.#probed.delete(peer);
+    if (pauseMs === 0 && driver.leader === undefined) return void this.#probed.delete(key);
     await sleep(clock, Math.max(pauseMs, dueMs - clock.now()), lifecycle.ended);
-    this.#probed.delete(peer);
+    this.#probed.delete(key);
     if (!lifecycle.hasEnded) this.#probeAll();
   }
 
-  #probeFor(peer: NodeId): Probe {
+  #refused(peer: NodeId, { code, message: reason }: SynodError): void {
+    const { incarnations, events, calls } = this.#deps;
+    if (code === 'WRONG_EPOCH' || code === 'WRONG_ADDRESS') incarnations.refusedBy(peer, { code, reason });
+    else if (code === 'DATA_LOST')
+      events.emit({ type: 'peerRefused', peer, refusal: { code: 'INCARNATION_LOST', reason } });
+    else if (code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
+      calls.removal = new NotLeaderError(reason, undefined);
+  }
+
+  /** Probes the address in `join`. It is only a hint, so no answer from there stops this node. */
+  async #askJoin(join: NonNullable<Dependencies['join']>): Promise<void> {
+    const { clock, lifecycle, transport, calls, problems } = this.#deps;
+    const { network } = this.#node.platform;
+    this.#isAskingJoin = true;
+    try {
+      const answer = await network?.askToJoin(await joinAddress(join), this.#probeFor(), lifecycle.ended);
+      problems.join = undefined;
+      for (const { id, address } of answer?.running ?? [])
+        if (!transport.connected().includes(id))
+          this.#addresses.introduce(parseNodeId(id, 'id'), parseUrls({ peer: address }, id));
+    } catch (error) {
+      problems.join = describeThrown(error);
+      if (isSynodError(error) && error.code === 'NODE_NOT_FOUND' && !this.#reachesLeader)
+        calls.removal = new NotLeaderError(error.message, undefined);
+    }
+    await sleep(clock, answeredMs, lifecycle.ended);
+    this.#isAskingJoin = false;
+  }
+
+  #probeFor(peer?: NodeId): Probe {
     const { id, cluster, engine, epoch } = this.#node;
     const { incarnations, storage } = this.#deps;
     const { members } = this.#deps.driver;
@@ -180,7 +222,12 @@ export class Probes {
       urls: this.#addresses.announced,
       index: admitted ? Math.max(members.index, this.#addresses.knownIndex) : undefined,
       hasLeader: this.#reachesLeader,
-      receiver: { id: peer, incarnation: admitted ? storage.incarnations.known(peer) : undefined },
+      address: this.#addresses.of(id).peer,
+      joins: this.#deps.join !== undefined,
+      receiver:
+        peer === undefined
+          ? undefined
+          : { id: peer, incarnation: admitted ? storage.incarnations.known(peer) : undefined },
     };
   }
 }

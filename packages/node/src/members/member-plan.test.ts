@@ -22,6 +22,15 @@ describe('planMember and planRemoval', () => {
     const { last } = planMember(three, { id: 'n4', address, replaces: 'n3' });
     const again = planMember(last, { id: 'n4', replaces: 'n3' });
     expect(again).toEqual({ first: last, last });
+    for (const id of ['n1', 'n3']) {
+      const removed = planRemoval(three, id);
+      expect(planRemoval(removed.last, id)).toEqual(removed);
+    }
+  });
+
+  it('never take the vote from a member that replaces a learner', () => {
+    const { last } = planMember(three, { id: 'n4', address });
+    expect(rolesOf(planMember(last, { id: 'n3', replaces: 'n4' }).last)).toEqual(rolesOf(three));
   });
 
   it('keep the role of a member whose address is changed', () => {
@@ -37,6 +46,10 @@ describe('planMember and planRemoval', () => {
   it('refuse invalid changes and say what to do instead', () => {
     expect(() => planMember(three, { id: 'n3', replaces: 'n3' })).toThrow(/needs a new id/);
     expect(() => planMember(three, { id: 'n4', replaces: 'n9' })).toThrow(/the members are n1, n2, n3/);
+    expect(() => planMember(three, { id: 'n2', replaces: 'n9' })).toThrow(/n9 is not a member/);
+    expect(() => planMember(planRemoval(three, 'n3').last, { id: 'n4', replaces: 'n3' })).toThrow(
+      /promote n4/,
+    );
     expect(() => planRemoval(three, 'n9')).toThrow(/n9 is not a member/);
     expect(() => planRemoval(nextMembership(three, three.members.slice(0, 1)), 'n1')).toThrow(
       /no voter would remain/,

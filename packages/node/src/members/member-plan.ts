@@ -15,8 +15,7 @@ interface MemberUpdate {
   /** The member. */
   readonly id: NodeId;
   /**
-   * Its role. Default: the role of the member that it replaces. Otherwise an existing member keeps its role, and a new
-   * one is a `learner`.
+   * Its role. Default: `voter` if it is one or replaces one, and otherwise `learner`.
    */
   readonly role?: Member['role'] | undefined;
   /** Its address. Default: its current one. */
@@ -42,7 +41,7 @@ export interface MemberPlan {
  * Plans to add, change or replace a member. If the request is repeated after it was completed, the plan changes nothing.
  *
  * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the code
- * `NODE_NOT_FOUND` when the replaced node is not a member.
+ * `NODE_NOT_FOUND` when the replaced node is not a member, unless the request may be a repetition.
  */
 export function planMember(current: Membership, update: MemberUpdate): MemberPlan {
   const { id, replaces } = update;
@@ -50,10 +49,12 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
   const replaced = current.members.find((member) => member.id === replaces);
   if (replaces === id)
     throw new InvalidArgumentError(`${id} cannot replace itself: a node whose disk was lost needs a new id`);
-  // If the request is repeated, the replaced node was already removed.
-  if (replaces !== undefined && replaced === undefined && known?.role !== 'voter')
-    throw notMember(replaces, current);
-  const role = update.role ?? replaced?.role ?? known?.role ?? 'learner';
+  const isMissing = replaces !== undefined && replaced === undefined;
+  if (isMissing && !hasRemovedAny(current)) throw notMember(replaces, current);
+  // Success would leave a learner where the caller may expect a voter.
+  if (isMissing && known?.role !== 'voter')
+    throw notMember(replaces, current, `. If it was removed already and ${id} is to vote, promote ${id}`);
+  const role = update.role ?? ([known?.role, replaced?.role].includes('voter') ? 'voter' : 'learner');
   const ordinal = known?.ordinal ?? nextOrdinal(current);
   const address = update.address ?? known?.address;
   const member = { id, ordinal, ...(address === undefined ? {} : { address }) };
@@ -68,16 +69,22 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
 }
 
 /**
- * Plans the removal of a member.
+ * Plans the removal of a member. If the request is repeated after it was completed, the plan changes nothing.
  *
  * @param id - The member to remove.
  * @throws InvalidArgumentError when no voter would remain, and a SynodError with the code `NODE_NOT_FOUND` when the node
- * is not a member.
+ * cannot ever have been a member.
  */
 export function planRemoval(current: Membership, id: NodeId): MemberPlan {
-  if (!current.members.some((member) => member.id === id)) throw notMember(id, current);
+  const isMember = current.members.some((member) => member.id === id);
+  if (!isMember && !hasRemovedAny(current)) throw notMember(id, current);
   const staying = current.members.filter((member) => member.id !== id);
   return { last: withVoter(current, staying) };
+}
+
+/** The log does not keep the ids of removed members, but their ordinals stay unused. */
+function hasRemovedAny({ members, ordinalMax = 0 }: Membership): boolean {
+  return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal)) > members.length;
 }
 
 function withVoter(current: Membership, members: readonly Member[]): Membership {
@@ -85,10 +92,10 @@ function withVoter(current: Membership, members: readonly Member[]): Membership 
   throw new InvalidArgumentError('no voter would remain: add another one first');
 }
 
-function notMember(id: NodeId, { members }: Membership): SynodError {
+function notMember(id: NodeId, { members }: Membership, advice = ''): SynodError {
   const names = members.map((member) => member.id).join(', ');
   return new SynodError({
     code: 'NODE_NOT_FOUND',
-    message: `${id} is not a member: the members are ${names}`,
+    message: `${id} is not a member: the members are ${names}${advice}`,
   });
 }

@@ -75,7 +75,7 @@ const pauseMs = 50;
 
 /**
  * The members of the cluster. The methods work on every node. Except for `execute`, they resolve when the change is
- * complete, and can be repeated safely.
+ * complete: the requested state then holds, and the result shows it. Repeating a call changes nothing more.
  */
 export class MemberService {
   readonly #deps: Dependencies;
@@ -88,7 +88,9 @@ export class MemberService {
     this.#addresses = addresses;
     this.#retries = retries;
     const { peers, incarnations } = deps;
-    peers.handle(methods.urls, () => encode(addresses.own));
+    // A node that knows no leader may be an older copy that has not been checked yet.
+    const isAccepted = () => deps.driver.leader !== undefined && incarnations.loss === undefined;
+    peers.handle(methods.urls, () => encode(isAccepted() ? addresses.listed(deps.id) : {}));
     peers.handle(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
         const refusal = await incarnations.recordPeer({ id, incarnation });
@@ -127,7 +129,10 @@ export class MemberService {
     return (await this.#complete({ type: 'set', id, role: 'voter' }, options)).members;
   }
 
-  /** Removes a node. The node need not be running. If it is running, close it after the removal. */
+  /**
+   * Removes a node, unless it was removed before. The node need not be running. If it is running, close it after the
+   * removal.
+   */
   async remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'remove', id }, options)).members;
   }
@@ -166,7 +171,7 @@ export class MemberService {
       members: membership.members.map(({ id, role }) => ({
         id,
         role,
-        ...memberFields(this.#addresses.urlsOf(id)),
+        ...memberFields(this.#addresses.listed(id)),
       })),
     };
   }
@@ -212,19 +217,16 @@ export class MemberService {
     const endMs = clock.now() + timeoutMs;
     let reason = '';
     let mayHaveEffect = false;
-    for (let next = request; clock.now() < endMs; await this.#retries.pause(pauseMs)) {
+    for (; clock.now() < endMs; await this.#retries.pause(pauseMs)) {
       try {
-        const answer = await this.execute(next, Math.min(endMs - clock.now(), attemptMs), signal);
+        const answer = await this.execute(request, Math.min(endMs - clock.now(), attemptMs), signal);
         if (answer.waitsFor === undefined) return answer;
         reason = answer.waitsFor;
         mayHaveEffect = true;
       } catch (error) {
         if (!isSynodError(error)) throw error;
         const isRefused = !error.retryable && error.effect === 'none' && error.code !== 'CONFLICT';
-        // An earlier attempt has removed the member.
-        if (error.code === 'NODE_NOT_FOUND' && request.type === 'remove' && mayHaveEffect)
-          next = { type: 'list' };
-        else if (isRefused || this.#deps.lifecycle.hasEnded) {
+        if (isRefused || this.#deps.lifecycle.hasEnded) {
           const { code, message } = error;
           throw mayHaveEffect ? new SynodError({ code, message, effect: 'unknown', cause: error }) : error;
         }
@@ -295,12 +297,19 @@ export class MemberService {
     { to, from }: MemberRequest & { type: 'transfer' },
     timeoutMs: number,
   ): Promise<MemberList> {
-    const { calls } = this.#deps;
+    const { id, calls, driver } = this.#deps;
     const known = this.known();
-    if (to !== undefined && !known.members.some(({ id, role }) => id === to && role === 'voter'))
+    if (to !== undefined && !known.members.some((each) => each.id === to && each.role === 'voter'))
       throw new InvalidArgumentError(`${to} is not a voter: only a voter can become leader`);
-    if (to === this.#deps.id || (from ?? this.#deps.id) !== this.#deps.id) return known;
-    return { ...known, leader: await calls.transferLeadership(to, { timeoutMs }) };
+    if (to === id || (from ?? id) !== id) {
+      // This node may have been replaced as the leader without knowing it.
+      await calls.read(() => undefined, { timeoutMs });
+      if (driver.isLeader) return known;
+      throw new NotLeaderError(`${id} is not the leader`, driver.leader);
+    }
+    const leader = await calls.transferLeadership(to, { timeoutMs });
+    if (leader === (to ?? leader)) return { ...known, leader };
+    throw new NotReadyError(`${leader} has won the election instead of ${to}: try again`);
   }
 
   #plan(current: Membership, { id, role, urls = {}, replaces }: MemberRequest & { type: 'set' }): MemberPlan {
@@ -339,7 +348,7 @@ export class MemberService {
           .then((urls) => parseUrls(urls, member.id))
           // The node is down, so the known addresses are used.
           .catch(() => ({}));
-        const address = writeAddress({ ...this.#addresses.urlsOf(member.id), ...reported });
+        const address = writeAddress({ ...this.#addresses.listed(member.id), ...reported });
         return address === undefined ? member : { ...member, address };
       }),
     );

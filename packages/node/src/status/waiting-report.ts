@@ -37,6 +37,8 @@ interface Problem {
 
 /** Keeps the last problem with the connection to each peer. */
 export class PeerProblems {
+  /** Why the last probe at the address in `join` has failed. */
+  join: string | undefined;
   readonly #problems = new Map<NodeId, Problem>();
   #incoming: string | undefined;
 
@@ -110,7 +112,9 @@ export function describeWaiting(
   const state = hasLeader
     ? `${id} is running, but has problems with some peers`
     : `${id} has no leader: ${status.explanation}`;
-  const text = [state, ...[...problemByPeer].map(([peer, problem]) => `${peer}: ${problem.text}`)].join('; ');
+  const ofPeers = [...problemByPeer].map(([peer, problem]) => `${peer}: ${problem.text}`);
+  const ofJoin = hasLeader || problems.join === undefined ? [] : [`the address in join: ${problems.join}`];
+  const text = [state, ...ofPeers, ...ofJoin].join('; ');
   const metOtherEpoch = [...problemByPeer.values()].some(({ refusal }) => refusal?.code === 'WRONG_EPOCH');
   const mayBeRestored = !hasLeader && recoveriesOf(status.epoch ?? '') > 0 && metOtherEpoch;
   return mayBeRestored ? `${text}. ${restoredSeparately}` : text;

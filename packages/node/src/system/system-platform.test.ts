@@ -95,8 +95,18 @@ it('keeps a copy of a running node from moving it', async () => {
     engine: 'raft',
     incarnation: storage.incarnations.own,
   } as const;
-  const move = network?.askToJoin(address, { type: 'join', ...sender, urls: { peer: 'ws://127.0.0.1:1' } });
-  await expect(move).rejects.toMatchObject({ code: 'WRONG_ADDRESS' });
+  const urls = { peer: 'ws://127.0.0.1:1' };
+  const joined = await network?.askToJoin(address, { type: 'join', ...sender, urls });
+  expect(joined?.members).toContainEqual({ id: 'n2', role: 'learner', address: learner.address });
+  const probe = {
+    type: 'probe',
+    ...sender,
+    urls,
+    address: urls.peer,
+    joins: true,
+    hasLeader: false,
+  } as const;
+  await expect(network?.askToJoin(address, probe)).rejects.toMatchObject({ code: 'WRONG_ADDRESS' });
   expect(node.urlsOf('n2').peer).toBe(learner.address);
 });
 

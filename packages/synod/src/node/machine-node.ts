@@ -119,7 +119,10 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     const node = await this.#openNode(signal).catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
       await this.#monitoring.close();
-      throw withAdvice(error, options);
+      throw withAdvice(error, {
+        id: this.id,
+        join: typeof options.join === 'string' ? options.join : undefined,
+      });
     });
     this.#node = node;
     this.#monitoring.attach(node);

@@ -54,8 +54,14 @@ export interface NodeStatusDocument {
   readonly id: NodeId;
   /** Hexadecimal id of a member of `synod etcd`. All other fields, except for `founders`, use its name. */
   readonly memberId?: NodeId | undefined;
-  /** The members, with the URLs of their REST interfaces where known. */
-  readonly members?: readonly { readonly id: NodeId; readonly clientUrl?: string | undefined }[] | undefined;
+  /** The members, with their peer addresses and the URLs of their REST interfaces where known. */
+  readonly members?:
+    | readonly {
+        readonly id: NodeId;
+        readonly peerUrl?: string | undefined;
+        readonly clientUrl?: string | undefined;
+      }[]
+    | undefined;
   /** Whether etcd's authentication is enabled, so that most routes need the token of a user. */
   readonly needsLogin?: boolean | undefined;
   /** Name of the cluster. */

@@ -50,12 +50,12 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('members-not-saved', 'saves the members without their addresses', {
     file: 'node/identity/address-book.ts',
-    from: '({ id, ...memberFields(this.of(id)) })',
+    from: '({ id, ...memberFields(this.listed(id)) })',
     to: '({ id })',
   }),
   inNode('move-not-announced', 'does not tell the cluster its new address', {
     file: 'node/identity/address-book.ts',
-    from: 'return peer !== own.peer || client !== own.client;',
+    from: 'return writeAddress(this.#logged(this.#id)) !== writeAddress(this.own);',
     to: 'return false;',
   }),
   inNode('replaced-member-stays', 'adds the new node of a replacement, but keeps the old one', {
