@@ -347,6 +347,9 @@ importers:
       '@synod/testing':
         specifier: workspace:*
         version: link:../packages/testing
+      '@synod/transport-ws':
+        specifier: workspace:*
+        version: link:../packages/transport-ws
       etcd3:
         specifier: 1.1.2
         version: 1.1.2

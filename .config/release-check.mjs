@@ -14,7 +14,7 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { cleanEnvironment, root, workspaces } from './pm.mjs';
 import { repositorySite } from './readme-links.mjs';
-import { runGuides } from './release-guides.mjs';
+import { runCounters, runGuides } from './release-guides.mjs';
 import { startRegistry } from './release-registry.mjs';
 import * as tools from './release-tools.mjs';
 import { checkRanges, checkReleases } from './release-versions.mjs';
@@ -121,6 +121,8 @@ async function checkPackage({ name, directory, manifest }) {
   }
   if (installed && name === 'synod') await attempt(name, 'size', () => checkSize(consumer));
   if (installed && name === 'synod') await attempt(name, 'guides', () => checkGuides(consumer));
+  if (installed && /^@synod\/(raft|paxos)$/.test(name))
+    await attempt(name, 'counters', () => checkCounters(consumer, path.basename(directory)));
   for (const command of installed ? Object.keys(manifest.bin ?? {}) : [])
     await attempt(name, `${command} --help`, () => checkCommand(consumer, name, command));
   if (!failures.includes(name)) console.log(`${name}: ok${said}`);
@@ -170,6 +172,12 @@ async function checkGuides(consumer) {
   const installSimulator = () =>
     npm(consumer, ['install', '--save-dev', '@synod/simulator', ...installOptions()]);
   await runGuides(consumer, compile, installSimulator);
+}
+
+function checkCounters(consumer, engine) {
+  return runCounters(consumer, engine, compile, (names) =>
+    npm(consumer, ['install', ...names, ...installOptions()]),
+  );
 }
 
 async function attempt(name, what, action) {

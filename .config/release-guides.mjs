@@ -1,5 +1,5 @@
 // Runs the examples of the main README and of the guides "Build a lock service" and "Upgrade" in a folder where `synod`
-// is installed. Part of release-check.mjs.
+// is installed, and the counters on three processes of `raft` and `paxos`. Part of release-check.mjs.
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -38,11 +38,50 @@ export async function runGuides(folder, compile, installSimulator) {
   await installSimulator();
   for (const test of ['locks.test.js', 'upgrade.test.js'])
     await promisify(execFile)(process.execPath, [test], { cwd: folder, timeout: 3 * waitMsMax });
-  const tickets = await restartOneNode(folder, 'tickets.js', []);
+  const tickets = (await restartOneNode(folder, 'tickets.js', [])).map(numberOf);
   assert.deepEqual(tickets.sort(), [1, 2, 3, 4]);
-  const tokens = await restartOneNode(folder, 'node.js', ['n2', 'n3']);
+  const tokens = (await restartOneNode(folder, 'node.js', ['n2', 'n3'])).map(numberOf);
   const ascending = [...new Set(tokens)].sort((left, right) => left - right);
   assert.deepEqual(tokens, ascending);
+}
+
+/**
+ * Compiles and runs the two counters of an engine in a folder where its package is installed: that of the guide "Run an
+ * engine yourself" with only the packages that it names, and then that of the README.
+ */
+export async function runCounters(folder, engine, compile, install) {
+  const read = (file) => fs.readFileSync(path.join(root, file), 'utf8');
+  const paxos =
+    "import { createMultiPaxosEngine as createEngine, multiPaxosMessageCodec as codec } from '@synod/paxos';";
+  const guide = read('docs/examples/engine-counter.ts');
+  const [, readme] = /## A durable cluster.*?```js\n(.*?)```/s.exec(read(`packages/${engine}/README.md`));
+  const counters = [
+    [
+      'guide',
+      engine === 'raft' ? guide : guide.replace(/import .* from '@synod\/raft';/, paxos),
+      ['@synod/core', '@synod/transport-ws'],
+    ],
+    ['readme', readme, ['@synod/node']],
+  ];
+  for (const [name, text, packages] of counters) {
+    await install(packages);
+    // The counters count faster here, and those of the two engines run at the same time.
+    const faster = text.replace('1000)', '50)');
+    const program = engine === 'raft' ? faster : faster.replaceAll(/\b74([12]1)\b/g, '75$1');
+    fs.writeFileSync(path.join(folder, `${name}.mts`), program);
+    await compile(folder, [`${name}.mts`]);
+    // n1 is down for long enough that the counter of the guide sends it a snapshot.
+    await restartOneNode(folder, `${name}.mjs`, ['n2', 'n3'], 30);
+    const lines = await restartOneNode(folder, `${name}.mjs`, []);
+    for (const id of ids) {
+      const totals = lines.filter((line) => line.startsWith(id)).map(numberOf);
+      assert.deepEqual(
+        totals,
+        totals.toSorted((left, right) => left - right),
+      );
+      assert.ok(totals.at(-1) > 10, `${name}: ${id} has counted only to ${totals.at(-1)}`);
+    }
+  }
 }
 
 function filesOf(example) {
@@ -52,9 +91,9 @@ function filesOf(example) {
 
 /**
  * Starts three nodes and waits until each has printed a line. Then kills n1, waits until each node in `meanwhile` has
- * printed another line, and restarts n1. Returns the number at the end of each printed line.
+ * printed another line, `times` times, and restarts n1. Returns the lines of this and all earlier calls for the program.
  */
-async function restartOneNode(cwd, program, meanwhile) {
+async function restartOneNode(cwd, program, meanwhile, times = 1) {
   // All nodes append to one file, which keeps the order of their lines. Separate pipes lose it while this process is busy.
   const file = path.join(cwd, `${program}.log`);
   const output = fs.openSync(file, 'a');
@@ -85,12 +124,17 @@ async function restartOneNode(cwd, program, meanwhile) {
     for (const id of ids) start(id);
     await printed(ids);
     await kill(nodes[0]);
-    await printed(meanwhile);
+    for (let time = 0; time < times; time++) await printed(meanwhile);
     start('n1');
     await printed(['n1']);
   } finally {
     await Promise.all(nodes.map(kill));
     fs.closeSync(output);
   }
-  return lines().map((line) => Number(line.split(' ').at(-1)));
+  return lines();
+}
+
+/** Returns the number at the end of a line. */
+function numberOf(line) {
+  return Number(line.split(' ').at(-1));
 }

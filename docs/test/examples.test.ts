@@ -1,14 +1,12 @@
 /**
- * Runs the examples of the guides "Reliable delivery", "Run an engine yourself" and "Testing your state machine"
+ * Runs the examples of the guides "Reliable delivery" and "Testing your state machine"
  * against the built packages. The last includes their output;
  * update it with `vitest -u` after a change of the engine or the simulator.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, runCommand } from '@synod/testing/processes';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 
 afterEach(cleanUp);
 
@@ -67,34 +65,20 @@ it('a bank with an incomplete snapshot is found, and its script is reduced and r
     );
 });
 
-function runCode(code: string, ...values: string[]): Promise<string> {
+function runCode(code: string): Promise<string> {
   const resolved = code.replace(
     /'@synod\/([\w-]+)'/g,
     (_, name) => `'${new URL(`../../packages/${name}/dist/index.js`, import.meta.url)}'`,
   );
-  return runCommand(process.execPath, '--input-type=module', '-e', resolved, 'example', ...values);
+  return runCommand(process.execPath, '--input-type=module', '-e', resolved);
 }
 
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), 'utf8');
 
-it.each(['raft', 'paxos'])(
-  'engines of %s restart from their files and catch up by a snapshot',
-  async (name) => {
-    const directory = mkdtempSync(join(tmpdir(), 'synod-engines-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    const paxos =
-      "import { createMultiPaxosEngine as createEngine, multiPaxosMessageCodec as codec } from '@synod/paxos';";
-    const raft = read('../examples/engine-on-disk.js');
-    const code = name === 'raft' ? raft : raft.replace(/import .* from '@synod\/raft';/, paxos);
-    expect(await runCode(code, directory)).toBe('a 10\nb 10\nc 10\n');
-    expect(await runCode(code, directory)).toBe('a 20\nb 20\nc 20\n');
-  },
-);
-
 it.each([
   ['raft', 0, /^. leads\n(. applies hello\n){3}$/],
   ['paxos', 0, /^. leads\n(. applies hello\n){3}$/],
-  ['paxos', 1, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
+  ['paxos', 2, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
   ['integrity', 3, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
 ])('the README of %s has a short example number %i that works', async (name, position, expected) => {
   const code =

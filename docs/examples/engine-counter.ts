@@ -1,0 +1,137 @@
+// One node of a durable counter on three processes, built from an engine, files and a transport.
+import * as fs from 'node:fs';
+import { deserialize, serialize } from 'node:v8';
+import type { Effects, EngineInput, RecoveredState, SnapshotMeta, SnapshotOffer } from '@synod/core';
+import { ByteReader, ByteWriter, DurableState } from '@synod/core';
+import { raftMessageCodec as codec, createRaftEngine as createEngine } from '@synod/raft';
+import { createWebSocketTransport } from '@synod/transport-ws';
+
+// #region start
+type Message = ReturnType<typeof codec.decode>;
+type Snapshot = { meta: SnapshotMeta; total: number };
+
+const id = process.argv[2] ?? 'n1';
+const members = ['n1', 'n2', 'n3'];
+const peers = members.map((member, at) => ({ id: member, address: `ws://127.0.0.1:${7421 + at}` }));
+const transport = createWebSocketTransport({ id, peers });
+
+const log = new DurableState(load<RecoveredState>('log'));
+log.snapshot = load<Snapshot>('snapshot')?.meta;
+// The log is one file that each save replaces, so it keeps no entries that a snapshot covers.
+const engine = createEngine({ id, members, recovered: log.recover(), retainedEntries: 0 });
+let counter = { index: 0, total: 0 };
+// #endregion start
+
+// #region effects
+function step(input: EngineInput<Message>): void {
+  try {
+    engine.step(input);
+    for (let effects = engine.takeEffects(); effects; effects = engine.takeEffects()) execute(effects);
+  } catch (error) {
+    console.error(error);
+    process.exit(1); // The engine would stall. A restart continues from the files.
+  }
+}
+
+function execute({ send, save, snapshots, committed, reads }: Effects<Message>): void {
+  for (const message of send) transport.send(message.to, encode(message));
+  if (save !== undefined) {
+    log.apply(save);
+    store('log', log.recover());
+    engine.step({ type: 'saved', receipt: save.receipt });
+  }
+  for (const work of snapshots) {
+    if (work.type === 'send') void sendSnapshot(work);
+    else installSnapshot(work.meta);
+  }
+  for (const { index, term, kind, data } of committed) {
+    const isNew = index > counter.index; // An installed snapshot can be newer than the engine asked for.
+    if (isNew) counter = { index, total: counter.total + (kind === 'command' ? (data[0] ?? 0) : 0) };
+    engine.step({ type: 'applied', through: index });
+    if (isNew && index % 10 === 0) takeSnapshot(index, term);
+  }
+  if (reads.length > 0) console.log(id, 'reads', counter.total);
+}
+// #endregion effects
+
+// #region files
+/** Replaces a file atomically and durably. `serialize` preserves bytes, unlike JSON. */
+function store(name: string, value: unknown): void {
+  fs.writeFileSync(`${id}.${name}.new`, serialize(value), { flush: true });
+  fs.renameSync(`${id}.${name}.new`, `${id}.${name}`);
+  if (process.platform === 'win32') return; // Windows cannot sync a directory.
+  const directory = fs.openSync('.', 'r');
+  fs.fsyncSync(directory);
+  fs.closeSync(directory);
+}
+
+function load<Value>(name: string): Value | undefined {
+  return fs.existsSync(`${id}.${name}`) ? deserialize(fs.readFileSync(`${id}.${name}`)) : undefined;
+}
+// #endregion files
+
+// #region messages
+function encode(message: Message): Uint8Array {
+  const writer = new ByteWriter();
+  codec.encode(message, writer);
+  return writer.take();
+}
+
+function receive(from: string, bytes: Uint8Array): void {
+  // The engine keeps views of the bytes, so it gets a copy.
+  const message = codec.decode(new ByteReader(new Uint8Array(bytes)), from, id);
+  step({ type: 'receive', message });
+}
+// #endregion messages
+
+// #region snapshots
+function takeSnapshot(index: number, term: number): void {
+  const { appliedMembership, membership } = engine.status();
+  const meta = { index, term, membership: appliedMembership ?? membership };
+  storeSnapshot({ meta, total: counter.total });
+  engine.step({ type: 'snapshotSaved', meta });
+}
+
+function storeSnapshot(snapshot: Snapshot): void {
+  if (snapshot.meta.index > (load<Snapshot>('snapshot')?.meta.index ?? 0)) store('snapshot', snapshot);
+}
+
+function loadSnapshot(): Snapshot {
+  const snapshot = load<Snapshot>('snapshot');
+  if (snapshot === undefined) throw new Error(`${id}.snapshot is missing`);
+  return snapshot;
+}
+
+function installSnapshot({ index }: SnapshotMeta): void {
+  const { meta, total } = loadSnapshot();
+  counter = { index: meta.index, total };
+  engine.step({ type: 'applied', through: index });
+}
+
+async function sendSnapshot({ to, message }: SnapshotOffer<Message>): Promise<void> {
+  const snapshot = loadSnapshot();
+  const offer = encode(codec.withSnapshot(message, snapshot.meta));
+  const [call] = await Promise.allSettled([transport.call(to, 'snapshot', serialize({ snapshot, offer }))]);
+  step({ type: 'snapshotSent', peer: to, delivered: call.status === 'fulfilled' });
+}
+
+transport.handle('snapshot', ({ from, payload }) => {
+  const { snapshot, offer }: { snapshot: Snapshot; offer: Uint8Array } = deserialize(payload);
+  storeSnapshot(snapshot); // It must be durable before the engine sees the offer.
+  receive(from, offer);
+  return new Uint8Array();
+});
+// #endregion snapshots
+
+// #region run
+await transport.start({ onMessage: receive });
+setInterval(() => step({ type: 'tick' }), 50);
+
+let request = 0;
+setInterval(() => {
+  request++;
+  if (engine.status().role === 'leader')
+    step({ type: 'propose', commands: [{ proposal: request, data: Uint8Array.of(1) }] });
+  step({ type: 'read', context: request, mode: 'index' });
+}, 1000);
+// #endregion run
