@@ -276,8 +276,8 @@ const reads: readonly PlantedBug[] = [
     'does not count the time in which its process was paused (etcd #20418)',
     change(
       'multi-paxos-engine.ts',
-      'countTick(state, state.slots, missed);',
-      'countTick(state, state.slots, Math.min(0, missed));',
+      'countTick(state, missed);',
+      'countTick(state, Math.min(0, missed));',
     ),
   ),
 ];
