@@ -88,10 +88,23 @@ test(
     commands.delete('synod recover-quorum');
     await site.operate('synod transfer-leadership n1');
     expect(commands).toContain('synod compact');
-    for (const command of commands)
+    const counts = { succeeded: 0, failed: 0, lost: 0, missed: 0 };
+    const schedule = {
+      expression: '@daily',
+      timeZone: 'UTC',
+      doneThrough: 0,
+      queued: [],
+      running: [],
+      recent: [],
+      counts,
+    };
+    for (const command of commands) {
+      if (command.startsWith('synod jobs '))
+        await site.operate(`synod put synod/schedules/NAME '${JSON.stringify(schedule)}'`);
       await site.operate(
         command === 'synod resync' ? `${command} --endpoint https://db3:8701` : command.replace('NODE', 'n2'),
       );
+    }
   },
 );
 

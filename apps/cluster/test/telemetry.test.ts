@@ -5,6 +5,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { connect as connectClient } from '@synod/etcd-client';
 import { metricDefinitions } from '@synod/telemetry';
 import { cleanUp, requireProgram, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -125,6 +126,8 @@ it('measures the commit and apply time of each write', async () => {
 });
 
 it('serves every defined metric', async () => {
+  await using client = connectClient(leaderUrl);
+  await client.schedule('report', '@yearly', () => {});
   const missing = async () => {
     const all = await Promise.all(
       [cluster.gatewayUrl, leaderUrl, followerUrl].map((url) => scrape(url, '?etcd')),

@@ -8,7 +8,8 @@ import { type ClientOptions, type ConnectOptions, openChannels, optionNames } fr
 import type { CloseOptions } from './connection/shutdown.js';
 import type { JobOptions, Ownership } from './jobs/job.js';
 import { Scheduler } from './jobs/schedule.js';
-import type { Schedule, ScheduledRun, ScheduleOptions } from './jobs/schedule-types.js';
+import { schedulesOf } from './jobs/schedule-control.js';
+import type { Schedule, ScheduledRun, ScheduleOptions, Schedules } from './jobs/schedule-types.js';
 import { type Share, share } from './jobs/share.js';
 import { parseFormat } from './keys/formats.js';
 import { type Keys, PrefixKeys } from './keys/keys.js';
@@ -113,7 +114,7 @@ export interface Client extends AsyncDisposable {
    * `onWarning`. A second call with the same name and client replaces the first.
    *
    * @param expression - Minute, hour, day, month and weekday, or six fields that begin with the second. If processes give
-   * different ones, all follow the process that has changed it last, while that lives.
+   * different ones, that of the process that has started last is in force while it lives. Those with another warn, and start no runs.
    * @param work - Should stop when its signal is aborted, and must then throw. The run lasts until the promise that it returns settles.
    * @returns Resolves when the store has the schedule, or after two seconds without an answer: it then starts when the store
    * is back. Rejects at once if the expression is wrong.
@@ -128,6 +129,15 @@ export interface Client extends AsyncDisposable {
     work: (run: ScheduledRun) => unknown,
     options?: ScheduleOptions,
   ): Promise<Schedule>;
+  /**
+   * Reads, triggers, pauses, resumes and removes schedules by name, from any process.
+   *
+   * @example
+   * ```ts
+   * await client.schedules.pause('invoices');
+   * ```
+   */
+  readonly schedules: Schedules;
   /**
    * Spreads the parts of a job evenly over the processes that call it. Each part has one owner at a time, and as few as possible
    * move when a process comes or goes. A second call with the same name and client replaces the first.
@@ -209,6 +219,7 @@ export function createClient(channels: readonly Channel[], options: ClientOption
     leader: (name, given = {}) => observeLeader(connection, name, given),
     schedule: async (name, expression, work, given = {}) =>
       await new Scheduler(connection, name, expression, work, given).start(),
+    schedules: schedulesOf(connection),
     share: (name, parts, work, given = {}) => share(connection, name, parts, work, given),
     register: (service, instance, given = {}) => register(connection, service, instance, given),
     discover: (service, given = {}) => discover(connection, service, given),

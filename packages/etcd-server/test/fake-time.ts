@@ -1,6 +1,6 @@
 /** A store and clients with faults for each test of a file, under fake timers. */
 import type { Client, ScheduledRun } from '@synod/etcd-client';
-import { type Channel, createClient, RpcError, status } from '@synod/etcd-client/wire';
+import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
 import { afterEach, beforeEach, expect, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
 import { deferInTests } from '../src/host/fake-timers.js';
@@ -60,4 +60,9 @@ export function open(link: Link = {}): Client {
   const client = createClient([channelOf(link)], { onWarning: ({ message }) => warnings.push(message) });
   clients.push(client);
   return client;
+}
+
+export async function expireLeases(): Promise<void> {
+  const admin = new Connection([channelOf({})]);
+  for (const { ID } of (await admin.call('LeaseLeases', {})).leases) await admin.call('LeaseRevoke', { ID });
 }

@@ -14,6 +14,7 @@ import {
   clients,
   etcd,
   everySecond,
+  expireLeases,
   type Link,
   note,
   open,
@@ -23,11 +24,6 @@ import {
   starts,
   warnings,
 } from './fake-time.js';
-
-async function expireLeases(): Promise<void> {
-  const admin = new Connection([channelOf({})]);
-  for (const { ID } of (await admin.call('LeaseLeases', {})).leases) await admin.call('LeaseRevoke', { ID });
-}
 
 it('three nodes start and fail over under fake timers', async () => {
   const three = await startEtcd({ nodes: 3, electionTimeoutMs: 500 });
@@ -129,7 +125,7 @@ it.each(['loses the answer', 'closes'])(
   },
 );
 
-it('all follow the newest expression, and the earlier one again after a rollback', async () => {
+it('the newest expression is in force, and the earlier one again after a rollback', async () => {
   await open().schedule('job', '10 * * * * *', note);
   await pass(30);
   const canary = await open().schedule('job', '20 * * * * *', note);

@@ -1,17 +1,19 @@
-/** The life of a run: how closing, its time limit and its lease end it, and how a failure is reported. */
+/** The life of a run: how closing, its time limit and its lease end it, how problems are reported, and changes by name. */
 import { once } from 'node:events';
-import type { CloseOptions, ScheduledRun } from '@synod/etcd-client';
+import type { CloseOptions, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
 import { Connection, createClient } from '@synod/etcd-client/wire';
 import { expect, it, vi } from 'vitest';
 import {
   channelOf,
   clients,
   everySecond,
+  expireLeases,
   type Link,
   note,
   open,
   pass,
   sleep,
+  startMs,
   starts,
   warnings,
 } from './fake-time.js';
@@ -160,4 +162,113 @@ it('the default warning of a failed run, leader or part has the stack and the ca
     Array(3).fill([expect.stringContaining('has failed'), { detail }]),
   );
   expect(JSON.stringify(printed.mock.calls)).not.toContain('secret');
+});
+
+it.each<[string, ScheduleOptions, number]>([
+  [everySecond, {}, 1],
+  [everySecond, { overlap: 'skip' }, 1],
+  [everySecond, { overlap: 'allowAll' }, 0],
+  ['@yearly', {}, 0],
+])(
+  'a long run of "%s" with %o causes %i warnings that it holds up later ones',
+  async (expression, options, count) => {
+    const job = await open().schedule('job', expression, untilAborted, {
+      processName: 'web1',
+      ...options,
+    });
+    await job.trigger();
+    await pass(10.5);
+    expect(warnings).toEqual([]);
+    await pass(15);
+    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/"job" .* holds up later ones.* web1/)));
+  },
+);
+
+it('a run that holds up a triggered one causes a warning', async () => {
+  const { schedule } = await startRun(untilAborted);
+  await schedule.trigger();
+  await pass(11);
+  expect(warnings).toEqual([expect.stringContaining('holds up later ones')]);
+});
+
+it.each([
+  ['@yearly', everySecond, [0, 5]],
+  [everySecond, '@yearly', [0, 0]],
+])(
+  'a process with "%s" starts no runs and warns once, if a later one gives "%s"',
+  async (first, second, calls) => {
+    const works = [vi.fn(), vi.fn()] as const;
+    await open().schedule('job', first, works[0]);
+    await open().schedule('job', second, works[1]);
+    await pass(5.5);
+    expect(works.map(({ mock }) => mock.calls.length)).toEqual(calls);
+    expect(warnings).toEqual([
+      expect.stringContaining(`does not run in this process, which gave "${first}"`),
+    ]);
+  },
+);
+
+it('a process that runs the late occurrences of another expression warns', async () => {
+  await (await open().schedule('job', everySecond, note)).close();
+  await pass(2.5);
+  await open().schedule('job', '@yearly', note);
+  await pass(1);
+  expect([starts, warnings]).toEqual([
+    [1, 2],
+    [expect.stringContaining(`late occurrences of "${everySecond}"`)],
+  ]);
+});
+
+it('a pause outlasts a deploy with a new expression, and allows only triggered runs', async () => {
+  const { schedules } = open();
+  const old = await open().schedule('job', everySecond, note);
+  await pass(1.5);
+  await schedules.pause('job');
+  await pass(2);
+  await old.close();
+  await open().schedule('job', '*/2 * * * * *', note);
+  await pass(3);
+  await schedules.trigger('job');
+  await pass(2);
+  expect(await schedules.status('job')).toMatchObject({
+    isPaused: true,
+    nextRunAt: undefined,
+    lastSuccessAt: new Date(startMs + 6500),
+  });
+  await schedules.resume('job');
+  await pass(2);
+  expect([starts, warnings, (await schedules.status('job'))?.counts.missed]).toEqual([[1, 6.5, 10], [], 0]);
+});
+
+it('a retry waits for the end of a pause', async () => {
+  const work = vi.fn().mockRejectedValue(new Error('no database'));
+  const { client } = await startRun(work, { backoffLimit: 1 });
+  await client.schedules.pause('job');
+  await pass(30);
+  expect(work).toHaveBeenCalledOnce();
+  await client.schedules.resume('job');
+  await pass(1);
+  expect(work).toHaveBeenCalledTimes(2);
+});
+
+it('a removed schedule stays away, also when its record has expired, until a process starts it again', async () => {
+  const admin = open();
+  const job = await open().schedule('job', everySecond, (run) => note(run) && sleep(0.8));
+  await pass(1.5);
+  await admin.schedules.remove('job');
+  await pass(2);
+  expect(await admin.schedules.status('job')).toBeUndefined();
+  await expireLeases();
+  await pass(2);
+  expect(await admin.keys('synod/schedules/').get('job')).toBeUndefined();
+  await expect(job.trigger()).rejects.toThrow('"job" was removed');
+  await (await admin.schedule('job', everySecond, note)).close();
+  await pass(1);
+  expect([starts, warnings]).toEqual([[1, 6], [expect.stringContaining('"job" was removed')]]);
+});
+
+it.each(['trigger', 'pause', 'resume', 'remove'] as const)('%s refuses an unknown name', async (action) => {
+  const client = open();
+  await expect(client.schedules[action]('typo')).rejects.toThrow('"typo" does not exist');
+  expect(await client.keys('synod/schedules/').get('typo')).toBeUndefined();
 });

@@ -60,6 +60,7 @@ export {
   type ScheduledRun,
   type ScheduleOptions,
   type ScheduleStatus,
+  type Schedules,
   type Session,
   type Share,
   type Transaction,

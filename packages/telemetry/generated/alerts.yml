@@ -130,13 +130,21 @@ groups:
           summary: "{{ $labels.job }} has no recent backup"
           description: No node has written a scheduled backup for two intervals. A restore would lose all writes since the last one. Read the reason of `backupFailed` in the log. Check that the backup directory is writable and has space, and that the cluster has a leader.
       - alert: SynodScheduleOverdue
-        expr: min by (job) (synod_schedule_overdue_seconds) > 120
+        expr: min by (job, schedule) (synod_schedule_overdue_seconds) > 120
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: A scheduled job of {{ $labels.job }} is overdue
-          description: "An occurrence has not started: no process runs its schedule, or the previous run has not ended. Run `synod jobs`, which marks the schedule and names the process of its run. If the job was removed on purpose, delete the key `synod/schedules/NAME`."
+          summary: The schedule {{ $labels.schedule }} of {{ $labels.job }} is overdue
+          description: "A run has not started: no process has the schedule, or the previous run has not ended. Run `synod jobs`, which marks the schedule and names the process of its run. If runs hang, set `runTimeoutMs`. If the job was removed on purpose, run `synod jobs remove NAME`."
+      - alert: SynodScheduleFailing
+        expr: min by (job, schedule) (synod_schedule_failing) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The schedule {{ $labels.schedule }} of {{ $labels.job }} fails
+          description: A run has failed or was lost, and none has succeeded since. For a rare job, one failure is enough. Run `synod jobs`, which shows the error and the process, whose warnings have the stack. Remove the cause, and run `synod jobs run NAME`.
       - alert: SynodSnapshotsFailing
         expr: synod_snapshot_failing == 1
         for: 5m

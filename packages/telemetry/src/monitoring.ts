@@ -190,13 +190,23 @@ export const alertDefinitions: readonly AlertDefinition[] = [
   {
     name: 'SynodScheduleOverdue',
     severity: 'warning',
-    expr: 'min by (job) (synod_schedule_overdue_seconds) > 120',
+    expr: 'min by (job, schedule) (synod_schedule_overdue_seconds) > 120',
     for: '5m',
-    summary: 'A scheduled job of {{ $labels.job }} is overdue',
-    meaning:
-      'An occurrence has not started: no process runs its schedule, or the previous run has not ended.',
+    summary: 'The schedule {{ $labels.schedule }} of {{ $labels.job }} is overdue',
+    meaning: 'A run has not started: no process has the schedule, or the previous run has not ended.',
     action:
-      'Run `synod jobs`, which marks the schedule and names the process of its run. If the job was removed on purpose, delete the key `synod/schedules/NAME`.',
+      'Run `synod jobs`, which marks the schedule and names the process of its run. If runs hang, set `runTimeoutMs`. If the job was removed on purpose, run `synod jobs remove NAME`.',
+  },
+  {
+    name: 'SynodScheduleFailing',
+    severity: 'warning',
+    expr: 'min by (job, schedule) (synod_schedule_failing) == 1',
+    for: '5m',
+    summary: 'The schedule {{ $labels.schedule }} of {{ $labels.job }} fails',
+    meaning:
+      'A run has failed or was lost, and none has succeeded since. For a rare job, one failure is enough.',
+    action:
+      'Run `synod jobs`, which shows the error and the process, whose warnings have the stack. Remove the cause, and run `synod jobs run NAME`.',
   },
   {
     name: 'SynodSnapshotsFailing',

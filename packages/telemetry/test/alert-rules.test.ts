@@ -54,8 +54,14 @@ const faults: Record<string, Record<string, string>> = {
     synod_backup_interval_seconds: gauge(60),
   },
   SynodScheduleOverdue: {
-    'synod_schedule_overdue_seconds{instance="a"}': gauge(120, 121),
-    'synod_schedule_overdue_seconds{instance="lagging"}': gauge(900),
+    'synod_schedule_overdue_seconds{schedule="late",instance="a"}': gauge(120, 121),
+    'synod_schedule_overdue_seconds{schedule="late",instance="lagging"}': gauge(900),
+    'synod_schedule_overdue_seconds{schedule="other",instance="a"}': gauge(0),
+  },
+  SynodScheduleFailing: {
+    'synod_schedule_failing{schedule="broken",instance="a"}': gauge(0, 1),
+    'synod_schedule_failing{schedule="broken",instance="lagging"}': gauge(1),
+    'synod_schedule_failing{schedule="other",instance="a"}': gauge(0),
   },
   SynodSnapshotsFailing: { synod_snapshot_failing: gauge(0, 1) },
   SynodPeerDisconnected: { synod_transport_peer_connected: gauge(1, 0) },

@@ -1,9 +1,19 @@
-/** `synod jobs`: shows the schedules, shares and locks of a store. */
-import { InvalidArgumentError } from '@synod/core';
+/** `synod jobs`: shows the schedules, shares and locks of a store, and changes a schedule by name. */
+import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
-import { JobOverview, Prefix, readPages } from '@synod/etcd-client/wire';
-import { withEtcd } from '@synod/etcd-server/internal';
+import {
+  changeSchedule,
+  JobOverview,
+  Prefix,
+  readPages,
+  recordFormat,
+  type ScheduleAction,
+  scheduleKeys,
+  schedulesOf,
+} from '@synod/etcd-client/wire';
+import { type EtcdEndpoint, withEtcd } from '@synod/etcd-server/internal';
 import type { Command } from 'commander';
+import type { RestClient } from '../api/rest-client.js';
 import type { JobsDocument } from '../api/rest-documents.js';
 import {
   addEndpointFlags,
@@ -12,24 +22,54 @@ import {
   type EtcdFlags,
   parseEtcd,
   requestOnce,
+  withClient,
 } from './endpoint.js';
 import { printLine, printTable } from './terminal.js';
+
+type JobsFlags = EndpointFlags & EtcdFlags;
+
+/** The subcommands: the change, its description, and what is printed after it. */
+const subcommands = {
+  run: ['trigger', 'request one more run, in a process that has the schedule', 'has a run requested'],
+  pause: ['pause', 'start no more occurrences and retries', 'is paused'],
+  resume: ['resume', 'continue with the next occurrence', 'is resumed'],
+  remove: ['remove', 'remove the schedule, until a process that has it starts', 'is removed'],
+} as const;
 
 /** Adds the command. */
 export function addJobsCommand(program: Command): void {
   const command = program
     .command('jobs [etcd-url]')
-    .description('show schedules, shares, and the holders and waiters of locks');
+    .description('show schedules, shares and locks, or run, pause, resume or remove a schedule');
   addEtcdFlags(addEndpointFlags(command))
     .option('--json', 'print the whole response as JSON')
     .addHelpText(
       'after',
-      "\nExample:\n  $ synod jobs\n  $ synod jobs http://127.0.0.1:2379    (reads all keys through etcd's API)",
+      "\nExample:\n  $ synod jobs\n  $ synod jobs http://127.0.0.1:2379    (reads all keys through etcd's API)\n  $ synod jobs pause invoices",
     )
     .action(showJobs);
+  for (const [verb, [action, description, result]] of Object.entries(subcommands))
+    command
+      .command(`${verb} <name> [etcd-url]`)
+      .description(description)
+      .configureHelp({ showGlobalOptions: true })
+      .addHelpText(
+        'after',
+        `\nExample:\n  $ synod jobs ${verb} invoices\n  $ synod jobs ${verb} invoices http://127.0.0.1:2379`,
+      )
+      .action(async (name: string, url: string | undefined) => {
+        const flags = command.opts<JobsFlags>();
+        if (url === undefined) await withClient(flags, (client) => changeThroughRest(client, action, name));
+        else await withEtcd(parseEtcdUrl(url, flags), (connection) => schedulesOf(connection)[action](name));
+        printLine(
+          flags.json
+            ? JSON.stringify({ name, action: verb })
+            : `the schedule ${describeValue(name)} ${result}`,
+        );
+      });
 }
 
-async function showJobs(url: string | undefined, flags: EndpointFlags & EtcdFlags): Promise<void> {
+async function showJobs(url: string | undefined, flags: JobsFlags): Promise<void> {
   const document =
     url === undefined
       ? (await requestOnce<JobsDocument>(flags, 'GET', '/v1/jobs', 'tables')).document
@@ -45,15 +85,38 @@ async function showJobs(url: string | undefined, flags: EndpointFlags & EtcdFlag
 }
 
 async function readFromEtcd(url: string, flags: EtcdFlags): Promise<JobsDocument> {
-  const etcd = parseEtcd(url, flags);
-  if (etcd === undefined)
-    throw new InvalidArgumentError(
-      `${describeValue(url)} is not a URL: give one such as http://127.0.0.1:2379`,
-    );
   const overview = new JobOverview();
-  await withEtcd(etcd, async (connection) => {
+  await withEtcd(parseEtcdUrl(url, flags), async (connection) => {
     for await (const { kvs } of readPages(connection, new Prefix('').range, 0, {}))
       for (const kv of kvs) overview.add(kv);
   });
   return overview.document(false);
+}
+
+/** Uses the routes for keys, which a gateway has too. They have no leases, so the short record of a removal stays. */
+async function changeThroughRest(client: RestClient, action: ScheduleAction, name: string): Promise<void> {
+  const key = scheduleKeys.record + name;
+  for (let isWritten = false; !isWritten; ) {
+    const stored = await client.get(key, 'linearizable').catch((error: unknown) => {
+      if (isSynodError(error) && error.code === 'KEY_NOT_FOUND') return undefined;
+      throw error;
+    });
+    const record = stored && recordFormat.decode(Buffer.from(stored.document.valueBase64, 'base64'));
+    const value = recordFormat.encode(changeSchedule(action, name, record));
+    const body = {
+      valueBase64: Buffer.from(value).toString('base64'),
+      expectedModRevision: stored?.document.modRevision,
+    };
+    const target = `/v1/kv/${encodeURIComponent(key)}/compare-and-set`;
+    const { document } = await client.request<{ succeeded: boolean }>('POST', target, 'succeeded', body);
+    isWritten = document.succeeded;
+  }
+}
+
+function parseEtcdUrl(url: string, flags: EtcdFlags): EtcdEndpoint {
+  const etcd = parseEtcd(url, flags);
+  if (etcd !== undefined) return etcd;
+  throw new InvalidArgumentError(
+    `${describeValue(url)} is not a URL: give one such as http://127.0.0.1:2379, or one of the commands ${Object.keys(subcommands).join(', ')}`,
+  );
 }

@@ -21,7 +21,10 @@ const onDeployment = [
   ...['demo', 'fault list', 'member add', 'member list', 'node', 'restore', 'wal clear-mark'],
 ];
 /** Commands that it executes there in other ways, such as all commands of the alerts. */
-const others = ['backup', 'certificates', 'compact', 'del', 'explain', 'fault', 'jobs', 'may-stop', 'status'];
+const others = [
+  ...['backup', 'certificates', 'compact', 'del', 'explain', 'fault'],
+  ...['jobs', 'jobs remove', 'jobs run', 'may-stop', 'status'],
+];
 /** Only the help names it, and not as a remedy. `etcd-command.test.ts` executes it. */
 const referredTo = ['etcd'];
 

@@ -1,5 +1,5 @@
 /** The locks, schedules and shares as tables of text, for both the command and the dashboard. */
-import type { ScheduleRecord } from './schedule-record.js';
+import { lateFromOf, type ScheduleRecord } from './schedule-record.js';
 
 /** What the applications of a store are doing. It is JSON data. */
 export interface Jobs {
@@ -54,12 +54,13 @@ export function jobTables({ schedules, shares, locks }: Jobs, nowMs: number): re
 }
 
 function scheduleRow(schedule: Jobs['schedules'][number], nowMs: number) {
-  const { name, expression, timeZone, nextAt, running, recent, counts } = schedule;
+  const { name, expression, timeZone, nextAt, isPaused, running, recent, counts } = schedule;
   const [last] = recent;
+  const next = nextAt === undefined ? 'never' : timeOf(nextAt);
   return {
     name,
     expression: `${expression} (${timeZone})`,
-    next: nextAt === undefined ? 'never' : timeOf(nextAt) + (nowMs - nextAt > overdueMs ? ' OVERDUE' : ''),
+    next: (isPaused ? 'PAUSED' : next) + (nowMs - lateFromOf(schedule) > overdueMs ? ' OVERDUE' : ''),
     'running on': listOf(running.map(({ process }) => String(process))),
     'failed/lost/missed': `${counts.failed}/${counts.lost}/${counts.missed}`,
     last: last

@@ -28,11 +28,7 @@ export class JobOverview {
   add(kv: Stored): void {
     const key = Buffer.from(kv.key).toString();
     try {
-      if (key.startsWith(scheduleKeys.record))
-        this.#schedules.push({
-          ...recordFormat.decode(kv.value),
-          name: key.slice(scheduleKeys.record.length),
-        });
+      if (key.startsWith(scheduleKeys.record)) this.#addSchedule(key.slice(scheduleKeys.record.length), kv);
       else if (key.startsWith(sharePrefix)) this.#addToShare(key.slice(sharePrefix.length), kv);
       else if (isLockKey(kv) && !key.startsWith(scheduleKeys.all))
         this.#addToLock(key.slice(0, key.lastIndexOf('/')), kv);
@@ -48,6 +44,11 @@ export class JobOverview {
     }));
     const jobs = { locks, schedules: this.#schedules, shares: Array.from(this.#shares, shareDocumentOf) };
     return { ...jobs, tables: jobTables(jobs, Date.now()), more };
+  }
+
+  #addSchedule(name: string, { value }: Stored): void {
+    const record = recordFormat.decode(value);
+    if (!record.isRemoved) this.#schedules.push({ ...record, name });
   }
 
   #addToLock(name: string, kv: Stored): void {

@@ -5,13 +5,19 @@
 import { parseArray, parseNumber, parseObject, parseString } from '@synod/core/toolkit';
 import { type Format, json } from '../keys/formats.js';
 import type { RunStatus, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
-import type { Timetable, Timing } from './timetable.js';
+import { Timetable, type Timing } from './timetable.js';
 
 /** The stored state of a schedule. Times are milliseconds since 1970. */
 export interface ScheduleRecord extends Timing {
   /** No occurrence through this time may start any more, even under another expression. */
   readonly doneThrough: number;
+  /** Absent while the schedule is paused, and if its expression has no more occurrences. */
   readonly nextAt?: number | undefined;
+  readonly isPaused?: boolean | undefined;
+  /** Tells the processes that still have the schedule to start no runs. They would write a deleted record again. */
+  readonly isRemoved?: boolean | undefined;
+  /** When the last successful run has ended. */
+  readonly succeededAt?: number | undefined;
   /** Runs outside of the timetable: triggered, repeated, returned unstarted, or left from an earlier expression. */
   readonly queued: readonly Request[];
   readonly running: readonly Run[];
@@ -95,7 +101,8 @@ export function redefined(
     };
   }
   const { expression, timeZone } = timetable;
-  return { ...record, expression, timeZone, nextAt: timetable.after(Math.max(nowMs, record.doneThrough)) };
+  const nextAt = record.isPaused ? undefined : timetable.after(Math.max(nowMs, record.doneThrough));
+  return { ...record, expression, timeZone, nextAt };
 }
 
 /** Requests a run by hand, unless such a request waits already. */
@@ -107,10 +114,45 @@ export function triggered(record: ScheduleRecord, nowMs: number): ScheduleRecord
   };
 }
 
+/** Stops the occurrences and the retries. Occurrences that are due and have not started are missed. */
+export function paused(record: ScheduleRecord, nowMs: number): ScheduleRecord {
+  return { ...missing(record, new Timetable(record), nowMs), nextAt: undefined, isPaused: true };
+}
+
+/** Continues with the first occurrence from now on. */
+export function resumed(record: ScheduleRecord, nowMs: number): ScheduleRecord {
+  if (!record.isPaused) return record;
+  const doneThrough = Math.max(nowMs, record.doneThrough);
+  return { ...record, ...passing(new Timetable(record), doneThrough), isPaused: undefined };
+}
+
+/** Returns what remains of a schedule that is removed. */
+export function removed({ expression, timeZone, doneThrough, counts }: ScheduleRecord): ScheduleRecord {
+  return { expression, timeZone, doneThrough, counts, queued: [], running: [], recent: [], isRemoved: true };
+}
+
 /** Returns when the next run can start, if the record does not change. */
-export function dueAtOf({ running, queued, nextAt = Infinity }: ScheduleRecord, { overlap }: Policy): number {
-  if (running.length >= (overlap === 'allowAll' ? limits.running : 1)) return Infinity;
-  return Math.min(nextAt, ...queued.map(({ dueAt }) => dueAt));
+export function dueAtOf(record: ScheduleRecord, policy: Policy): number {
+  if (isFull(record, policy)) return Infinity;
+  return Math.min(record.nextAt ?? Infinity, ...requestsOf(record).map(({ dueAt }) => dueAt));
+}
+
+/** Returns whether the next run must wait for the end of an earlier one. */
+export function isFull({ running }: ScheduleRecord, { overlap }: Policy): boolean {
+  return running.length >= (overlap === 'allowAll' ? limits.running : 1);
+}
+
+/** Returns the time from which the schedule is late unless another run starts; infinite if none is expected. */
+export function lateFromOf(record: ScheduleRecord): number {
+  return requestsOf(record).reduce(
+    (first, { scheduledAt, dueAt }) => Math.min(first, Math.max(scheduledAt, dueAt)),
+    record.nextAt ?? Infinity,
+  );
+}
+
+/** Returns the requests that may start. During a pause, that is only a triggered run. */
+function requestsOf({ queued, isPaused }: ScheduleRecord): readonly Request[] {
+  return isPaused ? queued.filter(({ isManual, attempt }) => isManual && attempt === 1) : queued;
 }
 
 /** Records the occurrences that are too late as missed. Returns the same record if there are none. */
@@ -146,7 +188,7 @@ export function started(
   start: { readonly id: string; readonly process: string; readonly startedAt: number },
 ): ScheduleRecord {
   const { nextAt = Infinity, queued, running } = record;
-  const request = queued.find(({ dueAt }) => dueAt <= start.startedAt);
+  const request = requestsOf(record).find(({ dueAt }) => dueAt <= start.startedAt);
   if (request === undefined && nextAt > start.startedAt) return record;
   const { scheduledAt = nextAt, attempt = 1, isManual = false } = request ?? {};
   const rest = request ? { queued: queued.filter((each) => each !== request) } : passing(timetable, nextAt);
@@ -164,6 +206,7 @@ export function ended(before: ScheduleRecord, policy: Policy, id: Run['id'], end
   if (outcome === 'returned')
     return { ...record, queued: [{ scheduledAt, attempt, isManual, dueAt: 0 }, ...record.queued] };
   record = reporting(record, { ...run, ...ending, outcome }, 1);
+  if (outcome === 'succeeded') record = { ...record, succeededAt: endedAt };
   const retries = record.queued.filter((each) => each.attempt > 1);
   if (outcome !== 'succeeded' && attempt <= policy.backoffLimit && retries.length < limits.queued) {
     const dueAt = endedAt + Math.min(retryMs.first * 2 ** (attempt - 1), retryMs.longest);
@@ -232,12 +275,13 @@ function reporting(
 
 /** Returns a record as the application sees it. */
 export function statusOf(record: ScheduleRecord): ScheduleStatus {
-  const { expression, timeZone, nextAt, counts } = record;
+  const { expression, timeZone, nextAt, succeededAt, isPaused = false, counts } = record;
   const running = record.running.map(runStatusOf);
   const recent = record.recent.map(runStatusOf);
   const lastRun = recent.find(({ outcome }) => outcome !== 'missed');
   const nextRunAt = nextAt === undefined ? undefined : new Date(nextAt);
-  return { expression, timeZone, nextRunAt, lastRun, running, recent, counts };
+  const lastSuccessAt = succeededAt === undefined ? undefined : new Date(succeededAt);
+  return { expression, timeZone, isPaused, nextRunAt, lastRun, lastSuccessAt, running, recent, counts };
 }
 
 function runStatusOf({ id: _, scheduledAt, startedAt, endedAt, missedThrough, ...rest }: Run): RunStatus {
@@ -260,6 +304,7 @@ export const recordFormat = {
     parseString(record.timeZone, 'timeZone');
     parseTime(record.doneThrough, 'doneThrough');
     if (record.nextAt !== undefined) parseTime(record.nextAt, 'nextAt');
+    if (record.succeededAt !== undefined) parseTime(record.succeededAt, 'succeededAt');
     for (const outcome of ['succeeded', 'failed', 'lost', 'missed'] as const)
       parseNumber(record.counts?.[outcome], `counts.${outcome}`, 0, Number.MAX_SAFE_INTEGER);
     for (const list of ['queued', 'running', 'recent'] as const)

@@ -65,6 +65,26 @@ export interface Schedule extends AsyncDisposable {
 }
 
 /**
+ * The schedules of all processes, by name. A process needs no code of a schedule to use this. The changes resolve when they
+ * are stored, and reject with an `InvalidArgumentError` if there is no such schedule.
+ */
+export interface Schedules {
+  /** Like {@link Schedule.status}. Returns `undefined` if there is no such schedule. */
+  status(name: string, options?: CallOptions): Promise<ScheduleStatus | undefined>;
+  /** Like {@link Schedule.trigger}. The run starts in a process that has the schedule, even while that is paused. */
+  trigger(name: string, options?: CallOptions): Promise<void>;
+  /** Starts no more occurrences and retries until {@link resume}, also after a deploy. A current run finishes. */
+  pause(name: string, options?: CallOptions): Promise<void>;
+  /** Continues with the next occurrence. Those during the pause do not run, and do not count as missed. */
+  resume(name: string, options?: CallOptions): Promise<void>;
+  /**
+   * Removes the schedule with its history. A current run finishes, and processes that still have the schedule warn and start no
+   * more. The next call of `client.schedule` with this name, in any process, creates it again.
+   */
+  remove(name: string, options?: CallOptions): Promise<void>;
+}
+
+/**
  * How a run has ended. `failed`: the work has thrown, or was told to stop by `close` or by its time limit. `lost`: its process
  * died or was cut off, so any part of the work may have been done. `missed`: it was not started.
  */
@@ -98,14 +118,18 @@ export interface RunStatus<Time = Date> {
 
 /** The state of a schedule. */
 export interface ScheduleStatus {
-  /** The expression that all processes follow. */
+  /** The expression that is in force. */
   readonly expression: string;
   /** Its time zone. */
   readonly timeZone: string;
-  /** The first occurrence that has not started. It is in the past while the schedule is late. */
+  /** Whether it has been paused. */
+  readonly isPaused: boolean;
+  /** The first occurrence that has not started. It is in the past while the schedule is late, and `undefined` during a pause. */
   readonly nextRunAt: Date | undefined;
   /** The run that has ended last. */
   readonly lastRun: RunStatus | undefined;
+  /** When the last successful run has ended. */
+  readonly lastSuccessAt: Date | undefined;
   /** The runs that have not ended. */
   readonly running: readonly RunStatus[];
   /** The last ten outcomes, the newest first. */

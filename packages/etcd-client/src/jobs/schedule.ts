@@ -16,32 +16,35 @@ import { backoffMs, type CallOptions, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isOutage } from '../errors.js';
 import { decodeValue } from '../keys/formats.js';
-import { PrefixKeys } from '../keys/keys.js';
-import { Prefix, revisionOf } from '../keys/ranges.js';
+import type { PrefixKeys } from '../keys/keys.js';
+import { revisionOf } from '../keys/ranges.js';
 import { revisionIs } from '../keys/transaction.js';
 import { LocalQueues } from '../recipes/local-queues.js';
 import { type Lease, openLease } from '../recipes/session.js';
 import { Job } from './job.js';
+import { changeSchedule, recordsOf } from './schedule-control.js';
 import { ScheduleMonitor } from './schedule-monitor.js';
 import {
   created,
   dueAtOf,
   type Ending,
   ended,
+  isFull,
+  lateFromOf,
   type Policy,
   type Run,
   recordFormat,
   redefined,
+  removed,
   type ScheduleRecord,
   scheduleKeys,
   started,
   statusOf,
-  triggered,
   withoutExpired,
 } from './schedule-record.js';
 import { callWork, type Work } from './schedule-run.js';
 import type { Schedule, ScheduleOptions, ScheduleStatus } from './schedule-types.js';
-import { Timetable } from './timetable.js';
+import { Timetable, type Timing } from './timetable.js';
 
 /** A record, and the revision in which it was written; 0 if it was not. */
 interface Version {
@@ -70,10 +73,13 @@ const ambiguousOptions = {
   timeoutMs: 'to limit the time of each run, use runTimeoutMs',
   signal: 'to limit the time of each run, use runTimeoutMs. To stop the schedule, call its close()',
 };
+const sameNameAdvice = 'That is normal during a deploy. If these are two jobs, give them different names';
 /** Bounds of the default lease of a run, in milliseconds. */
 const leaseMs = { least: 10_000, most: 300_000 };
 /** Longest wait for the watch to report a write, in milliseconds. */
 const echoMsMax = 1000;
+/** How long a run may hold up a later one without a warning, in milliseconds. */
+const delayMsMax = 10_000;
 /** Difference of clocks that is reported, in milliseconds. */
 const skewMsMax = 60_000;
 
@@ -91,6 +97,10 @@ export class Scheduler implements Schedule {
   /** The revision at which this process has last written the author's key. */
   #authoredAt = 0;
   #forgetAuthorship: (() => void) | undefined;
+  /** Whether the last record that this process has seen was that of a removal. That record expires. */
+  #isRemoved = false;
+  /** What has been reported: the expression of another process that is in force, and the run that holds up later ones. */
+  readonly #reported: { timing?: string | undefined; runId?: string | undefined } = {};
 
   constructor(
     connection: Connection,
@@ -104,7 +114,7 @@ export class Scheduler implements Schedule {
     this.#own = parsePolicy(expression, options);
     this.#work = parseWork(work, options);
     this.#ttlMs = options.ttlMs;
-    this.#records = new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
+    this.#records = recordsOf(connection);
   }
 
   async start(): Promise<Schedule> {
@@ -113,15 +123,12 @@ export class Scheduler implements Schedule {
   }
 
   async status(options?: CallOptions): Promise<ScheduleStatus> {
-    return statusOf((await this.#records.get(this.#name, options))?.value ?? this.#newRecord());
+    return statusOf((await this.#records.get(this.#name, options))?.value ?? this.#missingRecord());
   }
 
   async trigger(options?: CallOptions): Promise<void> {
-    await this.#records.update(
-      this.#name,
-      (record) => triggered(record ?? this.#newRecord(), Date.now()),
-      options,
-    );
+    const change = (record = this.#missingRecord()) => changeSchedule('trigger', this.#name, record);
+    await this.#records.update(this.#name, change, options);
   }
 
   close(limits?: CallOptions): Promise<void> {
@@ -140,7 +147,7 @@ export class Scheduler implements Schedule {
     const key = scheduleKeys.record + this.#name;
     await waitAtMost(Infinity, signal, monitor.open());
     const stored = monitor.get(key);
-    const value = stored ? await decodeValue(recordFormat, stored.key, stored.value) : this.#newRecord();
+    const value = stored ? await decodeValue(recordFormat, stored.key, stored.value) : this.#missingRecord();
     if (signal.aborted || monitor.get(key) !== stored) return;
     const keys = [
       key,
@@ -150,7 +157,19 @@ export class Scheduler implements Schedule {
     const seen = new Map(keys.map((each) => [each, monitor.get(each)]));
     const change = this.#change({ value, modRevision: stored?.modRevision ?? 0 }, monitor);
     await change;
-    await monitor.until(seen, change ? Date.now() + echoMsMax : dueAtOf(value, this.#own), signal);
+    await monitor.until(seen, change ? Date.now() + echoMsMax : this.#wakeAtOf(value), signal);
+  }
+
+  #wakeAtOf(record: ScheduleRecord): number {
+    if (!this.#own.timetable.equals(record)) return Infinity;
+    return Math.min(dueAtOf(record, this.#own), this.#holdsUpAtOf(record));
+  }
+
+  /** Returns when to warn that a run holds up later ones. */
+  #holdsUpAtOf(record: ScheduleRecord): number {
+    const [run] = record.running;
+    if (!isFull(record, this.#own) || run?.id === this.#reported.runId) return Infinity;
+    return Math.max(lateFromOf(record), run?.startedAt ?? 0) + delayMsMax;
   }
 
   /** Returns `undefined` if there is nothing to do. */
@@ -158,7 +177,9 @@ export class Scheduler implements Schedule {
     const { value: record, modRevision } = version;
     const { signal, connection, subject } = this.#job;
     const nowMs = Date.now();
-    if (modRevision === 0) return this.#write(version, record, signal);
+    if (record.isRemoved && this.#newSinceMs === undefined) return void this.#noteRemoval();
+    this.#isRemoved = false;
+    if (modRevision === 0 || record.isRemoved) return this.#write(version, this.#newRecord(), signal);
     // The process that has started last decides, but only while it lives: a rollout can be undone by stopping it.
     const author = monitor.get(scheduleKeys.author + this.#name);
     const hasOtherAuthor = author !== undefined && author.modRevision !== this.#authoredAt;
@@ -176,6 +197,10 @@ export class Scheduler implements Schedule {
       const ending = { outcome: 'lost', endedAt: nowMs } as const;
       return this.#write(version, ended(record, this.#policyOf(record), lost.id, ending), signal);
     }
+    // The function of this process is not called at the times of another.
+    if (!this.#own.timetable.equals(record)) return void this.#warnOfTiming(record);
+    this.#reported.timing = undefined;
+    if (this.#holdsUpAtOf(record) <= nowMs) this.#warnOfDelay(record);
     if (dueAtOf(record, this.#own) > nowMs) return undefined;
     return LocalQueues.of(connection).forEntry({ signal, timeoutMs: undefined }, async () => {
       // When many schedules are due at once, another process has taken most of them by now.
@@ -184,9 +209,40 @@ export class Scheduler implements Schedule {
     });
   }
 
-  /** Makes all processes follow the expression of this one. */
+  #noteRemoval(): void {
+    const { connection, subject } = this.#job;
+    if (!this.#isRemoved)
+      connection.settings.warn(
+        `${subject} was removed`,
+        'it starts no runs until a process calls schedule() for it again',
+      );
+    this.#isRemoved = true;
+  }
+
+  #warnOfTiming(record: ScheduleRecord): void {
+    const { connection, subject } = this.#job;
+    const timing = describeTiming(record);
+    if (timing !== this.#reported.timing)
+      connection.settings.warn(
+        `${subject} does not run in this process, which gave ${describeTiming(this.#own.timetable)}`,
+        `a process that has started later gave ${timing}. ${sameNameAdvice}`,
+      );
+    this.#reported.timing = timing;
+  }
+
+  #warnOfDelay({ running: [run] }: ScheduleRecord): void {
+    if (run === undefined) return;
+    const { connection, subject } = this.#job;
+    this.#reported.runId = run.id;
+    connection.settings.warn(
+      `the run of ${subject} for ${timeOf(run.scheduledAt)} holds up later ones`,
+      `it has not ended in ${run.process}. If it hangs, set runTimeoutMs. If runs may overlap, set overlap to "allowAll"`,
+    );
+  }
+
+  /** Puts the expression of this process in force. */
   async #define(version: Version, monitor: ScheduleMonitor): Promise<void> {
-    const { connection, signal, ttlMs } = this.#job;
+    const { connection, subject, signal, ttlMs } = this.#job;
     const key = Buffer.from(scheduleKeys.author + this.#name);
     const lease = await monitor.authorLease(ttlMs);
     const record = this.#redefined(version.value);
@@ -194,6 +250,11 @@ export class Scheduler implements Schedule {
     if (revision === undefined) return;
     this.#newSinceMs = undefined;
     this.#authoredAt = revision;
+    if (record.queued.some((request) => !version.value.queued.includes(request)))
+      connection.settings.warn(
+        `${subject} still runs the late occurrences of ${describeTiming(version.value)}`,
+        `this process has changed the expression to ${describeTiming(record)}. ${sameNameAdvice}`,
+      );
     const request = {
       compare: [revisionIs(key, 'modRevision', revision).compare],
       success: [{ requestDeleteRange: { key } }],
@@ -218,7 +279,7 @@ export class Scheduler implements Schedule {
   /** Tries to take the run that is due. Resolves when that is decided, and the run continues in the background. */
   async #claim(version: Version): Promise<void> {
     const { connection, subject, signal, processName } = this.#job;
-    const policy = this.#policyOf(version.value);
+    const policy = this.#own;
     // A rare job may block its thread for long, and little is delayed if the death of its process is noticed late.
     const intervalMs = policy.timetable.intervalAt(version.value.nextAt);
     const ttlMs = this.#ttlMs ?? Math.min(Math.max(intervalMs, leaseMs.least), leaseMs.most);
@@ -331,6 +392,11 @@ export class Scheduler implements Schedule {
     return created(this.#own.timetable, this.#newSinceMs ?? Date.now());
   }
 
+  /** Returns what stands for a record that the store does not have. */
+  #missingRecord(): ScheduleRecord {
+    return this.#isRemoved ? removed(this.#newRecord()) : this.#newRecord();
+  }
+
   #policyOf(record: ScheduleRecord): Policy {
     return this.#own.timetable.equals(record)
       ? this.#own
@@ -364,6 +430,10 @@ function parsePolicy(expression: string, options: ScheduleOptions): Policy {
   parseInteger(backoffLimit, 'backoffLimit', 0);
   const timetable = new Timetable({ expression, timeZone });
   return { timetable, overlap, catchupWindowMs, startingDeadlineMs, backoffLimit };
+}
+
+function describeTiming({ expression, timeZone }: Timing): string {
+  return `"${expression}" (${timeZone})`;
 }
 
 function timeOf(timeMs: number): string {

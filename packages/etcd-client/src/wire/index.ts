@@ -10,7 +10,8 @@ export { type CallName, Connection, type Sparse } from '../connection/connection
 export { openChannels } from '../connection/settings.js';
 export { parseCloseOptions } from '../connection/shutdown.js';
 export { contenderOf, JobOverview, type JobsDocument } from '../jobs/overview.js';
-export { recordFormat, scheduleKeys } from '../jobs/schedule-record.js';
+export { changeSchedule, type ScheduleAction, schedulesOf } from '../jobs/schedule-control.js';
+export { lateFromOf, recordFormat, scheduleKeys } from '../jobs/schedule-record.js';
 export { isLockKey, Prefix, readPages } from '../keys/ranges.js';
 export { ByteQueue } from './byte-queue.js';
 export type { Channel, ChannelRequest, Exchange, Receiver } from './channel.js';

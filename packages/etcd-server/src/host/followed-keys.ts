@@ -14,6 +14,8 @@ export class FollowedKeys<Summary> implements Subscriber {
   readonly summaries = new Map<SeededKey, Summary>();
   /** Number of full reads in progress. Until they end, summaries are missing. */
   reads = 0;
+  /** Resolves when the latest full read has ended. */
+  loaded: Promise<unknown> | undefined;
   readonly #store: Backend;
   readonly #prefix: Uint8Array;
   readonly #summarize: (kv: KeyValue) => Summary | undefined;
@@ -38,10 +40,10 @@ export class FollowedKeys<Summary> implements Subscriber {
     this.reads++;
     const end = () => this.reads--;
     // The read fails if the store is closed meanwhile.
-    inSlices(scheduler, this.#read(keysIn(machine, keysWith(Buffer.from(this.#prefix)), true))).then(
-      end,
-      end,
-    );
+    this.loaded = inSlices(
+      scheduler,
+      this.#read(keysIn(machine, keysWith(Buffer.from(this.#prefix)), true)),
+    ).then(end, end);
   }
 
   /** Reads the current versions, so that the order of changes and full reads does not matter. */

@@ -3,6 +3,7 @@
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
+import { formatMetrics } from '@synod/telemetry';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { encodeTransaction } from '../kv/index.js';
 import { JobMonitor } from './job-monitor.js';
@@ -24,7 +25,7 @@ async function start() {
     await expect.poll(() => feed.isCurrent, patience).toBe(true);
   };
   return {
-    ...{ monitor, machine, feed },
+    ...{ monitor, machine, feed, write },
     grant: (id: number) =>
       kv.control(() => ({ type: 'grantLease', lease: { id: BigInt(id), ttlSeconds: 600 } })),
     put: (key: string, value = '', lease = 0n) => write({ success: [{ type: 'put', key, value, lease }] }),
@@ -39,14 +40,14 @@ async function start() {
   };
 }
 
-function recordDueAt(nextAt: number): string {
+function recordDueAt(nextAt: number, more = {}): string {
   const runs = {
     queued: [],
     running: [],
     recent: [],
     counts: { succeeded: 0, failed: 0, lost: 0, missed: 0 },
   };
-  return JSON.stringify({ expression: '@daily', timeZone: 'UTC', doneThrough: 0, nextAt, ...runs });
+  return JSON.stringify({ expression: '@daily', timeZone: 'UTC', doneThrough: 0, nextAt, ...runs, ...more });
 }
 
 test('finds one lock among 1,500 leases and the last of 300 schedules, and does not read them again', async () => {
@@ -62,7 +63,7 @@ test('finds one lock among 1,500 leases and the last of 300 schedules, and does 
   await expect
     .poll(sample, patience)
     .toMatch(/lockHeld: "orders" has been held by worker.*\n.*"last" is .* overdue/);
-  expect(monitor.overdueSeconds(61_000)).toBe(60);
+  expect(monitor.scheduleMetrics(61_000).synod_schedule_overdue_seconds).toContainEqual(['last', 60]);
 
   const get = vi.spyOn(machine, 'get');
   const range = vi.spyOn(machine, 'range');
@@ -75,6 +76,45 @@ test('finds one lock among 1,500 leases and the last of 300 schedules, and does 
     'orders/2',
   ]);
   expect(range).not.toHaveBeenCalled();
+});
+
+test('has metrics for each schedule, and beyond 1,000 for those with a problem', async () => {
+  const { monitor, put, write } = await start();
+  const after = (...outcomes: string[]) => ({
+    recent: outcomes.map((outcome) => ({ scheduledAt: 0, outcome })),
+  });
+  const records = {
+    failed: { succeededAt: 5000, ...after('missed', 'failed', 'succeeded') },
+    lost: after('lost'),
+    paused: { isPaused: true, nextAt: undefined, ...after('failed') },
+    recovered: { succeededAt: 7000, ...after('missed', 'succeeded', 'failed') },
+    removed: { isRemoved: true },
+    triggered: { queued: [{ scheduledAt: 40_000, dueAt: 0, attempt: 1, isManual: true }] },
+  };
+  for (const [name, more] of Object.entries(records))
+    await put(`synod/schedules/${name}`, recordDueAt(1e6, more));
+  const series = async () =>
+    (await formatMetrics(monitor.scheduleMetrics(100_000))).match(/^synod.* [1-9].*/gm)?.sort();
+  const problems = [
+    'synod_schedule_failing{schedule="failed"} 1',
+    'synod_schedule_failing{schedule="lost"} 1',
+    'synod_schedule_overdue_seconds{schedule="triggered"} 60',
+  ];
+  const others = [
+    'synod_schedule_last_success_timestamp_seconds{schedule="failed"} 5',
+    'synod_schedule_last_success_timestamp_seconds{schedule="recovered"} 7',
+    'synod_schedule_paused{schedule="paused"} 1',
+  ];
+  await expect.poll(series, patience).toEqual([...problems, ...others].sort());
+  expect(monitor.scheduleMetrics(0).synod_schedule_paused).toHaveLength(5);
+
+  const keys = Array.from({ length: 1_000 }, (_, at) => `synod/schedules/${at}`);
+  await write({ success: keys.map((key) => ({ type: 'put', key, value: recordDueAt(1e6) })) });
+  await put('synod/schedules/newest', recordDueAt(1e6, after('failed')));
+  expect(monitor.scheduleMetrics(0).synod_schedule_paused).toHaveLength(1_000);
+  expect(await series()).toEqual(
+    expect.arrayContaining([...problems, 'synod_schedule_failing{schedule="newest"} 1']),
+  );
 });
 
 test.each(['after', 'before'])(

@@ -1,5 +1,6 @@
-/** Measures for the diagnosis how long callers wait for the holders of locks, and finds schedules that fail. */
-import { contenderOf, isLockKey, recordFormat, scheduleKeys } from '@synod/etcd-client/wire';
+/** Measures for the diagnosis how long callers wait for the holders of locks, and how the schedules are doing. */
+import { contenderOf, isLockKey, lateFromOf, recordFormat, scheduleKeys } from '@synod/etcd-client/wire';
+import type { MetricValues } from '@synod/telemetry';
 import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
 import { type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
@@ -21,6 +22,19 @@ interface Lock {
   waiters?: ReadonlyMap<number, number>;
 }
 
+/** What is kept of the record of a schedule. Times are milliseconds since 1970. */
+interface ScheduleSummary {
+  readonly name: string;
+  readonly lateFromMs: number;
+  /** 0 if no run has succeeded. */
+  readonly succeededAtMs: number;
+  /** Whether its last run has failed or was lost. A pause ends that, so that it ends the alert. */
+  readonly isFailing: boolean;
+  readonly isPaused: boolean;
+  /** The process of its current run. */
+  readonly runsIn: string | undefined;
+}
+
 /** Time after which a wait for a lock is mentioned, in milliseconds. */
 const noticedMs = 1_500;
 /** Time after which such a wait is too long, and a schedule overdue. */
@@ -28,6 +42,8 @@ const patienceMs = 15_000;
 /** Time for which a waiter that has given up is remembered. */
 const giveUpMs = 30_000;
 const repeats = 3;
+/** Bounds the size of the metrics, because any client can create schedules. */
+const metricsMax = { schedules: 1000, nameLength: 200 };
 /** A larger value is not the record of a schedule, and would take long to parse. */
 const recordBytesMax = 256 * 1024;
 const records = keysWith(Buffer.from(scheduleKeys.record));
@@ -36,7 +52,7 @@ const records = keysWith(Buffer.from(scheduleKeys.record));
 export class JobMonitor {
   readonly #store: Backend;
   readonly #locks = new Map<SeededKey, Lock>();
-  #records: FollowedKeys<NonNullable<ReturnType<typeof scheduleOf>>> | undefined;
+  #records: FollowedKeys<ScheduleSummary> | undefined;
   #startMs: number | undefined;
 
   constructor(store: Backend) {
@@ -56,7 +72,7 @@ export class JobMonitor {
     this.#locks.set(id, { ...known, name: prefix.toString('utf8', 0, slash), keys, limit, wasAwaited });
   }
 
-  /** Adds `lockAwaited`, `lockHeld` and `scheduleFails` to a history while they hold. Returns whether a lock has waiters. */
+  /** Adds `lockAwaited`, `lockHeld` and `scheduleOverdue` to a history while they hold. Returns whether a lock has waiters. */
   sample(history: History, nowMs = performance.now()): boolean {
     let hasWaiters = false;
     for (const [id, lock] of this.#locks) {
@@ -80,31 +96,50 @@ export class JobMonitor {
     return hasWaiters;
   }
 
-  /** Returns for how many seconds the schedule that is furthest behind has been due. */
-  overdueSeconds(nowMs: number): number {
-    return this.#schedules().reduce((most, { nextAt = nowMs }) => Math.max(most, nowMs - nextAt), 0) / 1000;
+  /** Waits until all schedules have been read. A series that is missing from one scrape would end its alert. */
+  async loadSchedules(): Promise<void> {
+    await this.#followRecords()?.loaded;
+  }
+
+  /** Returns the metrics of each schedule. If there are too many, those that fail or are overdue come first. */
+  scheduleMetrics(nowMs: number): MetricValues {
+    const all = this.#schedules().filter(({ name }) => name.length <= metricsMax.nameLength);
+    const isWell = ({ isFailing, lateFromMs }: ScheduleSummary) =>
+      !isFailing && nowMs - lateFromMs <= patienceMs;
+    const shown = all
+      .sort((left, right) => Number(isWell(left)) - Number(isWell(right)))
+      .slice(0, metricsMax.schedules);
+    const series = (read: (schedule: ScheduleSummary) => number | boolean) =>
+      shown.map((schedule) => [schedule.name, read(schedule)] as const);
+    return {
+      synod_schedule_last_success_timestamp_seconds: series(({ succeededAtMs }) => succeededAtMs / 1000),
+      synod_schedule_overdue_seconds: series(({ lateFromMs }) => Math.max(0, nowMs - lateFromMs) / 1000),
+      synod_schedule_failing: series(({ isFailing }) => isFailing),
+      synod_schedule_paused: series(({ isPaused }) => isPaused),
+    };
   }
 
   #sampleSchedules(history: History): void {
     const nowMs = Date.now();
-    for (const { name, nextAt = nowMs, runsIn, error } of this.#schedules()) {
-      const isOverdue = nowMs - nextAt > patienceMs;
-      if (!isOverdue && error === undefined) continue;
-      const why = runsIn === undefined ? 'no process has started it' : `its run in ${runsIn} has not ended`;
-      history.add('scheduleFails', () =>
-        isOverdue
-          ? `the schedule "${name}" is ${formatDuration(nowMs - nextAt)} overdue: ${why}`
-          : `the last ${repeats} runs of the schedule "${name}" have failed: ${error}`,
-      );
-      return;
-    }
+    const overdue = this.#schedules().find(({ lateFromMs }) => nowMs - lateFromMs > patienceMs);
+    if (overdue === undefined) return;
+    const { name, lateFromMs, runsIn } = overdue;
+    const why = runsIn === undefined ? 'no process has started it' : `its run in ${runsIn} has not ended`;
+    history.add(
+      'scheduleOverdue',
+      () => `the schedule "${name}" is ${formatDuration(nowMs - lateFromMs)} overdue: ${why}`,
+    );
+  }
+
+  #schedules(): ScheduleSummary[] {
+    return [...(this.#followRecords()?.summaries.values() ?? [])];
   }
 
   /** Follows the records only once there is one, because writes are faster while the feed has no subscriber. */
-  #schedules() {
+  #followRecords(): FollowedKeys<ScheduleSummary> | undefined {
     if (this.#records === undefined && this.#store.machine.range({ countOnly: true, ...records }).count > 0)
       this.#records = new FollowedKeys(this.#store, records.key, scheduleOf);
-    return [...(this.#records?.summaries.values() ?? [])];
+    return this.#records;
   }
 }
 
@@ -137,15 +172,22 @@ function sampleLock(lock: Lock, history: History, nowMs: number): void {
   else if (waitedMs > noticedMs || gaveUpAtMs.includes(nowMs)) history.add('lockAwaited', describe);
 }
 
-/** Summarizes the record of a schedule. It has an `error` if its latest runs have all failed. */
-function scheduleOf({ key, value }: KeyValue) {
+function scheduleOf({ key, value }: KeyValue): ScheduleSummary | undefined {
   if (value.length > recordBytesMax) return undefined;
   try {
-    const { nextAt, running, recent } = recordFormat.decode(value);
-    const failed = recent.slice(0, repeats).filter(({ outcome }) => outcome === 'failed');
-    const error = failed.length === repeats ? String(failed[0]?.error) : undefined;
-    const name = Buffer.from(key).toString('utf8', records.key.length);
-    return { name, nextAt, runsIn: running[0] && String(running[0].process), error };
+    const record = recordFormat.decode(value);
+    if (record.isRemoved) return undefined;
+    const { running, recent, succeededAt = 0 } = record;
+    const isPaused = Boolean(record.isPaused);
+    const lastRun = recent.find(({ outcome }) => outcome !== 'missed');
+    return {
+      name: Buffer.from(key).toString('utf8', records.key.length),
+      lateFromMs: lateFromOf(record),
+      succeededAtMs: succeededAt,
+      isFailing: !isPaused && lastRun !== undefined && lastRun.outcome !== 'succeeded',
+      isPaused,
+      runsIn: running[0] && String(running[0].process),
+    };
   } catch {
     // Another program has written the key.
     return undefined;

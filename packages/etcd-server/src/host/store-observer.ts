@@ -5,6 +5,7 @@ import type { JobsDocument } from '@synod/etcd-client/wire';
 import type { MemberRequest, NodeOptions } from '@synod/node';
 import { ownerOnly } from '@synod/node/internal';
 import {
+  type FormatOptions,
   type MembersDocument,
   type MetricValues,
   NodeObserver,
@@ -186,6 +187,11 @@ export class StoreObserver extends NodeObserver {
     return { ...status, keyValue };
   }
 
+  override async metrics(options?: FormatOptions): Promise<string> {
+    await this.#jobs?.loadSchedules();
+    return await super.metrics(options);
+  }
+
   override metricValues(): MetricValues {
     if (this.#store === undefined) return super.metricValues();
     const { machine, server } = this.#store;
@@ -200,7 +206,7 @@ export class StoreObserver extends NodeObserver {
       synod_kv_alarm: Object.keys(alarmMessages).map((name) => [name, hasAlarm(machine, name)]),
       synod_kv_revision: revision,
       synod_kv_compact_revision: machine.compactRevision,
-      synod_schedule_overdue_seconds: this.#jobs?.overdueSeconds(Date.now()),
+      ...this.#jobs?.scheduleMetrics(Date.now()),
       synod_client_watches: server.watchService.watches,
       synod_client_watch_streams_behind: server.watchService.slowClients.length,
       etcd_server_version: [[reportedVersion, 1]],

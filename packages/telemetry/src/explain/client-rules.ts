@@ -157,7 +157,7 @@ export function jobFaults(view: ClusterView, hasCause: boolean): readonly Sympto
     refusals.filter((each) => !hasCause && each.kind === kind && isRepeated(each, view));
   const locks = [...sampled('lockHeld'), ...counted('LOCK_TIMED_OUT')];
   // A node whose clock is ahead finds every schedule overdue.
-  const schedules = 2 * sampled('scheduleFails').length > reports.length ? sampled('scheduleFails') : [];
+  const schedules = 2 * sampled('scheduleOverdue').length > reports.length ? sampled('scheduleOverdue') : [];
   const jobs = [...counted('JOB_FAILED'), ...schedules];
   const effect = 'That work is late or not done.';
   const held = {

@@ -19,7 +19,7 @@ const phrases: Readonly<Record<string, string>> = {
   clockStepped: 'saw its clock jump',
   lockAwaited: 'saw callers wait for a lock',
   lockHeld: 'saw callers wait long for a lock',
-  scheduleFails: 'saw a schedule fail',
+  scheduleOverdue: 'saw an overdue schedule',
 };
 
 /** Returns the events of all nodes, oldest first. */

@@ -116,13 +116,25 @@ const storage = {
     etcd: ['etcd_server_quota_backend_bytes'],
   }),
   synod_kv_alarm: gauge('Whether an alarm of the etcd API is active.', { labels: ['alarm'] }),
-  synod_schedule_overdue_seconds: gauge(
-    'Longest time for which an occurrence of a schedule has been due without starting.',
-  ),
   synod_kv_revision: gauge('Current revision.', { etcd: ['etcd_debugging_mvcc_current_revision'] }),
   synod_kv_compact_revision: gauge('Revision before which the history was discarded.', {
     etcd: ['etcd_debugging_mvcc_compact_revision'],
   }),
+};
+
+const schedules = {
+  synod_schedule_last_success_timestamp_seconds: gauge(
+    'Time at which the last successful run ended, since 1970; 0 if there is none.',
+    { labels: ['schedule'] },
+  ),
+  synod_schedule_overdue_seconds: gauge('Time for which a run has been due without starting.', {
+    labels: ['schedule'],
+  }),
+  synod_schedule_failing: gauge(
+    'Whether the last run has failed or was lost. 0 while the schedule is paused.',
+    { labels: ['schedule'] },
+  ),
+  synod_schedule_paused: gauge('Whether the schedule is paused.', { labels: ['schedule'] }),
 };
 
 const network = {
@@ -248,6 +260,7 @@ export const metricSections: Readonly<Record<string, Readonly<Record<string, Met
   Leadership: consensus,
   'Writes and reads': replication,
   Storage: storage,
+  Schedules: schedules,
   Network: network,
   'Clients and gateway': clients,
   Process: runtime,
@@ -259,6 +272,7 @@ export const metricDefinitions = {
   ...consensus,
   ...replication,
   ...storage,
+  ...schedules,
   ...network,
   ...clients,
   ...runtime,

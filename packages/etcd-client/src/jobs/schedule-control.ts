@@ -1,0 +1,71 @@
+/** Reads and changes schedules by name. Each change replaces the record, so it needs no process that has the schedule's code. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue } from '@synod/core/toolkit';
+import { type CallOptions, parseOptions } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+import { PrefixKeys } from '../keys/keys.js';
+import { Prefix } from '../keys/ranges.js';
+import {
+  paused,
+  recordFormat,
+  removed,
+  resumed,
+  type ScheduleRecord,
+  scheduleKeys,
+  statusOf,
+  triggered,
+} from './schedule-record.js';
+import type { Schedules } from './schedule-types.js';
+
+/** A change of a schedule, named as the method of {@link Schedules}. */
+export type ScheduleAction = keyof typeof changes;
+
+const changes = { trigger: triggered, pause: paused, resume: resumed, remove: removed };
+/** How long the record of a removed schedule stays, so that its processes see it, in milliseconds. */
+const removedTtlMs = 3_600_000;
+
+/** Returns `Client.schedules`. */
+export function schedulesOf(connection: Connection): Schedules {
+  const records = recordsOf(connection);
+  const change =
+    (action: ScheduleAction) =>
+    async (name: string, options: CallOptions = {}) => {
+      const ttlMs = action === 'remove' ? removedTtlMs : undefined;
+      await records.update(name, (record) => changeSchedule(action, name, record), {
+        ...parseOptions(options),
+        ttlMs,
+      });
+    };
+  return {
+    async status(name, options) {
+      const record = (await records.get(name, options))?.value;
+      return record === undefined || record.isRemoved ? undefined : statusOf(record);
+    },
+    trigger: change('trigger'),
+    pause: change('pause'),
+    resume: change('resume'),
+    remove: change('remove'),
+  };
+}
+
+/** Returns the records of all schedules, by their names. */
+export function recordsOf(connection: Connection): PrefixKeys<ScheduleRecord> {
+  return new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
+}
+
+/**
+ * Returns the record after an action. It must be written with compare-and-set.
+ *
+ * @throws InvalidArgumentError when the schedule does not exist.
+ */
+export function changeSchedule(
+  action: ScheduleAction,
+  name: string,
+  record: ScheduleRecord | undefined,
+): ScheduleRecord {
+  if (record === undefined || record.isRemoved)
+    throw new InvalidArgumentError(
+      `the schedule ${describeValue(name)} ${record ? 'was removed' : 'does not exist'}: give a name that "synod jobs" lists`,
+    );
+  return changes[action](record, Date.now());
+}
