@@ -94,7 +94,12 @@ function describeFields(message: MultiPaxosMessage): readonly string[] {
 function describeOtherFields(message: MultiPaxosMessage): readonly string[] {
   switch (message.type) {
     case 'heartbeat':
-      return ['heartbeat', `decided ${message.decided}`, `round ${message.round}`];
+      return [
+        'heartbeat',
+        `decided ${message.decided}`,
+        `round ${message.round}`,
+        ...(message.followsValues ? ['follows the values'] : []),
+      ];
     case 'heartbeatAnswer':
       return [
         'heartbeatAnswer',

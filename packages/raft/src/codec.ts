@@ -107,6 +107,7 @@ export const raftMessageCodec: MessageCodec<RaftMessage> = {
   carriesEntries(message: RaftMessage): boolean {
     return message.type === 'appendEntries' && message.entries.length > 0;
   },
+  laneOf: ({ type }) => (type === 'appendEntries' || type === 'timeoutNow' ? 'log' : 'protocol'),
 };
 
 function encodeMessage(message: RaftMessage, writer: ByteWriter): void {

@@ -11,6 +11,9 @@ import type { Progress } from './progress.js';
 import { confirmReads } from './reads.js';
 import { type RaftState, report } from './state.js';
 
+/** A longer probe is not repeated with its entries, because copies would fill a slow link faster than it empties. */
+const repeatedProbeBytesMax = 1024;
+
 /** Appends commands to the log, or refuses them. */
 export function propose(state: RaftState, commands: readonly ProposedCommand[]): void {
   const from = state.log.lastIndex + 1;
@@ -230,6 +233,8 @@ export function receiveHeartbeatAnswer(state: RaftState, progress: Progress, mes
     confirmReads(state);
   }
   if (message.snapshotWanted !== undefined) sendRequestedSnapshot(state, progress, message.snapshotWanted);
+  // The heartbeat may have overtaken a long probe. An empty append follows the probe, and gets an answer even if that is lost.
+  if (progress.probeBytes > repeatedProbeBytesMax && sendEmptyAppend(state, progress)) return;
   progress.probeSent = false;
   // A follower that has the whole log gets no probe, because there is nothing to send. Switch it back to pipelined
   // replication here, since no answer to a probe will do so.

@@ -21,6 +21,8 @@ export class Progress {
   nextIndex: LogIndex;
   /** Whether a probe was sent and not answered yet. */
   probeSent = false;
+  /** Bytes of the entries in that probe. */
+  probeBytes = 0;
   /** Commit index in the latest append that was sent. */
   sentCommit: LogIndex = 0;
   /** Latest read round that the follower answered. */
@@ -78,6 +80,7 @@ export class Progress {
   sent(last: LogIndex, bytes: number): void {
     if (this.state === 'probe') {
       this.probeSent = true;
+      this.probeBytes = bytes;
       return;
     }
     invariant(
@@ -123,6 +126,7 @@ export class Progress {
   }
 
   #forgetInFlight(): void {
+    this.probeBytes = 0;
     this.#inFlight.clear();
     this.#inFlightBytes = 0;
   }

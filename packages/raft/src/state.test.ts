@@ -171,6 +171,9 @@ const progressChanges: Readonly<Record<string, Change<Progress>>> = {
   nextIndex: (progress) => {
     progress.nextIndex++;
   },
+  probeBytes: (progress) => {
+    progress.probeBytes = 1;
+  },
   probeSent: (progress) => {
     progress.probeSent = true;
   },

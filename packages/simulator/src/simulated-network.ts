@@ -1,6 +1,6 @@
 /**
  * Simulated connections that implement the contract `Transport`: a hello in both directions, then payloads, in order
- * within each lane. When a connection breaks, all payloads in flight are lost. When one direction is cut, its payloads
+ * within each lane. Each direction has a limited rate, which its lanes share by priority. When a connection breaks, all payloads in flight are lost. When one direction is cut, its payloads
  * are lost, and the connection breaks only after the heartbeat timeout, as with TCP.
  */
 import {
@@ -14,7 +14,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
-import { checkPayload } from '@synod/core/toolkit';
+import { checkPayload, lanes } from '@synod/core/toolkit';
 import { exponential } from '@synod/testing/simulation';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
@@ -31,7 +31,7 @@ export interface NetworkPace {
   readonly laneBytesMax: number;
   /** Maximum size of a payload in bytes. */
   readonly payloadBytesMax: number;
-  /** Bandwidth in bytes per millisecond. */
+  /** Rate of each direction of a link, in bytes per millisecond. */
   readonly bytesPerMs: number;
 }
 
@@ -98,8 +98,10 @@ interface Direction {
   isWelcome: boolean;
   /** Whether `from` may send. */
   isUp: boolean;
-  /** Time at which the last frame of each lane arrives. Later frames of the lane arrive after it. Requests keep their order with `protocol`. */
-  readonly arrivesUs: Record<Exclude<Lane, 'request'>, number>;
+  /** Time at which the last byte of each lane has been transmitted. */
+  readonly sentUs: Record<Lane, number>;
+  /** Time at which the last frame of each lane arrives. Later frames of the lane arrive after it. */
+  readonly arrivesUs: Record<Lane, number>;
   readonly bytes: Record<Lane, number>;
 }
 
@@ -185,7 +187,7 @@ class Connection {
     if (isUp || !hasAccepted || !isWelcome || !this.#isOpen) return;
     direction.isUp = true;
     // No payload of any lane may arrive before the frame that tells the peer it was accepted.
-    arrivesUs.snapshot = Math.max(arrivesUs.snapshot, arrivesUs.protocol);
+    for (const lane of lanes) arrivesUs[lane] = Math.max(arrivesUs[lane], arrivesUs.protocol);
     from.handler?.onPeerUp(to.local);
   }
 
@@ -196,12 +198,13 @@ class Connection {
 
   #carry(direction: Direction, lane: Lane, length: number, deliver: () => void): void {
     const { world, pace, random } = this.#network;
-    const { from, to, arrivesUs } = direction;
+    const { from, to, sentUs, arrivesUs } = direction;
     const isCut = this.#network.isCut(from.local, to.local);
-    const delayUs = exponential(random, pace.delayUs) + (length / pace.bytesPerMs) * 1000;
-    const queue = lane === 'request' ? 'protocol' : lane;
-    const atUs = Math.max(arrivesUs[queue], world.nowUs + delayUs);
-    arrivesUs[queue] = atUs;
+    // The bytes take their time from this lane and from those of lower priority.
+    for (const each of lanes.slice(lanes.indexOf(lane)))
+      sentUs[each] = Math.max(sentUs[each], world.nowUs) + (length / pace.bytesPerMs) * 1000;
+    const atUs = Math.max(arrivesUs[lane], sentUs[lane] + exponential(random, pace.delayUs));
+    arrivesUs[lane] = atUs;
     if (isCut) {
       // A handshake cannot complete without this frame, even if the cut ends before the heartbeat timeout.
       if (!direction.isUp) world.after(silenceMs * 1000, () => this.break('the handshake timed out'));
@@ -330,7 +333,8 @@ function directionOf(from: End, to: End): Direction {
     hasAccepted: false,
     isWelcome: false,
     isUp: false,
-    arrivesUs: { protocol: 0, snapshot: 0 },
-    bytes: { protocol: 0, request: 0, snapshot: 0 },
+    sentUs: { protocol: 0, log: 0, request: 0, snapshot: 0 },
+    arrivesUs: { protocol: 0, log: 0, request: 0, snapshot: 0 },
+    bytes: { protocol: 0, log: 0, request: 0, snapshot: 0 },
   };
 }

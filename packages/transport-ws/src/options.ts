@@ -34,14 +34,14 @@ export interface TransportLimits extends HandshakeRateLimits {
   readonly frameBytesMax: number;
   /**
    * Maximum total size of the queued frames of the lane `protocol`, in bytes for each peer; at least `frameBytesMax`.
-   * The lane `request` has the same limit. Default 16 MiB.
+   * The lanes `log` and `request` have the same limit. Default 16 MiB.
    */
   readonly protocolLaneBytesMax: number;
   /** Like `protocolLaneBytesMax`, but for the lane `snapshot`. Default 4 MiB. */
   readonly snapshotLaneBytesMax: number;
   /**
    * Maximum number of bytes in a peer's socket that wait for the operating system to accept them. At this limit, no
-   * further frames are written to the socket. For snapshot frames the limit is a quarter of this value. 4096 to 2^30.
+   * further frames are written to the socket. 4096 to 2^30.
    * Default 1 MiB.
    */
   readonly socketBytesMax: number;

@@ -5,7 +5,7 @@ import { type DropReason, type RejectReason, rejectReasons } from './events.js';
 
 /** Counters since the transport was created, and its current state. */
 export interface TransportStats {
-  /** Frames of messages and calls written to sockets. Handshakes and pings are not counted. */
+  /** Frames of messages and calls written to sockets. Handshakes, pings and flow control are not counted. */
   readonly framesSent: number;
   /** Complete frames received from peers. */
   readonly framesReceived: number;
@@ -77,6 +77,7 @@ export class TransportCounters {
   refusedByPeers = 0;
   readonly dropped: Record<Lane, Record<DropReason, number>> = {
     protocol: noDrops(),
+    log: noDrops(),
     request: noDrops(),
     snapshot: noDrops(),
   };

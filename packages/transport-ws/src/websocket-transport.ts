@@ -223,6 +223,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       ...this.#counters,
       dropped: {
         protocol: { ...dropped.protocol },
+        log: { ...dropped.log },
         request: { ...dropped.request },
         snapshot: { ...dropped.snapshot },
       },

@@ -25,6 +25,9 @@ export const helloRefusalCodes: readonly HelloRefusalCode[] = [
   'MALFORMED',
 ];
 
+/** All lanes, from the highest priority to the lowest. */
+export const lanes: readonly Lane[] = ['protocol', 'log', 'request', 'snapshot'];
+
 /**
  * Checks the arguments of `Transport.send`.
  *
@@ -49,9 +52,9 @@ export function checkPayload(to: NodeId, payload: Uint8Array, lane: Lane, payloa
  * @throws InvalidArgumentError when it is not a {@link Lane}.
  */
 export function checkLane(lane: Lane): void {
-  if (lane === 'protocol' || lane === 'request' || lane === 'snapshot') return;
+  if (lanes.includes(lane)) return;
   throw new InvalidArgumentError(
-    `lane is ${describeValue(lane)}: it must be "protocol", "request" or "snapshot"`,
+    `lane is ${describeValue(lane)}: it must be "protocol", "log", "request" or "snapshot"`,
   );
 }
 

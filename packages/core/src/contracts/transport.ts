@@ -16,11 +16,12 @@ export interface PeerAddress {
 /**
  * Priority class of a payload. Each lane has its own queue, and a full queue never delays the lanes listed before it.
  *
- * - `protocol`: engine messages.
+ * - `protocol`: short messages that must arrive soon, such as heartbeats, votes and acknowledgements.
+ * - `log`: log entries, and the messages that must not overtake them.
  * - `request`: work for the peer, such as commands that a follower forwards.
  * - `snapshot`: bulk data.
  */
-export type Lane = 'protocol' | 'request' | 'snapshot';
+export type Lane = 'protocol' | 'log' | 'request' | 'snapshot';
 
 /** What a node states about itself in its hellos, besides its id and incarnation. */
 export interface HelloDetails {

@@ -39,7 +39,7 @@ export interface SharedLimits {
    * saves. Default 4 MiB.
    */
   readonly saveBytesMax?: number;
-  /** Maximum bytes of entries in flight to one node; the latest message may exceed it. Default 16 MiB. */
+  /** Maximum bytes of entries in flight to one node; the latest message may exceed it. Keep it below what the transport queues, or messages are dropped and sent again. Default 8 MiB. */
   readonly bytesInFlightMax?: number;
   /**
    * Maximum bytes of uncommitted entries; further commands are refused with `OVERLOADED`. Default: the runtime's limit,
@@ -131,7 +131,7 @@ export function resolveSharedLimits(
       electionSpreadTicks === undefined
         ? undefined
         : parseInteger(electionSpreadTicks, 'electionSpreadTicks', 1, 100_000),
-    bytesInFlightMax: parseInteger(limits.bytesInFlightMax ?? 16 * mebibyte, 'bytesInFlightMax', 1),
+    bytesInFlightMax: parseInteger(limits.bytesInFlightMax ?? 8 * mebibyte, 'bytesInFlightMax', 1),
     pendingReadsMax: parseInteger(limits.pendingReadsMax ?? 100_000, 'pendingReadsMax', 1),
     retainedEntries: parseInteger(limits.retainedEntries ?? 5000, 'retainedEntries', 0),
     retainedBytes: parseInteger(limits.retainedBytes ?? 32 * mebibyte, 'retainedBytes', 0),

@@ -10,6 +10,7 @@
 
 import { parseFunctions, parseKnown } from '../checks/arguments.js';
 import type { DurableWrite, RecoveredState, SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
+import type { Lane } from '../contracts/transport.js';
 import type { ByteReader, Bytes, ByteWriter } from '../encoding/bytes.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { Effect } from '../errors.js';
@@ -325,6 +326,12 @@ export interface MessageCodec<Message extends EngineMessage> {
    * network had lost them, to keep the remaining space for votes. Without this method it drops none.
    */
   carriesEntries?(message: Message): boolean;
+  /**
+   * Returns the lane of the transport for a message: `log` for those that can be long or should follow the long ones,
+   * and `protocol` for those that may overtake them. On a slow link, heartbeats then still arrive in time. Safety does not
+   * depend on the order of messages. Without this method, all use `protocol`.
+   */
+  laneOf?(message: Message): Extract<Lane, 'protocol' | 'log'>;
 }
 
 /** Options that every engine is created with. */

@@ -259,6 +259,7 @@ function createLink(left: MemoryNode, right: MemoryNode): Link {
     node,
     lanes: {
       protocol: { bytes: 0, payloads: [] },
+      log: { bytes: 0, payloads: [] },
       request: { bytes: 0, payloads: [] },
       snapshot: { bytes: 0, payloads: [] },
     },
@@ -293,9 +294,9 @@ async function exchangeHellos(link: Link, attempt: number): Promise<void> {
 }
 
 /** Removes and returns the payloads in flight to one end, in the order of the lanes' priorities. */
-function takeInFlight({ lanes: { protocol, request, snapshot } }: LinkEnd): Uint8Array[] {
-  protocol.bytes = request.bytes = snapshot.bytes = 0;
-  return [...protocol.payloads.splice(0), ...request.payloads.splice(0), ...snapshot.payloads.splice(0)];
+function takeInFlight({ lanes: { protocol, log, request, snapshot } }: LinkEnd): Uint8Array[] {
+  protocol.bytes = log.bytes = request.bytes = snapshot.bytes = 0;
+  return [protocol, log, request, snapshot].flatMap(({ payloads }) => payloads.splice(0));
 }
 
 function parseBytesMax(value: number, subject: string): number {

@@ -56,6 +56,8 @@ const checkMs = 50;
 const timeoutMsDefault = 5000;
 /** Maximum total size of the calls that wait for room in the transport's queues, in bytes. */
 const unsentBytesMax = 64 * 2 ** 20;
+/** A longer answer must not delay heartbeats, so it is sent in the lane `request`. */
+const shortAnswerBytesMax = 1024;
 /** Number of starts of other nodes whose highest call number is remembered. */
 const startsMax = 1024;
 /** Errors that are final for the node that answers, but not for the caller, which can ask another node. */
@@ -266,7 +268,7 @@ export class PeerCalls {
           throw new Error(
             `the answer has ${writer.length} bytes: at most ${transport.payloadBytesMax} are allowed`,
           );
-        transport.send(from, writer.view());
+        transport.send(from, writer.view(), writer.length > shortAnswerBytesMax ? 'request' : 'protocol');
       })
       .catch((thrown: unknown) => {
         const writer = this.#begin(types.failure, start, number);

@@ -1,6 +1,13 @@
 /** Packs the messages of the engine into payloads. */
 
-import { ByteWriter, type EngineMessage, type MessageCodec, type NodeId, type Transport } from '@synod/core';
+import {
+  ByteWriter,
+  type EngineMessage,
+  type Lane,
+  type MessageCodec,
+  type NodeId,
+  type Transport,
+} from '@synod/core';
 import { payloadKinds } from '../contracts/payloads.js';
 import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Limits } from '../settings/limits.js';
@@ -12,48 +19,57 @@ interface Dependencies {
   readonly driver: EngineDriver;
 }
 
-/** Sends engine messages. All messages to one peer in one turn share a payload, which is written into a reused buffer. */
+/** The payload that is being written for one lane of one peer. Its buffer is reused. */
+interface OpenPayload {
+  readonly peer: NodeId;
+  readonly lane: Lane;
+  readonly writer: ByteWriter;
+}
+
+/** Sends engine messages. All messages to one peer in one lane and one turn share a payload. */
 export class PeerOutbox {
   readonly #deps: Dependencies;
-  readonly #writers = new Map<NodeId, ByteWriter>();
+  readonly #open: OpenPayload[] = [];
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
   }
 
-  /** Sends messages. Messages to the same peer keep their order. */
+  /** Sends messages. Messages to the same peer keep their order within each lane. */
   send(messages: readonly EngineMessage[]): void {
     const { codec, transport, limits } = this.#deps;
     for (const message of messages) {
-      const writer = this.#writers.get(message.to) ?? this.#addWriter(message.to);
+      const payload = this.#payloadFor(message.to, codec.laneOf?.(message) ?? 'protocol');
+      const { writer } = payload;
       if (writer.length === 0) writer.u8(payloadKinds.messages);
       const start = writer.length;
       codec.encode(message, writer);
-      if (writer.length > transport.payloadBytesMax && start > 1)
-        this.#flushBefore(message.to, writer, start);
-      if (writer.length >= limits.payloadBytesGoal) this.#flush(message.to, writer);
+      if (writer.length > transport.payloadBytesMax && start > 1) this.#flushBefore(payload, start);
+      if (writer.length >= limits.payloadBytesGoal) this.#flush(payload);
     }
-    for (const [peer, writer] of this.#writers) this.#flush(peer, writer);
+    for (const payload of this.#open) this.#flush(payload);
   }
 
-  #addWriter(peer: NodeId): ByteWriter {
-    const writer = new ByteWriter(1024);
-    this.#writers.set(peer, writer);
-    return writer;
+  #payloadFor(peer: NodeId, lane: Lane): OpenPayload {
+    for (const payload of this.#open) if (payload.peer === peer && payload.lane === lane) return payload;
+    const payload = { peer, lane, writer: new ByteWriter(1024) };
+    this.#open.push(payload);
+    return payload;
   }
 
-  #flush(peer: NodeId, writer: ByteWriter): void {
+  #flush({ peer, lane, writer }: OpenPayload): void {
     if (writer.length === 0) return;
-    const isTaken = this.#deps.transport.send(peer, writer.view(), 'protocol');
+    const isTaken = this.#deps.transport.send(peer, writer.view(), lane);
     writer.clear();
     if (!isTaken) this.#deps.driver.reportUnreachable(peer);
   }
 
   /** Sends all buffered messages except the last, which would make the payload too large. */
-  #flushBefore(peer: NodeId, writer: ByteWriter, start: number): void {
+  #flushBefore(payload: OpenPayload, start: number): void {
+    const { writer } = payload;
     const last = writer.view().slice(start);
     writer.truncate(start);
-    this.#flush(peer, writer);
+    this.#flush(payload);
     writer.u8(payloadKinds.messages);
     writer.raw(last);
   }

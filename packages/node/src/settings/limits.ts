@@ -59,7 +59,7 @@ export interface NodeLimits {
   /** Maximum number of unacknowledged chunks in flight to a peer. Default 4. */
   readonly snapshotWindowChunks?: number;
   /**
-   * Number of ticks without progress after which chunks are sent again. After ten times this number the transfer is
+   * Number of ticks without progress after which the sender asks whether chunks were lost. After ten times this number the transfer is
    * abandoned. Default 20.
    */
   readonly snapshotRetryTicks?: number;

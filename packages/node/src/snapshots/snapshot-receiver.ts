@@ -268,7 +268,9 @@ export class SnapshotReceiver {
 
   /** Repeats the last answer: the sender may not have received it, or may not support resuming. */
   #offeredAgain(incoming: Incoming): void {
-    if (incoming.resumeOffers === undefined) return this.#sendProgress(incoming);
+    // After the chunks that have arrived are written, because the sender repeats all others.
+    if (incoming.resumeOffers === undefined)
+      return this.#then(incoming, async () => this.#sendProgress(incoming));
     incoming.resumeOffers++;
     if (incoming.resumeOffers >= resumeOffersMax) this.#restartTransfer(incoming);
     else this.#sendResumeOffer(incoming);

@@ -1,7 +1,7 @@
 /**
  * Sends the stored snapshot to peers whose log is too far behind. The snapshot is sent in chunks, with a limited window
- * of unacknowledged chunks. Chunks without an acknowledgement are sent again. If the
- * peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
+ * of unacknowledged chunks. While none is acknowledged, the offer is repeated. It travels behind the chunks, so its
+ * answer tells lost chunks from slow ones, and only lost ones are sent again. If the peer stays silent, the transfer is abandoned. Only one chunk per peer is in memory at a time.
  *
  * A peer that has the first part from an earlier transfer, possibly from another node, sends the checksum of that part.
  * If the checksum matches the local snapshot, the transfer skips the part. The checksum of the whole snapshot is sent
@@ -102,6 +102,7 @@ export class SnapshotSender {
     // will offer the snapshot again.
     if (transfer.retries > 0 && offset < transfer.acknowledged)
       return this.#end(peer, false, 'the peer no longer has the bytes that it acknowledged');
+    if (transfer.retries > 0 && offset === transfer.acknowledged) transfer.sent = offset;
     if (!transfer.isWanted || offset > transfer.acknowledged) {
       transfer.ticksWithoutProgress = 0;
       transfer.retries = 0;
@@ -199,11 +200,9 @@ export class SnapshotSender {
       this.#end(transfer.peer, false, 'the peer did not answer');
       return;
     }
-    transfer.sent = transfer.acknowledged;
     // If the receiver already has the whole snapshot, it answers the repeated offer with another confirmation.
     this.#begin(transfer);
     if (transfer.read === transfer.reader.bytesTotal) this.#seal(transfer);
-    if (transfer.isWanted) this.#pump(transfer);
   }
 
   #pump(transfer: Transfer): void {
@@ -225,7 +224,7 @@ export class SnapshotSender {
       const offset = transfer.sent;
       const bytes = await reader.read(offset, chunkBytes);
       if (!this.#isLive(transfer)) return;
-      // A retry may have moved `sent` back while the chunk was read.
+      // A loss may have moved `sent` back while the chunk was read.
       if (transfer.sent !== offset) continue;
       note(transfer, offset, bytes);
       writer.clear();

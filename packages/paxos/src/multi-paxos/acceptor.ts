@@ -7,6 +7,7 @@
 import type { LogIndex, Term } from '@synod/core';
 import { explainRepair, holdsMembership, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
 import { durablyDecided, markDecided, rememberReplaced } from './decisions.js';
+import { isAnswerInTransit, recordAnswer } from './long-answers.js';
 import type { Accept, Heartbeat, MultiPaxosMessage, Prepare, Vote } from './messages.js';
 import { slotsAheadMax } from './options.js';
 import { adoptBallot, becomeFollower, haltForDataLoss, ignore, report } from './roles.js';
@@ -39,7 +40,8 @@ export function receivePrepare(state: PaxosState, message: Prepare): void {
   }
   if (refusal !== undefined) return refuseBallot(state, message);
   if (message.ballot > state.promised) promise(state, message);
-  reportVotes(state, message);
+  if (isAnswerInTransit(state, message)) announceVotes(state, message);
+  else reportVotes(state, message);
 }
 
 function reasonToRefuse(state: PaxosState, message: Prepare): string | undefined {
@@ -83,6 +85,22 @@ function refuseBallot(state: PaxosState, message: MultiPaxosMessage & { readonly
   });
 }
 
+/** Tells the proposer that the votes are in transit. Neither node then campaigns as long as it hears from the other. */
+function announceVotes(state: PaxosState, { from: to, ballot, slot }: Prepare): void {
+  resetElectionClock(state);
+  state.outbox.sendWhenSaved({
+    from: state.id,
+    to,
+    type: 'promise',
+    ballot,
+    slot,
+    first: slot,
+    decided: state.commitIndex,
+    votes: [],
+    next: slot,
+  });
+}
+
 /**
  * Reports as many votes as fit into one message. If requested slots have been discarded on this node, a snapshot is
  * offered as well.
@@ -96,13 +114,14 @@ function reportVotes(state: PaxosState, message: Prepare): void {
   for (let index = first; index <= slots.lastIndex; index++) {
     const entry = slots.entryAt(index);
     if (entry === undefined) continue;
-    bytes += entryBytes(entry);
-    if (bytes > settings.acceptBytesMax && votes.length > 0) {
+    if (bytes + entryBytes(entry) > settings.acceptBytesMax && votes.length > 0) {
       next = index;
       break;
     }
+    bytes += entryBytes(entry);
     votes.push({ entry, ballot: slots.ballotAt(index) });
   }
+  recordAnswer(state, message, bytes);
   if (first > message.slot) offerSnapshot(state, message.from);
   state.outbox.sendWhenSaved({
     from: state.id,
@@ -221,6 +240,7 @@ export function receiveHeartbeat(state: PaxosState, message: Heartbeat): void {
       slots.runOf(message.ballot, state.commitIndex + 1, slots.lastIndex, false),
     ),
     round: message.round,
+    followsValues: message.followsValues,
   });
 }
 

@@ -5,6 +5,7 @@
 import type { LogIndex, NodeId } from '@synod/core';
 import { holdsMembership } from '@synod/core/engine-parts';
 import { learn } from './decisions.js';
+import { isAnswerInTransit, recordAnswer } from './long-answers.js';
 import type { Learn, Learned } from './messages.js';
 import { becomeFollower, ignore, mayLead } from './roles.js';
 import { reasonTooLong } from './slots.js';
@@ -47,7 +48,10 @@ export function receiveLearn(state: PaxosState, message: Learn): void {
     offerSnapshot(state, message.from);
     return;
   }
-  const { entries } = slots.slice(message.slot, commitIndex, settings.acceptBytesMax);
+  const request = { from: message.from, ballot: 0, slot: message.slot };
+  if (isAnswerInTransit(state, request)) return;
+  const { entries, bytes } = slots.slice(message.slot, commitIndex, settings.acceptBytesMax);
+  recordAnswer(state, request, bytes);
   state.outbox.send({
     from: state.id,
     to: message.from,

@@ -67,13 +67,14 @@ export const messageFormat = createMessageFormat<MultiPaxosMessage>(
     nack: { ballot: integer, refused: integer },
     accept: { ballot: integer, decided: integer, entries: { check: field.entries } },
     accepted: { ballot: integer, decided: integer, ranges: { check: checkRanges } },
-    heartbeat: { ballot: integer, decided: integer, held: integer, round: integer },
+    heartbeat: { ballot: integer, decided: integer, held: integer, round: integer, followsValues: boolean },
     heartbeatAnswer: {
       ballot: integer,
       decided: integer,
       accepted: integer,
       received: integer,
       round: integer,
+      followsValues: boolean,
     },
     installSnapshot: { ballot: integer, meta: snapshot },
     learn: { ballot: integer, slot: integer },
@@ -100,7 +101,15 @@ export const multiPaxosMessageCodec: MessageCodec<MultiPaxosMessage> = {
   carriesEntries(message: MultiPaxosMessage): boolean {
     return (message.type === 'accept' || message.type === 'learned') && message.entries.length > 0;
   },
+  laneOf: (message) => (belongsToValues(message) ? 'log' : 'protocol'),
 };
+
+/** Whether a message carries values, or should not overtake them. */
+function belongsToValues(message: MultiPaxosMessage): boolean {
+  if (message.type === 'heartbeat') return message.followsValues;
+  if (message.type === 'promise') return message.votes.length > 0;
+  return message.type === 'accept' || message.type === 'learned' || message.type === 'nominate';
+}
 
 /** The messages that every command causes skip the table, here and in `decodeMessage`. */
 function encodeMessage(message: MultiPaxosMessage, writer: ByteWriter): void {

@@ -7,7 +7,8 @@ import { entryBytes } from '@synod/core/toolkit';
 import { requestDecisions } from './catch-up.js';
 import { countVotes, newMembersHaveChange } from './decisions.js';
 import { prepare } from './leadership.js';
-import type { Accepted, HeartbeatAnswer } from './messages.js';
+import { forgetAnswers } from './long-answers.js';
+import type { Accepted, Heartbeat, HeartbeatAnswer } from './messages.js';
 import type { Progress } from './progress.js';
 import { requestPromises } from './proposing.js';
 import { confirmReads } from './reads.js';
@@ -46,6 +47,7 @@ export function tickLeader(state: PaxosState): void {
   }
   if (state.progress.size === 0 || ++state.heartbeatElapsed < heartbeatTicks) return;
   broadcastHeartbeat(state);
+  checkForLoss(state);
   if (!state.proposer.established) requestPromises(state);
 }
 
@@ -69,16 +71,32 @@ export function broadcastHeartbeat(state: PaxosState): void {
       progress.markedRound = round;
       progress.markedThrough = progress.nextIndex - 1;
     }
-    state.outbox.send({
-      from: state.id,
-      to: peer,
-      type: 'heartbeat',
-      ballot: state.proposer.ballot,
-      decided: decidedFor(state, peer),
-      held: progress.matchIndex,
-      round,
-    });
+    sendHeartbeat(state, peer, progress, { followsValues: false });
   }
+}
+
+/** Sends a second heartbeat behind the values that are not acknowledged. Its answer shows whether they were lost. */
+function checkForLoss(state: PaxosState): void {
+  for (const [peer, progress] of state.progress)
+    if (progress.awaitsMarked) sendHeartbeat(state, peer, progress, { followsValues: true });
+}
+
+function sendHeartbeat(
+  state: PaxosState,
+  peer: NodeId,
+  progress: Progress,
+  { followsValues }: Pick<Heartbeat, 'followsValues'>,
+): void {
+  state.outbox.send({
+    from: state.id,
+    to: peer,
+    type: 'heartbeat',
+    ballot: state.proposer.ballot,
+    decided: decidedFor(state, peer),
+    held: progress.matchIndex,
+    round: state.reads.round,
+    followsValues,
+  });
 }
 
 /**
@@ -186,9 +204,10 @@ function recordProgress(state: PaxosState, peer: NodeId, progress: Progress, dec
 function retransmitLost(
   state: PaxosState,
   progress: Progress,
-  { from, received, round }: HeartbeatAnswer,
+  { from, received, round, followsValues }: HeartbeatAnswer,
 ): void {
   if (progress.state !== 'replicate' || progress.markedRound === 0 || round < progress.markedRound) return;
+  if (progress.awaitsMarked && !followsValues) return;
   const isLost = received < progress.markedThrough;
   progress.markedRound = 0;
   if (!isLost) return;
@@ -198,6 +217,7 @@ function retransmitLost(
 
 /** Handles an unreachable peer: values in flight are probably lost, so replication returns to probing. */
 export function receivePeerUnreachable(state: PaxosState, peer: NodeId): void {
+  forgetAnswers(state, peer);
   const progress = state.progress.get(peer);
   if (progress === undefined || progress.state !== 'replicate') return;
   progress.probe();

@@ -88,7 +88,10 @@ export interface PromiseGiven extends EngineMessage {
   readonly decided: LogIndex;
   /** Votes in ascending order of slots, without gaps up to `decided`. */
   readonly votes: readonly Vote[];
-  /** First slot of the next request; `undefined` when all votes are reported. */
+  /**
+   * First slot of the next request; `undefined` when all votes are reported. Without votes, it says that they were sent
+   * earlier and may still be in transit.
+   */
   readonly next: LogIndex | undefined;
 }
 
@@ -142,6 +145,8 @@ export interface Heartbeat extends EngineMessage {
    * earlier ones.
    */
   readonly round: number;
+  /** Whether it travels behind the values that were sent before it. Other heartbeats may overtake them. */
+  readonly followsValues: boolean;
 }
 
 /** Answers {@link Heartbeat}, and confirms that the sender has promised no higher ballot. */
@@ -157,6 +162,8 @@ export interface HeartbeatAnswer extends EngineMessage {
   readonly received: LogIndex;
   /** The round of the heartbeat. */
   readonly round: number;
+  /** The field of the heartbeat. Only then do missing values show that they were lost. */
+  readonly followsValues: boolean;
 }
 
 /**

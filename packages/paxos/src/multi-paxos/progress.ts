@@ -62,6 +62,11 @@ export class Progress {
     return this.#accepted.runFrom(this.decided + 1);
   }
 
+  /** Whether values that were sent before the marked round are not acknowledged yet, so they may be in transit. */
+  get awaitsMarked(): boolean {
+    return this.markedRound !== 0 && this.matchIndex < this.markedThrough;
+  }
+
   /** Whether the acceptor has a durable vote in a slot, in the leader's ballot. */
   hasAccepted(slot: LogIndex): boolean {
     return this.#accepted.has(slot);

@@ -5,7 +5,7 @@
  * decided and a phase-1 quorum of the new members has promised.
  */
 import type { Bytes, Entry, LogIndex, NodeId, Term } from '@synod/core';
-import { holdsMembership, Lease } from '@synod/core/engine-parts';
+import { holdsMembership, Lease, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { learn, rememberReplaced } from './decisions.js';
 import type { Nack, PromiseGiven, Vote } from './messages.js';
@@ -65,6 +65,8 @@ export function receivePromise(state: PaxosState, message: PromiseGiven): void {
     return ignore(state, message, `this node is not waiting for a promise for ballot ${message.ballot}`);
   const malformed = reasonMalformed(message, state.settings.dataBytesMax);
   if (malformed !== undefined) return ignore(state, message, malformed);
+  const areVotesInTransit = message.votes.length === 0 && message.next !== undefined;
+  if (areVotesInTransit) return resetElectionClock(state);
   if (message.slot > promiser.position)
     return ignore(state, message, 'the votes before its first slot are not known yet');
   report(state, {

@@ -50,6 +50,7 @@ export function createState(options: MultiPaxosOptions): PaxosState {
     acknowledgements: new SlotRanges(),
     answerDue: false,
     offered: new Map(),
+    longAnswers: [],
     learnPause: 0,
     votersKnow: false,
     ledChange: false,

@@ -5,6 +5,7 @@
 import type { LogIndex, NodeId, ProposedCommand, Term } from '@synod/core';
 import type { EngineState } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
+import type { LongAnswer } from './long-answers.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
 import type { MultiPaxosSettings } from './options.js';
 import type { Progress } from './progress.js';
@@ -92,6 +93,8 @@ export interface PaxosState extends EngineState<MultiPaxosMessage> {
   answerDue: boolean;
   /** Index of the snapshot that is being sent to each peer. */
   readonly offered: Map<NodeId, LogIndex>;
+  /** The requests for votes or decisions whose answers may still be in transit. */
+  longAnswers: LongAnswer[];
   /** Ticks until decisions may be requested again. */
   learnPause: number;
   /** Whether a current voter has confirmed that it knows the latest membership. Used by nodes that are not voters. */

@@ -68,10 +68,22 @@ export const messagesOfVersion1: readonly (readonly [MultiPaxosMessage, string])
     },
     '0881188001028101018c01a001',
   ],
-  [{ ...address, type: 'heartbeat', ballot, decided: 130, held: 129, round: 12 }, '098118820181010c'],
   [
-    { ...address, type: 'heartbeatAnswer', ballot, decided: 130, accepted: 131, received: 140, round: 12 },
-    '0a8118820183018c010c',
+    { ...address, type: 'heartbeat', ballot, decided: 130, held: 129, round: 12, followsValues: true },
+    '098118820181010c01',
+  ],
+  [
+    {
+      ...address,
+      type: 'heartbeatAnswer',
+      ballot,
+      decided: 130,
+      accepted: 131,
+      received: 140,
+      round: 12,
+      followsValues: true,
+    },
+    '0a8118820183018c010c01',
   ],
   [
     {

@@ -75,7 +75,7 @@ export class NodeMetrics {
       synod_transport_peer_round_trip_seconds: peers.map(({ peer }) => [peer, this.#linkTo(peer).roundTrips]),
       synod_transport_peer_queued_bytes: peers.map(({ peer, queuedBytes }) => [
         peer,
-        queuedBytes.protocol + queuedBytes.request + queuedBytes.snapshot,
+        queuedBytes.protocol + queuedBytes.log + queuedBytes.request + queuedBytes.snapshot,
       ]),
       synod_transport_peer_socket_bytes: peers.map(({ peer, socketBytes }) => [peer, socketBytes]),
       synod_transport_connect_failures_total: peers.map(({ peer }) => [peer, this.#linkTo(peer).failures]),

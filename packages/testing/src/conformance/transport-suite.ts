@@ -127,7 +127,7 @@ const payloadCases: TransportCases = {
       [b, a],
     ] as const) {
       for (const length of [0, 1, 127, 128, 295])
-        for (const lane of ['protocol', 'request', 'snapshot'] as const)
+        for (const lane of ['protocol', 'log', 'request', 'snapshot'] as const)
           await trial.deliver(from, to, pattern(length), lane);
     }
   },

@@ -9,6 +9,9 @@ import { frameKind } from '../handshake/handshake-frames.js';
 /** First payload byte of a frame with exchange items. */
 export const exchangeFrameKind = 16;
 
+/** First payload byte of a frame with an item of flow control. */
+export const flowFrameKind = 17;
+
 /** Tag of every item in a batch of payloads. In a batch of exchange items, the tag is the type of the item. */
 export const payloadTag = 0;
 
@@ -24,7 +27,7 @@ export function batchItemBytes(payloadBytes: number): number {
 /** Reads the payloads of a received batch one at a time, without copying them. */
 export class BatchReader {
   readonly #reader: ByteReader;
-  /** Kind of the frame: a batch of payloads or of exchange items (calls). Both have the same layout. */
+  /** Kind of the frame: a batch of payloads, of exchange items (calls) or of flow control. All have the same layout. */
   readonly kind: number;
   /** Tag of the item that {@link next} returned last. */
   tag = payloadTag;
@@ -41,7 +44,7 @@ export class BatchReader {
     if (opened.end !== bytes.length) throw new DecodeError('unexpected bytes follow the frame');
     this.#reader = new ByteReader(opened.payload);
     this.kind = this.#reader.u8();
-    if (this.kind !== frameKind.batch && this.kind !== exchangeFrameKind)
+    if (this.kind !== frameKind.batch && this.kind !== exchangeFrameKind && this.kind !== flowFrameKind)
       throw new DecodeError(`expected a batch, received a frame of kind ${this.kind}`);
   }
 

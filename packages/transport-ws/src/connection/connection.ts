@@ -5,6 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import {
+  ByteReader,
   type Clock,
   DecodeError,
   type DisconnectCode,
@@ -21,7 +22,8 @@ import type { Handshake, HandshakeStep } from '../handshake/handshake.js';
 import { type HandshakeRole, handshakeFrameBytesMax, printable } from '../handshake/handshake-frames.js';
 import type { TransportSettings } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
-import { BatchReader, exchangeFrameKind } from './batch.js';
+import { BatchReader, exchangeFrameKind, flowFrameKind } from './batch.js';
+import { flowTag, PartialFrames } from './flow-items.js';
 import type { PushResult } from './lane-queue.js';
 import { Outbox } from './outbox.js';
 import type { PeerSocket, Platform } from './peer-socket.js';
@@ -98,6 +100,7 @@ export class Connection implements ExchangeLink {
   readonly #owner: ConnectionOwner;
   readonly #settings: TransportSettings;
   readonly #counters: TransportCounters;
+  readonly #partialFrames: PartialFrames;
   #messageBytes = 0;
   #state: 'handshake' | 'up' | 'ended' | 'closed' = 'handshake';
   #handshakeBytes = 0;
@@ -115,7 +118,8 @@ export class Connection implements ExchangeLink {
     this.#settings = init.settings;
     this.#counters = init.counters;
     const { limits, clock } = init.settings;
-    this.outbox = new Outbox(init.socket, init.platform, limits, init.counters);
+    this.outbox = new Outbox(init.socket, init.platform, init.settings, init.counters);
+    this.#partialFrames = new PartialFrames(limits.frameBytesMax);
     this.#cancelTimer = clock.after(limits.handshakeTimeoutMs, () =>
       this.#reject('TIMED_OUT', `the handshake took more than ${limits.handshakeTimeoutMs} ms`, 'cut'),
     );
@@ -309,23 +313,41 @@ export class Connection implements ExchangeLink {
   }
 
   #onBatch(data: Uint8Array): void {
-    const counters = this.#counters;
-    counters.bytesReceived += data.length;
     this.#messageBytes += data.length;
     try {
       const batch = new BatchReader(data, this.#settings.limits.frameBytesMax);
-      counters.framesReceived++;
-      for (let body = batch.next(); body !== undefined; body = this.ended ? undefined : batch.next()) {
-        if (batch.kind === exchangeFrameKind) this.exchange?.receive(batch.tag, body);
-        else {
-          counters.payloadsReceived++;
-          this.#owner.onPayload(this.peer, body);
-        }
-      }
+      if (batch.kind === flowFrameKind) this.#onFlowItem(batch);
+      else this.#deliver(batch, data.length);
     } catch (error) {
       // A `DecodeError` never comes from a user's handler, because handlers are called through a guard.
       if (!(error instanceof DecodeError)) throw error;
       this.#reject('MALFORMED_FRAME', error.message, 'protocolError');
+    }
+  }
+
+  #onFlowItem(item: BatchReader): void {
+    const body = item.next();
+    if (body === undefined) throw new DecodeError('a frame of flow control has no item');
+    if (item.tag === flowTag.mark) return this.outbox.receiveMark();
+    if (item.tag === flowTag.receipt) return this.outbox.receiveReceipt(new ByteReader(body).varint());
+    if (item.tag !== flowTag.piece && item.tag !== flowTag.lastPiece) return;
+    const frame = this.#partialFrames.add(body, item.tag === flowTag.lastPiece);
+    if (frame === undefined) return;
+    const batch = new BatchReader(frame, this.#settings.limits.frameBytesMax);
+    if (batch.kind === flowFrameKind) throw new DecodeError('received a frame of flow control in pieces');
+    this.#deliver(batch, frame.length);
+  }
+
+  #deliver(batch: BatchReader, frameBytes: number): void {
+    const counters = this.#counters;
+    counters.framesReceived++;
+    counters.bytesReceived += frameBytes;
+    for (let body = batch.next(); body !== undefined; body = this.ended ? undefined : batch.next()) {
+      if (batch.kind === exchangeFrameKind) this.exchange?.receive(batch.tag, body);
+      else {
+        counters.payloadsReceived++;
+        this.#owner.onPayload(this.peer, body);
+      }
     }
   }
 

@@ -9,12 +9,14 @@ import { BytePool } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 import { batchItemBytes, payloadTag } from './batch.js';
 
-/** A frame that is ready to be sent. */
+/** A frame that is ready to be sent, or a piece of it. */
 export interface SealedBatch {
-  /** The frame. */
+  /** The bytes. */
   readonly frame: Uint8Array;
-  /** Number of payloads in the frame. */
+  /** Number of payloads that are complete with these bytes. */
   readonly payloads: number;
+  /** Which part of the frame the bytes are. */
+  readonly part: 'whole' | 'piece' | 'lastPiece';
 }
 
 /** Result of queueing a payload. */
@@ -33,7 +35,7 @@ export function payloadBytesMaxOf(frameBytesMax: number): number {
 
 /**
  * A frame is sealed once it has this many bytes, even if more could fit. The peer can use a frame only when all of it
- * has arrived, and a more urgent frame cannot overtake it.
+ * has arrived.
  */
 const batchBytesGoal = 256 * 1024;
 const capacityLeast = 512;
@@ -123,12 +125,26 @@ export class LaneQueue {
     return 'queued';
   }
 
-  /** Removes and returns the oldest frame. Seals it first if it is still being filled. */
-  take(): SealedBatch | undefined {
+  /**
+   * Removes and returns the oldest frame. Seals it first if it is still being filled.
+   *
+   * @param bytesMax - Of a longer frame only a piece is taken, and the next calls return its other pieces.
+   */
+  take(bytesMax = Number.POSITIVE_INFINITY): SealedBatch | undefined {
     if (this.#sealed.length === 0) this.#sealOpen();
     const batch = this.#sealed.shift();
-    if (batch !== undefined) this.#sealedBytes -= batch.frame.length;
-    return batch;
+    if (batch === undefined) return undefined;
+    const { frame, payloads, part } = batch;
+    // A piece is sent in a frame of its own, which must not exceed the peer's limit either.
+    const pieceBytes = Math.min(bytesMax, this.#frameBytesMax >> 1);
+    if (frame.length <= (part === 'whole' ? bytesMax : pieceBytes)) {
+      this.#sealedBytes -= frame.length;
+      return batch;
+    }
+    // The rest stays at the front of the queue.
+    this.#sealed.unshift({ frame: frame.subarray(pieceBytes), payloads, part: 'lastPiece' });
+    this.#sealedBytes -= pieceBytes;
+    return { frame: frame.subarray(0, pieceBytes), payloads: 0, part: 'piece' };
   }
 
   /** Discards all queued payloads. */
@@ -164,7 +180,7 @@ export class LaneQueue {
     if (writer === undefined) return;
     endFrame(writer, 0);
     const frame = writer.take();
-    this.#sealed.push({ frame, payloads: this.#openPayloads });
+    this.#sealed.push({ frame, payloads: this.#openPayloads, part: 'whole' });
     this.#sealedBytes += frame.length;
     this.#open = undefined;
     this.#openPayloads = 0;

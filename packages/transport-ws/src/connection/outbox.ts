@@ -1,30 +1,29 @@
 /**
  * Sends the data of one connection. Payloads are queued in their lanes until the end of the current turn of the event
  * loop, so that they are sent together. They stay queued while the socket's buffer is full, because priorities and lane
- * limits no longer apply to data in the socket. Protocol messages are sent first, then requests and calls, then snapshot payloads.
+ * limits no longer apply to data in the socket. For the same reason, all lanes except `protocol` wait for the send window,
+ * and their long frames are sent in pieces.
  *
  * The turn ends in the `setImmediate` phase, after the input of all sockets was handled. With microtasks, the answers
  * to one socket's input would be sent before the next socket's input is read. Microtasks were no faster in an echo
  * benchmark.
  */
-import { ByteWriter, type Lane } from '@synod/core';
+import { ByteWriter, type Clock, type Lane } from '@synod/core';
 import { type ExchangeItem, itemTag, writeItemHead } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
 import { frameKind } from '../handshake/handshake-frames.js';
 import type { TransportLimits } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
 import { exchangeFrameKind } from './batch.js';
+import { markFrame, pieceFrame, receiptFrame, windowedLanes } from './flow-items.js';
 import { LaneQueue, type PushResult } from './lane-queue.js';
 import type { PeerSocket, Platform } from './peer-socket.js';
+import { SendWindow } from './send-window.js';
 
 /** The lanes of the transport contract and the internal lane `calls`. */
 export type OutboxLane = Lane | 'calls';
 
-/**
- * A snapshot frame is written only while the socket buffers less than this fraction of its limit, so that more urgent
- * frames are not delayed much.
- */
-const snapshotShare = 1 / 4;
+const outboxLanes: readonly OutboxLane[] = ['protocol', ...windowedLanes];
 
 /** Number of bytes by which small answers may exceed the limit of the lane `calls`. */
 const forcedBytesMax = 1024 * 1024;
@@ -42,10 +41,12 @@ export class Outbox {
   readonly #lanes: Readonly<Record<OutboxLane, LaneQueue>>;
   readonly #waiting: Record<OutboxLane, ((open: boolean) => void)[]> = {
     protocol: [],
+    log: [],
     request: [],
     calls: [],
     snapshot: [],
   };
+  readonly #window: SendWindow;
   readonly #itemHead = new ByteWriter(256);
   /** Called when the operating system has accepted a frame, or when the socket failed and is being closed. */
   readonly #onAccepted = (): void => {
@@ -55,6 +56,8 @@ export class Outbox {
     this.#flushes = false;
     if (!this.#closed) this.pump();
   };
+  #marksReceived = 0;
+  #isReceiptDue = false;
   #flushes = false;
   #waitsForRoom = false;
   #acceptsPayloads = true;
@@ -63,10 +66,16 @@ export class Outbox {
   /**
    * @param socket - The socket to write to.
    * @param platform - Schedules callbacks at the end of a turn of the event loop.
-   * @param limits - Limits of the lanes and the socket.
+   * @param settings - The clock, and the limits of the lanes and the socket.
    * @param counters - Counters to update.
    */
-  constructor(socket: PeerSocket, platform: Platform, limits: TransportLimits, counters: TransportCounters) {
+  constructor(
+    socket: PeerSocket,
+    platform: Platform,
+    { limits, clock }: { readonly limits: TransportLimits; readonly clock: Clock },
+    counters: TransportCounters,
+  ) {
+    this.#window = new SendWindow(clock);
     this.#socket = socket;
     this.#platform = platform;
     this.#counters = counters;
@@ -74,6 +83,7 @@ export class Outbox {
     const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax, callLaneBytesMax } = limits;
     this.#lanes = {
       protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
+      log: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
       request: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
       calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind),
       snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch),
@@ -123,6 +133,19 @@ export class Outbox {
     return new Promise((resolve) => this.#waiting[lane].push(resolve));
   }
 
+  /** Answers a mark of the peer. One receipt covers all marks so far, so a peer cannot make this side queue answers. */
+  receiveMark(): void {
+    this.#marksReceived++;
+    this.#isReceiptDue = true;
+    this.#flushSoon();
+  }
+
+  /** Continues after the peer's receipt. See {@link SendWindow.confirm}. */
+  receiveReceipt(marks: number): void {
+    this.#window.confirm(marks);
+    this.#flushSoon();
+  }
+
   /** Sends the queued data at the end of this turn of the event loop. */
   #flushSoon(): void {
     if (this.#flushes) return;
@@ -140,73 +163,91 @@ export class Outbox {
     for (const frame of frames) this.#socket.send(frame, this.#onAccepted);
   }
 
-  /** Writes queued data until the socket's buffer is full, starting with the lane `protocol`. */
+  /** Writes queued data until the socket's buffer or the window is full, starting with the lane `protocol`. */
   pump(): void {
-    const { protocol, request, calls } = this.#lanes;
-    // Cork the socket, so that the frames of several lanes are written in one system call and wake the peer only once.
-    const corked = protocol.empty || (request.empty && calls.empty) ? undefined : this.tcp;
-    corked?.cork();
-    const urgentSent = this.#pumpLane(protocol) && this.#pumpLane(request) && this.#pumpLane(calls);
-    corked?.uncork();
-    this.#waitsForRoom = !(urgentSent && this.#pumpSnapshot());
+    const { protocol } = this.#lanes;
+    // Cork the socket, so that several frames are written in one system call and wake the peer only once.
+    this.tcp?.cork();
+    if (this.#isReceiptDue && this.#hasRoom) this.#sendReceipt();
+    while (!protocol.empty && this.#hasRoom) this.#sendFrom('protocol', protocol);
+    this.#pumpWindow();
+    this.#waitsForRoom = !this.#hasRoom;
+    this.tcp?.uncork();
     this.#notifyWaiting();
   }
 
   /** Writes all queued data, however full the socket is, and accepts no further payloads. */
   flush(): void {
     this.#acceptsPayloads = false;
-    for (const lane of Object.values(this.#lanes)) while (!lane.empty) this.#sendFrom(lane);
+    for (const name of outboxLanes) {
+      const lane = this.#lanes[name];
+      while (!lane.empty) this.#sendFrom(name, lane);
+    }
     this.#notifyWaiting();
   }
 
   /** Discards queued data and sends nothing more. */
   close(): void {
     this.#closed = true;
-    const { protocol, request, calls, snapshot } = this.#lanes;
-    this.#counters.payloadsLost += protocol.queuedPayloads + request.queuedPayloads + snapshot.queuedPayloads;
-    for (const lane of [protocol, request, calls, snapshot]) lane.clear();
+    for (const name of outboxLanes) {
+      if (name !== 'calls') this.#counters.payloadsLost += this.#lanes[name].queuedPayloads;
+      this.#lanes[name].clear();
+    }
     this.#notifyWaiting();
   }
 
-  /** Sends the frames of a lane until the lane is empty or the socket is full. Returns whether the lane is empty. */
-  #pumpLane(lane: LaneQueue): boolean {
-    while (!lane.empty) {
-      if (this.#socket.bufferedAmount >= this.#socketBytesMax) return false;
-      this.#sendFrom(lane);
+  get #hasRoom(): boolean {
+    return this.#socket.bufferedAmount < this.#socketBytesMax;
+  }
+
+  #sendReceipt(): void {
+    this.#isReceiptDue = false;
+    this.#socket.send(receiptFrame(this.#marksReceived), this.#onAccepted);
+  }
+
+  /** Sends from the lanes that wait for the window, by their priority. */
+  #pumpWindow(): void {
+    const window = this.#window;
+    for (const name of windowedLanes) {
+      const lane = this.#lanes[name];
+      if (lane.empty) continue;
+      window.update();
+      while (!lane.empty && window.isOpen && this.#hasRoom) {
+        window.sent(this.#sendFrom(name, lane, window.pieceBytesMax));
+        if (window.needsMark) this.#sendMark();
+      }
+      // The update alone may have closed the window.
+      if (window.needsMark) this.#sendMark();
     }
-    return true;
   }
 
-  /**
-   * Like `#pumpLane`, but for snapshot payloads. Sends only one frame per turn of the event loop, so that more urgent
-   * frames can go in between.
-   */
-  #pumpSnapshot(): boolean {
-    const { snapshot } = this.#lanes;
-    if (snapshot.empty) return true;
-    if (this.#socket.bufferedAmount >= this.#socketBytesMax * snapshotShare) return false;
-    this.#sendFrom(snapshot);
-    if (!snapshot.empty) this.#flushSoon();
-    return true;
+  #sendMark(): void {
+    this.#window.marked();
+    this.#socket.send(markFrame(), this.#onAccepted);
   }
 
-  #sendFrom(lane: LaneQueue): void {
-    const batch = lane.take();
-    if (batch === undefined) return;
-    const payloads = lane === this.#lanes.calls ? 0 : batch.payloads;
+  /** Sends the next frame of a lane, or a piece of it. Returns the number of bytes that have left the lane. */
+  #sendFrom(name: OutboxLane, lane: LaneQueue, bytesMax?: number): number {
+    const batch = lane.take(bytesMax);
+    if (batch === undefined) return 0;
+    const { frame, part } = batch;
+    const payloads = name === 'calls' ? 0 : batch.payloads;
     this.#counters.payloadsSent += payloads;
     this.onSent?.();
-    this.#counters.framesSent++;
-    this.#counters.bytesSent += batch.frame.length;
-    this.#socket.send(batch.frame, (error) => {
+    if (part !== 'piece') this.#counters.framesSent++;
+    this.#counters.bytesSent += frame.length;
+    const isWhole = name === 'protocol' || part === 'whole';
+    const message = isWhole ? frame : pieceFrame(windowedLanes.indexOf(name), frame, part === 'lastPiece');
+    this.#socket.send(message, (error) => {
       // Node.js reports no error for the write that was in progress when the socket was destroyed.
       if (error || this.tcp?.destroyed) this.#counters.payloadsLost += payloads;
       this.#onAccepted();
     });
+    return frame.length;
   }
 
   #notifyWaiting(): void {
-    for (const lane of ['protocol', 'request', 'calls', 'snapshot'] as const) {
+    for (const lane of outboxLanes) {
       const waiting = this.#waiting[lane];
       if (waiting.length === 0 || (this.#isOpen(lane) && !this.#lanes[lane].hasRoom)) continue;
       for (const resolve of waiting.splice(0)) resolve(this.#isOpen(lane));

@@ -56,6 +56,7 @@ export class PeerLink {
   readonly #backoff: Backoff;
   readonly #dropping: Record<Lane, DropReason | undefined> = {
     protocol: undefined,
+    log: undefined,
     request: undefined,
     snapshot: undefined,
   };
@@ -95,6 +96,7 @@ export class PeerLink {
       certificateExpiresAtMs: this.#certificateExpiresAtMs,
       queuedBytes: {
         protocol: connection?.outbox.queuedBytes('protocol') ?? 0,
+        log: connection?.outbox.queuedBytes('log') ?? 0,
         request: connection?.outbox.queuedBytes('request') ?? 0,
         snapshot: connection?.outbox.queuedBytes('snapshot') ?? 0,
       },

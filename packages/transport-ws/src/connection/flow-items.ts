@@ -1,0 +1,85 @@
+/**
+ * Wire format of flow control, which lets short frames overtake long ones. Each message is the only item of a sealed frame
+ * whose first payload byte is 17. Items are laid out like those of a batch: u8 tag, varint length, body.
+ *
+ * ```text
+ * 1 mark        empty; asks for a receipt (see `send-window.ts`)
+ * 2 receipt     varint number of marks received on this connection
+ * 3 piece       u8 lane, the next bytes of a frame of this lane
+ * 4 last piece  the same; completes the frame
+ * ```
+ */
+import { ByteWriter, DecodeError } from '@synod/core';
+import { beginFrame, endFrame } from '@synod/integrity';
+import { flowFrameKind } from './batch.js';
+
+/** Tag of each type of item. */
+export const flowTag = { mark: 1, receipt: 2, piece: 3, lastPiece: 4 } as const;
+
+/** The lanes that wait for the window, by priority. A piece names its lane by the position in this list. */
+export const windowedLanes = ['log', 'request', 'calls', 'snapshot'] as const;
+
+/** Upper bound on the bytes that a frame adds to the body of its item. */
+const headBytesMax = 32;
+
+/** Returns the frame of a mark. */
+export function markFrame(): Uint8Array {
+  return seal(begin(flowTag.mark, 0));
+}
+
+/** Returns the frame of a receipt for a number of marks. */
+export function receiptFrame(marks: number): Uint8Array {
+  const body = new ByteWriter(8);
+  body.varint(marks);
+  const writer = begin(flowTag.receipt, body.length);
+  writer.raw(body.view());
+  return seal(writer);
+}
+
+/** Returns the frame that carries a piece of a longer frame. */
+export function pieceFrame(lane: number, bytes: Uint8Array, isLast: boolean): Uint8Array {
+  const writer = begin(isLast ? flowTag.lastPiece : flowTag.piece, 1 + bytes.length);
+  writer.u8(lane);
+  writer.raw(bytes);
+  return seal(writer);
+}
+
+function begin(tag: number, bodyBytes: number): ByteWriter {
+  const writer = new ByteWriter(headBytesMax + bodyBytes);
+  beginFrame(writer);
+  writer.u8(flowFrameKind);
+  writer.u8(tag);
+  writer.varint(bodyBytes);
+  return writer;
+}
+
+function seal(writer: ByteWriter): Uint8Array {
+  endFrame(writer, 0);
+  return writer.take();
+}
+
+/** The frames of which only some pieces have arrived: at most one of each lane. */
+export class PartialFrames {
+  readonly #writers = windowedLanes.map(() => new ByteWriter(0));
+  readonly #frameBytesMax: number;
+
+  /** @param frameBytesMax - Maximum accepted size of a complete frame, in bytes. */
+  constructor(frameBytesMax: number) {
+    this.#frameBytesMax = frameBytesMax;
+  }
+
+  /**
+   * Adds the body of a piece. Returns the frame after its last piece.
+   *
+   * @throws DecodeError when the lane is unknown, or the frame becomes too long.
+   */
+  add(body: Uint8Array, isLast: boolean): Uint8Array | undefined {
+    const writer = this.#writers[body[0] ?? -1];
+    if (writer === undefined)
+      throw new DecodeError(`the lane of a piece is ${body[0]}: it must be below ${windowedLanes.length}`);
+    if (writer.length + body.length - 1 > this.#frameBytesMax)
+      throw new DecodeError(`the pieces of a frame have more than ${this.#frameBytesMax} bytes`);
+    writer.raw(body.subarray(1));
+    return isLast ? writer.take() : undefined;
+  }
+}

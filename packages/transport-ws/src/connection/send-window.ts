@@ -1,0 +1,125 @@
+/**
+ * Limits the bytes that are in transit on a connection. The buffers of the kernel and the network hold megabytes, which on
+ * a slow link take seconds, and no heartbeat can overtake them. So the sender puts marks between its frames, the peer
+ * confirms them, and the window is what the peer has confirmed during the last round trip and 100 ms. On a link with spare
+ * capacity the window grows with every round trip. On a full link, about 100 ms of data wait in buffers. The constant part
+ * of the window gives both directions a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
+ */
+import { type Clock, DecodeError } from '@synod/core';
+
+/** The bytes that were sent between a mark and the one before it. */
+interface Stretch {
+  readonly bytes: number;
+  /** When the mark was sent or, once it is confirmed, when that happened. */
+  readonly atMs: number;
+}
+
+/** The window of an idle connection. It is about TCP's initial window (RFC 6928), and takes 130 ms at 1 Mbit/s. */
+const windowBytesMin = 16 * 1024;
+/** Time for which data may wait in buffers, in milliseconds. */
+const queueMs = 100;
+const marksPerWindow = 4;
+const pieceBytesMin = 2048;
+/** Bytes without a mark count as in transit, however long ago they were sent. */
+const unmarkedBytesMax = 128 * 1024;
+/** Time after which the round trip is measured anew, because the route may have become longer, in milliseconds. */
+const roundTripAgeMsMax = 10_000;
+
+/** The window of one direction of a connection. */
+export class SendWindow {
+  readonly #clock: Clock;
+  readonly #unconfirmed: Stretch[] = [];
+  readonly #recent: Stretch[] = [];
+  #marksConfirmed = 0;
+  #bytesMax = windowBytesMin;
+  #bytesInTransit = 0;
+  #unmarkedBytes = 0;
+  /** The shortest round trip since `#measuredSinceMs`. */
+  #roundTripMs = 0;
+  #measuredSinceMs = Number.NEGATIVE_INFINITY;
+  /**
+   * The step of a new measurement, which needs a mark without a queue in front of it. While `draining`, the window stays
+   * closed until all marks are confirmed. When `starting`, a mark follows a short piece, and is then `inTransit`.
+   */
+  #measurement: 'draining' | 'starting' | 'inTransit' | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether more may be sent now. */
+  get isOpen(): boolean {
+    return this.#bytesInTransit < this.#bytesMax && this.#measurement !== 'draining';
+  }
+
+  /** Maximum number of bytes to send in one piece. */
+  get pieceBytesMax(): number {
+    return Math.min(this.#markBytes, Math.max(pieceBytesMin, this.#bytesMax - this.#bytesInTransit));
+  }
+
+  /** Whether a mark must be sent now. Only a confirmed mark opens a closed window. */
+  get needsMark(): boolean {
+    if (!this.isOpen) return this.#unmarkedBytes > 0;
+    return this.#unmarkedBytes >= Math.min(this.#markBytes, unmarkedBytesMax);
+  }
+
+  get #markBytes(): number {
+    return Math.floor((this.#measurement === 'starting' ? windowBytesMin : this.#bytesMax) / marksPerWindow);
+  }
+
+  /** Shrinks the window by the confirmations that are too old to show the rate of the link. Call it before sending. */
+  update(): void {
+    const nowMs = this.#clock.now();
+    const oldestMs = nowMs - this.#roundTripMs - queueMs;
+    for (let first = this.#recent[0]; first !== undefined && first.atMs < oldestMs; first = this.#recent[0]) {
+      this.#bytesMax -= first.bytes;
+      this.#recent.shift();
+    }
+    const isOutdated = nowMs - this.#measuredSinceMs >= roundTripAgeMsMax;
+    if (isOutdated && this.#unconfirmed.length === 0) this.#measurement = 'starting';
+  }
+
+  /** Records that bytes were sent. */
+  sent(bytes: number): void {
+    this.#bytesInTransit += bytes;
+    this.#unmarkedBytes += bytes;
+  }
+
+  /** Records that a mark was sent. */
+  marked(): void {
+    const atMs = this.#clock.now();
+    const isOutdated = atMs - this.#measuredSinceMs >= roundTripAgeMsMax;
+    if (this.#measurement === 'starting') {
+      this.#measurement = 'inTransit';
+      this.#measuredSinceMs = atMs;
+    } else if (isOutdated && !this.isOpen) this.#measurement = 'draining';
+    this.#unconfirmed.push({ bytes: this.#unmarkedBytes, atMs });
+    this.#unmarkedBytes = 0;
+  }
+
+  /**
+   * Records the peer's receipt.
+   *
+   * @param marks - Number of marks that the peer has received on this connection.
+   * @throws DecodeError when the receipt confirms no new mark, or one that was not sent.
+   */
+  confirm(marks: number): void {
+    const count = marks - this.#marksConfirmed;
+    if (count < 1 || count > this.#unconfirmed.length)
+      throw new DecodeError(
+        `received a receipt for ${marks} marks: ${this.#marksConfirmed} are confirmed, and ${this.#unconfirmed.length} more were sent`,
+      );
+    const nowMs = this.#clock.now();
+    this.#marksConfirmed = marks;
+    if (this.#measurement === 'inTransit') {
+      this.#measurement = undefined;
+      this.#roundTripMs = Number.POSITIVE_INFINITY;
+    }
+    for (const { bytes, atMs } of this.#unconfirmed.splice(0, count)) {
+      this.#roundTripMs = Math.min(this.#roundTripMs, nowMs - atMs);
+      this.#bytesInTransit -= bytes;
+      this.#bytesMax += bytes;
+      this.#recent.push({ bytes, atMs: nowMs });
+    }
+  }
+}
